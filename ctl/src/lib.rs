@@ -8,6 +8,7 @@ mod envtest;
 mod failure;
 mod interruption;
 mod kinds;
+mod lookup;
 mod manifests;
 mod modify;
 mod output;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use squall_api::labels::Selector;
 use squall_api::{Kind, Object};
-use squall_client::{Client, Reason, ResourceRef};
+use squall_client::{Reason, ResourceRef};
 use squall_cluster::own_name;
 
 use crate::cli::{FileArgs, SelectArgs};
@@ -13,6 +13,8 @@ use crate::failure::{EXIT_USAGE, Failure};
 use crate::kinds::Kinds;
 use crate::manifests::{self, Depth};
 use crate::suggest;
+
+pub use crate::lookup::{Namespaces, get, namespace_of};
 
 /// The types that `squall get all` lists first, before the other types in the `all` category.
 const ALL: [Kind; 5] = [Kind::Pod, Kind::ReplicationController, Kind::Service, Kind::Deployment, Kind::ReplicaSet];
@@ -112,31 +114,6 @@ fn require_names(targets: Vec<Target>) -> Result<Vec<Target>, Failure> {
         return Err(Failure::error("resource(s) were provided, but no name was specified"));
     }
     Ok(targets)
-}
-
-/// The namespaces that a command searches.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Namespaces {
-    /// The namespace of the context.
-    Current,
-    /// All namespaces.
-    All,
-}
-
-impl Namespaces {
-    /// Converts the value of `--all-namespaces`.
-    pub const fn of(all_namespaces: bool) -> Self {
-        if all_namespaces { Self::All } else { Self::Current }
-    }
-}
-
-/// Returns the namespace in which to look for `kind`. The result is empty if the kind is cluster-scoped, or if all
-/// namespaces are searched.
-pub fn namespace_of(kind: Kind, context: &Context, namespaces: Namespaces) -> String {
-    match namespaces {
-        Namespaces::Current if kind.info().is_namespaced() => context.namespace.clone(),
-        Namespaces::Current | Namespaces::All => String::new(),
-    }
 }
 
 /// A selection of objects by arguments, labels, fields or files.
@@ -311,12 +288,6 @@ fn list_failure(kind: Kind, labels: &str, fields: &str, error: squall_client::Er
         api.status.message
     );
     squall_client::Error::from(squall_api::Error::bad_request(text)).into()
-}
-
-/// Fetches one object.
-pub async fn get(client: &Client, kind: Kind, namespace: &str, name: &str) -> Result<Object, squall_client::Error> {
-    let any = client.get(&ResourceRef::object(kind, namespace, name), "").await?;
-    Ok(Object::from_any(&any)?)
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use squall_api::spelling::nearest;
 
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::selection::{self, Namespaces};
+use crate::lookup::{self, Namespaces};
 
 /// Adds a hint to the failure of a command whose arguments select nothing.
 pub async fn with_suggestion(context: &Context, failure: Failure, args: &[String]) -> Failure {
@@ -29,8 +29,8 @@ pub async fn with_suggestion(context: &Context, failure: Failure, args: &[String
 /// Looks for a workload, Service or similar object with this name, and returns it in the form `deployment/web`.
 pub async fn find_by_name(context: &Context, name: &str) -> Option<String> {
     for kind in squall_why::explainable_kinds().chain([Kind::Service]) {
-        let namespace = selection::namespace_of(kind, context, Namespaces::Current);
-        if selection::get(&context.client, kind, &namespace, name).await.is_ok() {
+        let namespace = lookup::namespace_of(kind, context, Namespaces::Current);
+        if lookup::get(&context.client, kind, &namespace, name).await.is_ok() {
             return Some(format!("{}/{name}", kind.info().singular));
         }
     }

@@ -9,8 +9,8 @@ use squall_api::core::v1::ConfigMap;
 use squall_api::{Kind, Object};
 use squall_client::{Client, Event, ResourceRef, Selection, Watch, WriteOptions, manifest};
 
-use crate::load::{Recorder, Stats};
-use crate::store::{NAMESPACE, Options, object};
+use crate::keys::{NAMESPACE, object};
+use crate::load::{Load, Recorder, Stats};
 
 /// The data key that holds the time of the update, in microseconds since the start.
 const SENT_KEY: &str = "sent";
@@ -20,14 +20,14 @@ const RUN_KEY: &str = "round";
 
 /// Runs the benchmark. One operation is one event delivered to one watcher.
 pub async fn run(
-    options: &Options,
+    load: &Load,
     connections: &[Client],
     value: &str,
     on_warmed_up: impl AsyncFnOnce(),
 ) -> anyhow::Result<Stats> {
-    let clock = Clock::start(options.load.warm_up, options.load.duration);
+    let clock = Clock::start(load.warm_up, load.duration);
     let counts = RefCell::new(Recorder::new()?);
-    let watchers = (0..options.load.clients).map(|number| {
+    let watchers = (0..load.clients).map(|number| {
         let client = connections[number % connections.len()].clone();
         watch(client, &clock, &counts)
     });

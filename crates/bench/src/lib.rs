@@ -26,6 +26,7 @@ pub mod all;
 mod bench_cluster;
 pub mod failover;
 mod fan_out;
+mod keys;
 pub mod load;
 pub mod record;
 pub mod rollout;

@@ -9,8 +9,9 @@ use squall_checkers::agreement;
 use squall_client::{ResourceRef, wait_for};
 use squall_cluster::{MemberName, Role, leaders};
 
+use crate::keys::NAMESPACE;
 use crate::load::Load;
-use crate::store::{Bench, NAMESPACE, Options, Target, Workload, prepare};
+use crate::store::{Bench, Options, Target, Workload, prepare};
 
 /// How long write latency is measured, both with and without snapshots.
 const WRITE_DURATION: Duration = Duration::from_secs(10);

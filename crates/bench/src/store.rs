@@ -12,9 +12,9 @@ use squall_client::{Client, ResourceRef, WAIT_TIMEOUT, WriteOptions, manifest, w
 use squall_cluster::{Cluster, Lifetime, MemberName, Role, Usage, leaders, wait_until_ready};
 
 use crate::fan_out;
+use crate::keys::{NAMESPACE, object};
 use crate::load::{self, Load, Stats};
 
-pub(super) const NAMESPACE: &str = "default";
 /// The number of keys created concurrently before the measurement.
 const PREPARE_CONCURRENCY: usize = 32;
 
@@ -128,7 +128,7 @@ impl Bench {
         let mut before = Vec::new();
         let on_warmed_up = async || before = self.read_counters().await;
         let figures = match options.workload {
-            Workload::Watch => fan_out::run(options, &connections, &value, on_warmed_up).await?,
+            Workload::Watch => fan_out::run(&options.load, &connections, &value, on_warmed_up).await?,
             _ => load::run(&options.load, load_clients(options, &connections, &value), on_warmed_up).await?,
         };
         let members = before.into_iter().zip(self.read_counters().await).map(|(before, after)| MemberCost {
@@ -197,14 +197,6 @@ fn counter_value(metrics: &str, name: &str) -> u64 {
 #[expect(clippy::cast_precision_loss, reason = "counts are far below 2^52")]
 fn per_operation(cpu: Duration, operations: u64) -> f64 {
     cpu.as_secs_f64() * 1e6 / operations.max(1) as f64
-}
-
-pub(super) fn object(number: usize, value: &str) -> ConfigMap {
-    let mut map = ConfigMap::default();
-    map.metadata.name = format!("key-{number:08}");
-    NAMESPACE.clone_into(&mut map.metadata.namespace);
-    map.data.insert("value".to_owned(), value.to_owned());
-    map
 }
 
 /// Creates every key.

@@ -4,8 +4,8 @@ use squall_api::core::v1::{PersistentVolumeClaim, Pod};
 use squall_api::kinds::{SchemaDefinedObject, is_pod_terminal};
 
 use crate::facts::Facts;
-use crate::pod::trimmed;
 use crate::storage::{Storage, claims_of, uses};
+use crate::text::trimmed;
 use crate::{Cause, Evidence, Explanation};
 
 /// The legacy annotation for a claim's storage class, which predates `spec.storageClassName`.

@@ -7,7 +7,7 @@ use squall_api::schedule::Schedule;
 use squall_api::timing::lasts;
 
 use crate::facts::Facts;
-use crate::pod::format_duration;
+use crate::text::format_duration;
 use crate::{Evidence, Explanation, job};
 
 /// Explains the state of a CronJob.
@@ -18,7 +18,7 @@ pub fn explain_cron_job(cron_job: &CronJob, facts: &Facts, now: Timestamp) -> Ex
     let started = last.map_or_else(|| "no start yet".to_owned(), |last| format!("last start {last}"));
     let evidence = Evidence::about(cron_job.clone(), format!("schedule {:?}, {started}", spec.schedule));
     let explanation = match schedule(cron_job) {
-        Err(explanation) => explanation,
+        Err(explanation) => *explanation,
         Ok(_) if spec.suspend == Some(true) => {
             Explanation::blocked("Suspended", "is suspended: no Job starts until spec.suspend is false")
         }
@@ -28,7 +28,7 @@ pub fn explain_cron_job(cron_job: &CronJob, facts: &Facts, now: Timestamp) -> Ex
 }
 
 /// Parses the schedule in its time zone. The error explains why the schedule is invalid.
-fn schedule(cron_job: &CronJob) -> Result<Schedule, Explanation> {
+fn schedule(cron_job: &CronJob) -> Result<Schedule, Box<Explanation>> {
     let text = &cron_job.spec.schedule;
     let zone = &cron_job.spec.time_zone;
     let schedule = Schedule::parse(text)

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use squall_api::core::v1::{Container, Pod};
 
-use crate::pod::format_duration;
+use crate::text::format_duration;
 use crate::{Evidence, Explanation};
 
 /// The maximum length of a command in an explanation, in characters.

@@ -7,8 +7,8 @@ use squall_api::kinds::is_pod_active;
 use squall_api::timing::lasts;
 
 use crate::facts::Facts;
-use crate::pod::{format_duration, trimmed};
 use crate::rollout::least_available_pod;
+use crate::text::{format_duration, trimmed};
 use crate::{Evidence, Explanation};
 
 /// The initial back-off of a Job in Kubernetes, in seconds. The delay doubles with each failure, up to

@@ -27,6 +27,7 @@ mod rollout;
 mod stateful_set;
 mod storage;
 mod survey;
+mod text;
 mod workload;
 
 use std::fmt::{self, Display};

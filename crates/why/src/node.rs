@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use squall_api::core::v1::Node;
 
 use crate::facts::Facts;
-use crate::pod::format_duration;
+use crate::text::format_duration;
 use crate::{Evidence, Explanation};
 
 /// Explains whether a node accepts pods, and if not, why.

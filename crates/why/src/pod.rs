@@ -2,11 +2,11 @@
 
 use jiff::{SignedDuration, Timestamp};
 use squall_api::core::v1::{ContainerStatus, Event, Pod};
-use squall_api::duration;
 use squall_api::kinds::{is_pod_ready, is_pod_terminal, pod_condition};
 use squall_api::timing::lasts;
 
 use crate::facts::Facts;
+use crate::text::{format_duration, trimmed};
 use crate::{Cause, Evidence, Explanation, Termination, claim, init};
 
 /// Explains why a pod is not available. The pod must stay ready for `min_ready_seconds` to count as available.
@@ -206,22 +206,6 @@ fn gate_of(reason: &str) -> &'static str {
 fn waiting(status: &ContainerStatus) -> Option<(String, String, String)> {
     let waiting = status.state.waiting.as_ref().filter(|waiting| !waiting.reason.is_empty())?;
     Some((status.name.clone(), waiting.reason.clone(), waiting.message.clone()))
-}
-
-/// Returns a message without its trailing full stop.
-pub fn trimmed(text: &str) -> &str {
-    text.trim().trim_end_matches('.')
-}
-
-/// Formats a duration like `7s`, `1m30s` or `400ms`.
-pub fn format_duration(time: SignedDuration) -> String {
-    let time = time.unsigned_abs();
-    let rounded = if time.as_secs() > 0 {
-        std::time::Duration::from_secs(time.as_secs())
-    } else {
-        std::time::Duration::from_millis(u64::from(time.subsec_millis()))
-    };
-    duration::format(rounded)
 }
 
 #[cfg(test)]

@@ -10,7 +10,8 @@ use squall_api::timing::lasts;
 use squall_api::{Object, kinds::is_pod_ready};
 
 use crate::facts::Facts;
-use crate::pod::{self, format_duration};
+use crate::pod;
+use crate::text::format_duration;
 use crate::{Evidence, Explanation};
 
 /// The replicas of a ReplicaSet or ReplicationController.

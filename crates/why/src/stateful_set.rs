@@ -8,6 +8,7 @@ use squall_api::kinds::is_pod_active;
 
 use crate::facts::Facts;
 use crate::pod;
+use crate::text::trimmed;
 use crate::{Evidence, Explanation};
 
 /// The pod label that holds the revision of the pod's template.
@@ -40,7 +41,7 @@ fn explain_set(set: &StatefulSet, desired: i32, facts: &Facts, now: Timestamp) -
         return explain_blocked(set, desired, pod, explanation);
     }
     if let Some(event) = facts.last_event(&set.metadata.uid, &["FailedCreate"]).filter(|_| status.replicas < desired) {
-        return Explanation::pods_rejected(pod::trimmed(&event.message))
+        return Explanation::pods_rejected(trimmed(&event.message))
             .with_evidence([Evidence::about(event.clone(), "event FailedCreate")]);
     }
     let rolling = set.spec.update_strategy.rolling_update.as_ref();

@@ -8,7 +8,7 @@ use squall_server::faults::{LinkFault, What};
 use super::api::ApiFault;
 use super::in_process::InProcessFault;
 use super::processes::{CommandSignal, Signal};
-use super::victim::{LinkEnd, Victim};
+use super::victim::{LinkEnd, Target, Victim};
 
 /// A kind of fault. The type's fields are the fault's parameters in scenarios (serde) and on the command line (clap).
 /// Its [`Display`] implementation names the fault in reports.
@@ -63,6 +63,16 @@ pub enum Injector<'a> {
     InProcess(InProcessFault<'a>),
     /// Intercepts the requests of a client.
     Api(&'a ApiFault),
+}
+
+impl Target {
+    /// Returns the injector that signals this target.
+    pub fn injector(&self, signal: &'static Signal, command_signal: &'static CommandSignal) -> Injector<'_> {
+        match self {
+            Self::Members(victim) => Injector::Process(signal, victim),
+            Self::Command(name) => Injector::Command(command_signal, name),
+        }
+    }
 }
 
 /// The description of an active fault.

@@ -9,9 +9,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_cluster::{MemberName, Role};
 
-use super::kind::Injector;
-use super::processes::{CommandSignal, Signal};
-
 /// One or more members, selected by name or by their role when the fault is injected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
@@ -196,18 +193,8 @@ impl FromStr for Victim {
 pub enum Target {
     /// Members.
     Members(Victim),
-    /// A command, by the name from its step, such as `command updater`.
+    /// A background command, written as `command NAME`. The step that starts the command gives it the name.
     Command(String),
-}
-
-impl Target {
-    /// Returns the injector that signals this target.
-    pub fn injector(&self, signal: &'static Signal, command_signal: &'static CommandSignal) -> Injector<'_> {
-        match self {
-            Self::Members(victim) => Injector::Process(signal, victim),
-            Self::Command(name) => Injector::Command(command_signal, name),
-        }
-    }
 }
 
 impl Display for Target {
@@ -248,7 +235,7 @@ impl FromStr for Target {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 pub enum LinkEnd {
-    /// All commands started by the same arm (list of steps) as the fault.
+    /// The clients of the fault's own arm: all commands that the steps of that arm started.
     Client,
     /// A program that a `run` step started, such as `command operator`.
     Command(String),

@@ -11,27 +11,25 @@ use serde_json::{Value, json};
 use squall_checkers::traffic::Traffic;
 use squall_client::{TimedOut, WAIT_TIMEOUT};
 use squall_cluster::{Account, ClientCommand, LOSSES};
-use squall_referee::evidence::{
-    ArmRecord, DecidedBy, ExpectationResult, LoadRecord, Obstacle, Problem, Requests, StepRecord,
-};
+use squall_referee::evidence::{ArmRecord, ExpectationResult, LoadRecord, Obstacle, Problem, Requests, StepRecord};
 use squall_referee::history::World;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 
-use super::arm_state::{ArmState, MAX_RECORDING_LAG, TimeLimitExceeded, ToleratedFailure, Unmet, UserActivity};
+use super::arm_state::{ArmState, TimeLimitExceeded, ToleratedFailure, Unmet, UserActivity};
 use super::blocked::{self, Blocked};
 use super::command_exit::wait_for_exit;
 use super::destination::{self, ResolvedService};
 use super::diagnosis::diagnose;
 use super::drain::{self, Scheduling};
+use super::expectation;
 use super::faults::{self, Directive};
 use super::losses::LostConnections;
 use super::record::{NoteKind, summarize_requests};
 use super::state::Runner;
 use crate::faults::Commands;
 use crate::scenario::{
-    Apply, Arm, Await, Condition, Ctl, Drain, Exit, Expectation, FaultStep, Objects, Prospect, Run, StartLoad, Step,
-    Trigger,
+    Apply, Arm, Await, Condition, Ctl, Drain, Exit, FaultStep, Objects, Prospect, Run, StartLoad, Step, Trigger,
 };
 
 /// The lifetime of the service account token for a `run` step's program. It is longer than any scenario.
@@ -374,42 +372,7 @@ impl ArmRunner {
     /// Checks the arm's expectations. Returns no results if an error stopped the arm.
     pub async fn expectations(&self, user_activity: UserActivity) -> Vec<ExpectationResult> {
         let expect = if self.stopped.is_none() { self.arm.expect.as_slice() } else { &[] };
-        join_all(expect.iter().map(|expectation| self.expectation(expectation, user_activity))).await
-    }
-
-    async fn expectation(
-        &self,
-        Expectation { condition, within, stays }: &Expectation,
-        user_activity: UserActivity,
-    ) -> ExpectationResult {
-        let describe = |Unmet { actual, prospect }| match prospect {
-            Prospect::Open => (format!("did not hold within {within:?}: {actual}"), DecidedBy::Time(*within)),
-            Prospect::NeedsChange => {
-                (format!("no remaining step can make this true: {actual}"), DecidedBy::Time(MAX_RECORDING_LAG))
-            }
-            Prospect::Impossible => (format!("can no longer hold: {actual}"), failure_basis(condition)),
-        };
-        let reached = tokio::select! {
-            biased;
-            reached = self.state.wait_until(condition, *within, user_activity) => reached.map_err(describe),
-            failure = self.state.wait_for_program_failure() => Err((failure, DecidedBy::History)),
-        };
-        let held = match reached {
-            Ok(()) => {
-                self.state.check_stays_true(condition, *stays).await.map_err(|text| (text, DecidedBy::Time(*stays)))
-            }
-            Err(unmet) => Err(unmet),
-        };
-        let text = condition.to_string();
-        match held {
-            Ok(()) => ExpectationResult { text, ..ExpectationResult::default() },
-            Err((instead, decided_by)) => ExpectationResult {
-                text,
-                instead: Some(instead),
-                why: diagnose(&self.state, condition).await,
-                decided_by,
-            },
-        }
+        join_all(expect.iter().map(|expected| expectation::check(&self.state, expected, user_activity))).await
     }
 
     /// Stops the background commands and the load, and returns the arm's record.
@@ -439,12 +402,6 @@ impl ArmRunner {
             floors: self.arm.never_fewer.clone(),
         }
     }
-}
-
-/// Returns the evidence that shows that `condition` can no longer hold: the failed requests, or the recorded history of
-/// the store.
-fn failure_basis(condition: &Condition) -> DecidedBy {
-    if condition.counts_failed_requests() { DecidedBy::FailedRequests } else { DecidedBy::History }
 }
 
 /// Returns the error for a step that timed out.

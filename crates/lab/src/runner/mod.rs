@@ -4,7 +4,7 @@
 //! - `run` drives a run from start to finish. `state` holds the state that all arms share, including their `barriers`.
 //! - `arm` runs the steps of one arm. It uses `arm_state` to check conditions, `drain` to drain nodes, and `faults` to
 //!   inject faults.
-//! - `command_exit` checks how a command exited.
+//! - `command_exit` checks how a command exited, and `expectation` checks what an arm expects at its end.
 //! - `destination` finds the Service to which generated requests are sent, through an `ingress` if necessary.
 //! - `lanes` records who the leaders are over time.
 //! - `cpu` measures CPU contention.
@@ -23,6 +23,7 @@ mod cpu;
 mod destination;
 mod diagnosis;
 mod drain;
+mod expectation;
 mod faults;
 mod ingress;
 mod lanes;

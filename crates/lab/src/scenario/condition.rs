@@ -6,17 +6,15 @@ use std::fmt::{self, Display};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_api::Kind;
-use squall_api::apps::v1::{Deployment, ReplicaSet};
 use squall_api::batch::v1::{CronJob, Job};
-use squall_api::core::v1::{PersistentVolumeClaim, Pod};
-use squall_api::kinds::{OneKind, is_pod_active, is_pod_ready};
-use squall_referee::history::World;
+use squall_api::core::v1::PersistentVolumeClaim;
+use squall_api::kinds::OneKind;
 
 use super::count::Count;
 use super::expression::ObjectsCondition;
+use super::observation::{Observation, first_image, has_name, matches_count, require};
 use super::workload::{ClaimCondition, CronJobCondition, JobCondition, Rollout};
 use crate::faults::CommandState;
-use crate::objects::State;
 
 /// A condition that is either true or false at any time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -126,26 +124,6 @@ const fn at_least_once() -> Count {
     Count::AtLeast(1)
 }
 
-/// Everything that the conditions of one arm can observe. An arm is one of a scenario's step lists.
-pub struct Observation<'a> {
-    /// The latest recorded state of the store.
-    pub world: &'a World,
-    /// The objects of every kind, if the scenario needs them and they have been read.
-    pub objects: Option<&'a State>,
-    /// The arm's namespace.
-    pub namespace: &'a str,
-    /// The arm's background commands by name.
-    pub commands: BTreeMap<String, CommandState>,
-    /// The number of successful requests, by version.
-    pub responses: BTreeMap<String, usize>,
-    /// The number of failed requests.
-    pub failed: usize,
-    /// The number of acknowledged writes by the checkers, which are the clients that test the store's consistency.
-    pub acknowledged: u64,
-    /// The commands that have exited and will not be restarted, with a description of each exit.
-    pub exited: BTreeMap<String, String>,
-}
-
 impl Condition {
     /// Checks the condition. The error describes the actual state.
     pub fn holds(&self, observed: &Observation<'_>) -> Result<(), String> {
@@ -228,19 +206,6 @@ impl Condition {
     }
 }
 
-/// Returns whether `number` matches `expected`. `None` matches any number.
-pub(super) fn matches_count(expected: Option<Count>, number: i64) -> bool {
-    expected.is_none_or(|expected| expected.holds(number))
-}
-
-fn count_items(items: impl Iterator) -> i64 {
-    i64::try_from(items.count()).unwrap_or(i64::MAX)
-}
-
-pub(super) fn require(holds: bool, describe_actual: impl FnOnce() -> String) -> Result<(), String> {
-    if holds { Ok(()) } else { Err(describe_actual()) }
-}
-
 /// The pod counts of a ReplicaSet or ReplicationController.
 struct PodCounts {
     desired: i64,
@@ -253,18 +218,6 @@ impl PodCounts {
             format!("{name} has {} desired and {} available pods", self.desired, self.available)
         })
     }
-}
-
-pub(super) fn has_name(meta: &squall_api::metav1::v1::ObjectMeta, namespace: &str, name: &str) -> bool {
-    meta.namespace == namespace && meta.name == name
-}
-
-pub(super) fn first_image(containers: &[squall_api::core::v1::Container]) -> &str {
-    containers.first().map_or("", |container| container.image.as_str())
-}
-
-fn has_image(pod: &Pod, image: Option<&str>) -> bool {
-    image.is_none_or(|image| image == first_image(&pod.spec.containers))
 }
 
 impl Condition {
@@ -321,65 +274,6 @@ impl Condition {
 /// Formats labels as a label selector, such as `app=kubia,tier=web`.
 fn selector(labels: &BTreeMap<String, String>) -> String {
     labels.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(",")
-}
-
-impl<'a> Observation<'a> {
-    fn pods(&self, labels: &'a BTreeMap<String, String>) -> impl Iterator<Item = &'a Pod> + use<'a> {
-        let world = self.world;
-        let namespace = self.namespace;
-        let has_all = move |pod: &&Pod| labels.iter().all(|(key, value)| pod.metadata.labels.get(key) == Some(value));
-        world.pods().filter(move |pod| pod.metadata.namespace == namespace).filter(has_all)
-    }
-
-    fn pods_hold(
-        &self,
-        image: Option<&str>,
-        labels: &'a BTreeMap<String, String>,
-        ready: Option<Count>,
-        active: Option<Count>,
-    ) -> Result<(), String> {
-        let pods: Vec<_> = self.pods(labels).filter(|pod| is_pod_active(pod) && has_image(pod, image)).collect();
-        let ready_count = count_items(pods.iter().filter(|pod| is_pod_ready(pod)));
-        let total = count_items(pods.iter());
-        require(matches_count(ready, ready_count) && matches_count(active, total), || {
-            format!("{ready_count} of {total} matching pods are ready")
-        })
-    }
-
-    fn endpoints_hold(&self, service: &str, ready: Option<Count>, terminating: Option<Count>) -> Result<(), String> {
-        let all: Vec<_> =
-            self.world.endpoints_of(self.namespace, service).map(|endpoint| &endpoint.conditions).collect();
-        let ready_count = count_items(all.iter().filter(|conditions| conditions.ready.unwrap_or(true)));
-        let terminating_count = count_items(all.iter().filter(|conditions| conditions.terminating.unwrap_or(false)));
-        require(matches_count(ready, ready_count) && matches_count(terminating, terminating_count), || {
-            format!("{service} has {ready_count} ready and {terminating_count} terminating endpoints")
-        })
-    }
-
-    /// Returns the number of occurrences of events with `reason`. In Kubernetes, an event that occurred once may have
-    /// no count.
-    fn events(&self, reason: &str, object: Option<&str>) -> i64 {
-        let events = self.world.events().filter(|event| {
-            event.metadata.namespace == self.namespace
-                && event.reason == reason
-                && object.is_none_or(|object| event.involved_object.name == object)
-        });
-        events.map(|event| i64::from(event.count.max(1))).sum()
-    }
-}
-
-impl Observation<'_> {
-    pub(super) fn deployment(&self, name: &str) -> Result<&Deployment, String> {
-        let found = self.world.deployments().find(|deployment| has_name(&deployment.metadata, self.namespace, name));
-        found.ok_or_else(|| format!("there is no Deployment {name}"))
-    }
-
-    fn new_and_old_replica_sets(&self, deployment: &str) -> Result<(Option<&ReplicaSet>, Vec<&ReplicaSet>), String> {
-        let deployment = self.deployment(deployment)?;
-        let mut sets: Vec<&ReplicaSet> = self.world.sets_of(&deployment.metadata.uid).collect();
-        let new = squall_api::revision::find_new(deployment, &mut sets).map(|index| sets.remove(index));
-        Ok((new, sets))
-    }
 }
 
 impl Display for Condition {

@@ -8,8 +8,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_api::cel::{Failure, Program, Value, Variable};
 
-use super::condition::{Observation, require};
 use super::count::Count;
+use super::observation::{Observation, require};
 use crate::objects::Change;
 
 /// The cost limit of one evaluation. It equals the Kubernetes limit for all validation rules of one object together.

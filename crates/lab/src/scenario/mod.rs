@@ -6,7 +6,7 @@
 //! - `step` and `fault_step` define the steps, and `load` defines the client requests.
 //! - `alias` adds deprecated keys to the JSON Schema.
 //! - `condition` defines what steps wait for. `workload` adds the conditions on rollouts, Jobs and
-//!   PersistentVolumeClaims. `count` parses expected counts.
+//!   PersistentVolumeClaims. `observation` holds what conditions can observe, and `count` parses expected counts.
 //! - `prospect` determines whether a condition can still become true.
 //! - [`built_in`] holds the built-in scenarios.
 
@@ -21,6 +21,7 @@ mod fault_step;
 mod form;
 mod load;
 mod matrix;
+mod observation;
 mod prospect;
 mod read;
 mod step;
@@ -38,11 +39,12 @@ use serde_json::{Value, json};
 use squall_checkers::clients::ReadClients;
 use squall_referee::evidence::Floor;
 
-pub use condition::{Condition, Observation};
+pub use condition::Condition;
 pub use count::Count;
 pub use expression::{Expression, ObjectsCondition};
 pub use fault_step::{FaultStep, Healing, Trigger};
 pub use load::{Load, Port};
+pub use observation::Observation;
 pub use prospect::Prospect;
 #[cfg(test)]
 pub(crate) use read::ScenarioFile;

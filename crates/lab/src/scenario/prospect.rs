@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use squall_api::apps::v1::Deployment;
 
-use super::condition::{Condition, Observation, first_image, has_name};
+use super::condition::Condition;
 use super::count::Count;
+use super::observation::{Observation, first_image, has_name};
 use super::workload::is_finished;
 use crate::faults::CommandState;
 

@@ -12,8 +12,8 @@ use squall_api::kinds::OneKind;
 use squall_api::meta;
 use squall_api::metav1::v1::ObjectMeta;
 
-use super::condition::{Observation, first_image, has_name, matches_count, require};
 use super::count::Count;
+use super::observation::{Observation, first_image, has_name, matches_count, require};
 
 /// All pods of a workload have the newest version and are available.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -7,8 +7,7 @@ use tokio::time::Instant;
 
 use super::controllers::{Controllers, clear_server_fields};
 use super::steps::Steps;
-use super::update::TIMEOUT;
-use super::{DESIRED, SOURCE};
+use super::{DESIRED, SOURCE, TIMEOUT};
 use crate::failure::Failure;
 use crate::output::line;
 

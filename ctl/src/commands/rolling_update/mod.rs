@@ -15,6 +15,8 @@ mod prologue;
 mod steps;
 mod update;
 
+use std::time::Duration;
+
 use squall_api::core::v1::ReplicationController;
 use squall_api::error::Reason;
 use squall_cluster::own_name;
@@ -36,6 +38,9 @@ const ORIGINAL: &str = "kubectl.kubernetes.io/original-replicas";
 const DESIRED: &str = "kubectl.kubernetes.io/desired-replicas";
 /// The annotation on the new controller that stores the name and UID of the controller that it replaces.
 const SOURCE: &str = "kubectl.kubernetes.io/update-source-id";
+
+/// An update times out after this long without progress. kubectl had a `--timeout` flag, but ignored its value.
+const TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Checks the command line, without a cluster.
 pub fn check(args: &RollingUpdateArgs) -> Result<(), Failure> {

@@ -11,12 +11,9 @@ use super::arithmetic::{Bounds, Sizes};
 use super::controllers::Controllers;
 use super::finish::{self, Cleanup};
 use super::steps::Steps;
-use super::{DESIRED, ORIGINAL, SOURCE};
+use super::{DESIRED, ORIGINAL, SOURCE, TIMEOUT};
 use crate::failure::Failure;
 use crate::output::line;
-
-/// An update times out after this long without progress. kubectl had a `--timeout` flag, but ignored its value.
-pub const TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The parameters of an update.
 pub struct Update<'a> {

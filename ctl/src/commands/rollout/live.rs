@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use squall_api::apps::v1::{Deployment, ReplicaSet};
+use squall_api::revision;
 
-use super::status::owned_revision;
 use crate::output::Live;
 
 /// Maximum width of a bar.
@@ -87,4 +87,9 @@ fn bar(number: i64, set: &ReplicaSet, desired: i32) -> String {
         set.spec.template.spec.containers.iter().map(|container| container.image.as_str()).collect();
     let desired_replicas = set.spec.replicas.unwrap_or(1);
     format!("#{number:<3} {filled:<36} {all} of {desired_replicas}, {available} available  {}", images.join(","))
+}
+
+/// Returns the revision of a ReplicaSet, if the Deployment owns it.
+fn owned_revision(set: &ReplicaSet, deployment: &Deployment) -> Option<i64> {
+    revision::is_owned(set, deployment).then(|| revision::revision(set))
 }

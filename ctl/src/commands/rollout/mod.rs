@@ -3,6 +3,7 @@
 mod change;
 mod history;
 mod live;
+mod progress;
 mod revisions;
 mod status;
 mod undo;

@@ -8,56 +8,18 @@ use jiff::Timestamp;
 use serde_json::json;
 use squall_api::Kind;
 use squall_api::apps::v1::{Deployment, ReplicaSet};
-use squall_api::revision::{self, REVISION};
+use squall_api::revision::REVISION;
 use squall_client::{Event, ResourceRef, Selection, Watch};
 use squall_cluster::own_name;
 
 use super::live::View;
+use super::progress::{OutputFormat, Progress};
 use super::{select_targets, undo, workload};
 use crate::cli::{DryRun, RolloutStatusArgs};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::has_revisions;
 use crate::output::{is_broken, line, line_error};
-
-/// The progress of a rollout.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Progress {
-    InProgress(String),
-    Done(String),
-    Failed(String),
-}
-
-impl Progress {
-    /// Returns the state name and the message.
-    pub fn state_and_message(&self) -> (&'static str, &str) {
-        match self {
-            Self::InProgress(text) => ("progressing", text),
-            Self::Done(text) => ("complete", text),
-            Self::Failed(text) => ("failed", text),
-        }
-    }
-}
-
-/// The output format for progress updates.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum OutputFormat {
-    /// kubectl's messages.
-    Text,
-    /// A JSON object with the replica counts.
-    Json,
-}
-
-impl OutputFormat {
-    /// Parses `--output`.
-    fn parse(output: Option<&str>) -> Result<Self, Failure> {
-        match output {
-            None | Some("") => Ok(Self::Text),
-            Some("json") => Ok(Self::Json),
-            Some(other) => Err(Failure::error(format!("unknown output format {other:?}: use json"))),
-        }
-    }
-}
 
 /// Waits for rollouts to finish.
 pub async fn run(context: &Context, args: RolloutStatusArgs) -> Result<(), Failure> {
@@ -181,11 +143,11 @@ enum RolloutState {
 fn draw(deployment: &Deployment, requested: i64, view: &mut View) -> Result<RolloutState, Failure> {
     check_revision(deployment, requested)?;
     let progress = progress(deployment);
-    let (Progress::InProgress(text) | Progress::Done(text) | Progress::Failed(text)) = &progress;
+    let (Progress::Ongoing(text) | Progress::Done(text) | Progress::Failed(text)) = &progress;
     view.set_status_line(text);
     view.show();
     match progress {
-        Progress::InProgress(_) => Ok(RolloutState::Running),
+        Progress::Ongoing(_) => Ok(RolloutState::Running),
         Progress::Done(text) => {
             view.finish();
             line(&text);
@@ -204,12 +166,12 @@ fn report(deployment: &Deployment, requested: i64, format: OutputFormat) -> Resu
     let progress = progress(deployment);
     match (format, &progress) {
         (OutputFormat::Json, _) => line(&event(deployment, &progress)),
-        (OutputFormat::Text, Progress::InProgress(text) | Progress::Done(text)) => line(text),
+        (OutputFormat::Text, Progress::Ongoing(text) | Progress::Done(text)) => line(text),
         // The caller prints the failure as the last line.
         (OutputFormat::Text, Progress::Failed(_)) => {}
     }
     Ok(match progress {
-        Progress::InProgress(_) => RolloutState::Running,
+        Progress::Ongoing(_) => RolloutState::Running,
         Progress::Done(_) => RolloutState::Done,
         Progress::Failed(text) => RolloutState::Failed(Failure::error(text)),
     })
@@ -255,7 +217,7 @@ fn progress(deployment: &Deployment) -> Progress {
     let status = &deployment.status;
     let desired = deployment.spec.replicas.unwrap_or(1);
     if deployment.metadata.generation > status.observed_generation {
-        return Progress::InProgress("Waiting for deployment spec update to be observed...".to_owned());
+        return Progress::Ongoing("Waiting for deployment spec update to be observed...".to_owned());
     }
     if status
         .conditions
@@ -264,9 +226,8 @@ fn progress(deployment: &Deployment) -> Progress {
     {
         return Progress::Failed(format!("deployment {name:?} exceeded its progress deadline"));
     }
-    let waiting = |detail: String| {
-        Progress::InProgress(format!("Waiting for deployment {name:?} rollout to finish: {detail}..."))
-    };
+    let waiting =
+        |detail: String| Progress::Ongoing(format!("Waiting for deployment {name:?} rollout to finish: {detail}..."));
     if status.updated_replicas < desired {
         return waiting(format!("{} out of {desired} new replicas have been updated", status.updated_replicas));
     }
@@ -280,11 +241,6 @@ fn progress(deployment: &Deployment) -> Progress {
         ));
     }
     Progress::Done(format!("deployment {name:?} successfully rolled out"))
-}
-
-/// Returns the revision of a ReplicaSet, if the Deployment owns it.
-pub(super) fn owned_revision(set: &ReplicaSet, deployment: &Deployment) -> Option<i64> {
-    revision::is_owned(set, deployment).then(|| revision::revision(set))
 }
 
 #[cfg(test)]
@@ -304,7 +260,7 @@ mod tests {
     }
 
     fn text(progress: Progress) -> String {
-        let (Progress::InProgress(text) | Progress::Done(text) | Progress::Failed(text)) = progress;
+        let (Progress::Ongoing(text) | Progress::Done(text) | Progress::Failed(text)) = progress;
         text
     }
 

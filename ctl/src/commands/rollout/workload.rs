@@ -6,7 +6,7 @@ use squall_api::kinds::SchemaDefinedObject;
 use squall_api::{Kind, Object};
 use squall_client::{Event, ResourceRef, Selection, Watch};
 
-use super::status::{OutputFormat, Progress};
+use super::progress::{OutputFormat, Progress};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{is_broken, line};
@@ -95,7 +95,7 @@ fn progress(object: &SchemaDefinedObject) -> Result<Progress, Failure> {
     let observed = number("status.observedGeneration");
     if observed == 0 || object.metadata.generation > observed {
         let kind_name = if is_daemon { "daemon set" } else { "statefulset" };
-        return Ok(Progress::InProgress(format!("Waiting for {kind_name} spec update to be observed...")));
+        return Ok(Progress::Ongoing(format!("Waiting for {kind_name} spec update to be observed...")));
     }
     let name = &object.metadata.name;
     if is_daemon {
@@ -103,7 +103,7 @@ fn progress(object: &SchemaDefinedObject) -> Result<Progress, Failure> {
         let updated = number("status.updatedNumberScheduled");
         let available = number("status.numberAvailable");
         let waiting = |detail: String| {
-            Progress::InProgress(format!("Waiting for daemon set {name:?} rollout to finish: {detail}..."))
+            Progress::Ongoing(format!("Waiting for daemon set {name:?} rollout to finish: {detail}..."))
         };
         return Ok(if updated < desired {
             waiting(format!("{updated} out of {desired} new pods have been updated"))
@@ -118,13 +118,13 @@ fn progress(object: &SchemaDefinedObject) -> Result<Progress, Failure> {
     let updated = number("status.updatedReplicas");
     let revision = text("status.updateRevision");
     if ready < desired {
-        return Ok(Progress::InProgress(format!("Waiting for {} pods to be ready...", desired.saturating_sub(ready))));
+        return Ok(Progress::Ongoing(format!("Waiting for {} pods to be ready...", desired.saturating_sub(ready))));
     }
     if object.at("spec.updateStrategy.rollingUpdate").is_some_and(Value::is_object) {
         let due = desired.saturating_sub(number("spec.updateStrategy.rollingUpdate.partition"));
         return Ok(if updated < due {
             let text = format!("{updated} out of {due} new pods have been updated...");
-            Progress::InProgress(format!("Waiting for partitioned roll out to finish: {text}"))
+            Progress::Ongoing(format!("Waiting for partitioned roll out to finish: {text}"))
         } else {
             Progress::Done(format!("partitioned roll out complete: {updated} new pods have been updated..."))
         });
@@ -133,7 +133,7 @@ fn progress(object: &SchemaDefinedObject) -> Result<Progress, Failure> {
         let current = number("status.currentReplicas");
         Progress::Done(format!("statefulset rolling update complete {current} pods at revision {revision}..."))
     } else {
-        Progress::InProgress(format!(
+        Progress::Ongoing(format!(
             "waiting for statefulset rolling update to complete {updated} pods at revision {revision}..."
         ))
     })
