@@ -77,7 +77,7 @@ impl Browser {
         let mut lines = BufReader::new(process.stderr.take().context("capturing chromium's stderr")?).lines();
         let address = loop {
             let line = lines.next_line().await?.context("chromium exited before it was ready")?;
-            if let Some((_, address)) = connection.split_once("listening on ") {
+            if let Some((_, address)) = line.split_once("listening on ") {
                 break address.to_owned();
             }
         };

@@ -80,7 +80,7 @@ impl Table {
         match self.metrics.iter_mut().find(|metric| metric.key == key) {
             Some(metric) => metric.rounds.push(value),
             None => {
-                self.metrics.push(Metric { key: key.to_owned(), label: label.to_owned(), unit, rounds: vec![value] })
+                self.metrics.push(Metric { key: key.to_owned(), label: label.to_owned(), unit, rounds: vec![value] });
             }
         }
     }

@@ -236,7 +236,7 @@ async fn watch(
             // A relist delivers the current state, not the changes that led to it. It therefore ends the current
             // segment, which is a gapless sequence of events.
             Ok(Event::Begin) => {
-                segment.take().into_iter().for_each(|finished| ledger.borrow_mut().record_segment(finished))
+                segment.take().into_iter().for_each(|finished| ledger.borrow_mut().record_segment(finished));
             }
             Ok(Event::Complete(revision)) => segment = Some(Segment::starting_at(revision)),
             Ok(Event::Progress(revision)) => segment.iter_mut().for_each(|segment| segment.advance_to(revision)),

@@ -176,7 +176,7 @@ async fn heal_with_retry(injection: &Injection) -> Result<squall_server::faults:
     loop {
         match injection.fault_client.heal(&injection.name).await {
             Err(FaultClientError::NoResponse(_)) if start.elapsed() < HEAL_TIMEOUT => {
-                tokio::time::sleep(RETRY_DELAY).await
+                tokio::time::sleep(RETRY_DELAY).await;
             }
             result => return result,
         }

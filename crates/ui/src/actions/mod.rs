@@ -113,7 +113,7 @@ impl<'a> ActionRunner<'a> {
                 let receipt = format!("squall {line}");
                 self.lesson.iter_mut().for_each(|lesson| {
                     lesson
-                        .record_manual_action(|step_action| matches!(step_action, StepAction::Run(own) if own == line))
+                        .record_manual_action(|step_action| matches!(step_action, StepAction::Run(own) if own == line));
                 });
                 self.commands.run(self.cluster.get_mut(), line, args).map(|_| receipt)
             }

@@ -99,7 +99,7 @@ async fn variables_from(context: &Context, from: &str, args: &SetEnvArgs) -> Res
             line_error(&format!("Warning: key {key} transferred to {env_name}"));
         }
         variable(&format!("{}{env_name}", args.prefix), |variable| {
-            variable.value_from = serde_json::from_value(source).ok()
+            variable.value_from = serde_json::from_value(source).ok();
         })
     });
     Ok(variables.collect())
