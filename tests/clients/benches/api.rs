@@ -163,7 +163,7 @@ async fn list(client: &Client, rest: &kube::Client) {
     let grpc =
         median_latency(ROUNDS, async |_| assert!(client.list(&all, "", "", "").await.unwrap().1.len() >= PODS)).await;
     let decoded = median_latency(ROUNDS, async |_| {
-        assert!(rest_pods.list(&ListParams::default()).await.unwrap().items.len() >= PODS)
+        assert!(rest_pods.list(&ListParams::default()).await.unwrap().items.len() >= PODS);
     })
     .await;
     print_row(&format!("list of {PODS} pods, decoded, median"), grpc, decoded, "ms");
