@@ -3,7 +3,7 @@
 //! Each built-in scenario tests one protection in Squall, such as leader fencing. The scenario must pass, and must fail
 //! with its mutant: a Squall process in which that protection is disabled.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure, and the long ones print their results")]
+#![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
 
 use serde_json::Value;
 use squall_lab::scenario::built_in;
