@@ -37,9 +37,9 @@ runs:
       shell: bash
       env:
         FLAGS: ${{ inputs.cluster }}
-        FOLDER: ${{ runner.temp }}/squall-cluster
+        CLUSTER_DIR: ${{ runner.temp }}/squall-cluster
       run: |
         # FLAGS is unquoted so that it is split into arguments.
         # shellcheck disable=SC2086
-        "$RUNNER_TEMP/squall-program/squall" cluster up --detach --dir "$FOLDER" $FLAGS
-        echo "KUBECONFIG=$FOLDER/kubeconfig" >>"$GITHUB_ENV"
+        "$RUNNER_TEMP/squall-program/squall" cluster up --detach --dir "$CLUSTER_DIR" $FLAGS
+        echo "KUBECONFIG=$CLUSTER_DIR/kubeconfig" >>"$GITHUB_ENV"

@@ -160,7 +160,7 @@ fn write_changes(
     let mut files = Files::open(dir, max_bytes)?;
     let mut revisions = view.watch_revision();
     if let Some(damage) = files.damage() {
-        tracing::error!(%damage, folder = %dir.display(), "truncated the journal at the damaged record");
+        tracing::error!(%damage, dir = %dir.display(), "truncated the journal at the damaged record");
     }
     if let Some(position) = files.position() {
         position_tx.send_replace(position);

@@ -72,9 +72,8 @@ impl Registry {
         self.create_if_absent(cluster_admin_binding().into()).await
     }
 
-    /// Returns the default StorageClass to create if the cluster has no StorageClass, for example because an earlier
-    /// release created the cluster. This is only checked on the first pass after startup, because users may replace or
-    /// delete the class.
+    /// Returns a default StorageClass to create, if the cluster has no StorageClass. Earlier releases did not create
+    /// one. This is only checked on the first pass after startup, because users may replace or delete the class.
     async fn missing_storage_class(&self) -> Result<Option<Object>, Error> {
         if self.is_bare || self.inner.has_storage.load(Ordering::Relaxed) {
             return Ok(None);

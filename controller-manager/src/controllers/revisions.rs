@@ -153,8 +153,8 @@ pub fn next_number(sorted: &[ControllerRevision]) -> i64 {
     sorted.last().map_or(1, |newest| newest.revision.saturating_add(1))
 }
 
-/// Deletes the oldest of the `sorted` revisions that exceed `limit`. A revision that is in use is kept, and a newer
-/// revision is deleted instead.
+/// Deletes revisions from `sorted`, oldest first, until at most `limit` remain. A revision that is in use is kept, and
+/// a newer revision is deleted instead.
 pub fn prune(
     sorted: &[&ControllerRevision],
     limit: Option<i32>,

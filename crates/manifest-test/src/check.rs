@@ -56,7 +56,7 @@ macro_rules! checks {
 }
 
 checks! {
-    Rollout { "rollout", "roll out, nothing breaks", 7,
+    Rollout { "rollout", "rollout without faults", 7,
         "A new version that behaves like the current one is rolled out." }
     NeverReady { "never-ready", "new version never ready", 3,
         "The new version runs but never listens. The rollout is undone after 20 seconds." }

@@ -1,7 +1,8 @@
-//! Histograms that record nothing, in the place of the library `base2histogram`.
+//! A replacement for the `base2histogram` crate whose histograms record nothing.
 //!
-//! openraft 0.10.0-alpha.37 fills histograms even without its feature `runtime-stats`, when nobody can read them, and the first
-//! one builds 26 MiB of tables. From 0.10.2 on it does not, and this crate can go. It has what openraft names, and no more.
+//! openraft 0.10.0-alpha.37 records histograms even when its `runtime-stats` feature is off and they cannot be read. The
+//! first histogram allocates 26 MiB of tables. openraft 0.10.2 no longer does this, so delete this crate when upgrading.
+//! Only the items that openraft uses are implemented.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -11,19 +12,19 @@ use std::marker::PhantomData;
 pub struct Histogram<T = ()>(PhantomData<T>);
 
 impl Histogram {
-    /// Creates one.
+    /// Creates an empty histogram.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Forgets a value.
+    /// Discards a value.
     pub fn record(&mut self, _value: u64) {}
 
-    /// Forgets a value that was seen several times.
+    /// Discards a value that occurred several times.
     pub fn record_n(&mut self, _value: u64, _times: u64) {}
 
-    /// Returns the percentiles of no values.
+    /// Returns statistics in which every number is zero.
     #[must_use]
     pub fn percentile_stats(&self) -> PercentileStats {
         PercentileStats::default()
@@ -52,19 +53,19 @@ impl fmt::Display for PercentileStats {
 pub struct AsciiChart;
 
 impl AsciiChart {
-    /// Creates one.
+    /// Creates an empty chart.
     #[must_use]
     pub fn new() -> Self {
         Self
     }
 
-    /// Leaves a histogram out.
+    /// Returns the chart unchanged.
     #[must_use]
     pub fn add(self, _name: &str, _histogram: Histogram) -> Self {
         self
     }
 
-    /// Returns its text.
+    /// Returns an empty text.
     #[must_use]
     pub fn detailed(&self) -> &'static str {
         ""

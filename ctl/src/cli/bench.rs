@@ -156,8 +156,8 @@ pub struct BenchRolloutArgs {
     pub nodes: u16,
     /// Compare how fast these workload kinds create pods
     ///
-    /// This comparison replaces the rollout benchmark. In one cluster, each kind creates the same number of pods in
-    /// turn, for three rounds.
+    /// This comparison replaces the rollout benchmark. The kinds take turns in one cluster, for three rounds. Each kind
+    /// creates the same number of pods.
     #[arg(long = "compare-with", alias = "beside", value_enum, value_delimiter = ',', value_name = "WORKLOADS")]
     pub compare_with: Vec<workloads::Workload>,
     /// Give each node its own kubelet process and runtime process

@@ -228,7 +228,7 @@ pub struct PlanArgs {
     /// Directory to write the plan to; it will contain the cluster's secrets
     #[arg(long, value_name = "DIR", default_value = DEFAULT_PLAN_DIR)]
     pub plan: PathBuf,
-    /// Also write Helm values that run each host as a pod in a Kubernetes cluster
+    /// Also write values for Squall's Helm chart, which runs Squall inside Kubernetes with one pod per host
     #[arg(long, value_name = "FILE")]
     pub values: Option<PathBuf>,
     /// Output format
@@ -242,7 +242,7 @@ pub struct JoinArgs {
     pub dir: PathBuf,
     /// Store this host's data in this directory
     ///
-    /// The host's directory from the plan is first copied to this directory, and the members run from the copy.
+    /// Squall first copies the directory that `cluster plan` wrote for the host. The members then run from the copy.
     #[arg(long = "in", value_name = "DIR")]
     pub copy_to: Option<PathBuf>,
 }

@@ -47,9 +47,9 @@ pub struct ExploreArgs {
     pub settle_time: Option<Duration>,
     /// How long the controller may stay idle before a step fails [default: 10s]
     ///
-    /// After a fault, each step must reach the same objects as in the run without faults. If the objects still differ
-    /// and the controller does nothing for this long, the step fails. Set this timeout above the controller's startup
-    /// time and retry backoff.
+    /// After a fault, each step must end with the same cluster state as in the run without faults. If the objects still
+    /// differ and the controller does nothing for this long, the step fails. Set this timeout above the controller's
+    /// startup time and retry backoff.
     #[arg(long = "idle-timeout", alias = "patience", value_name = "DURATION", value_parser = duration::parse)]
     pub idle_timeout: Option<Duration>,
     /// Generate explore.yaml from a run without faults, and exit

@@ -68,8 +68,8 @@ pub fn with_hint(mut error: clap::Error, args: &[String]) -> clap::Error {
     error
 }
 
-/// Returns the command under which the `unknown` argument was given, and the command path that ends in `unknown`. For
-/// example, `create secert` returns the `create` command and the path "create secert".
+/// Finds the command that received the argument `unknown`. Also returns the full command path, including that argument.
+/// For example, `create secert` returns the `create` command and the path "create secert".
 fn parent<'a>(root: &'a Command, args: &[String], unknown: &str) -> (&'a Command, String) {
     let mut parent = root;
     let mut path = String::new();

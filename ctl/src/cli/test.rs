@@ -35,9 +35,9 @@ pub struct TestArgs {
     pub skip: Vec<Check>,
     /// Describe a check or a rule, and exit
     ///
-    /// A check applies one event, such as a rollout, to a workload. A rule reports a problem in the results of the
-    /// checks. For a check, this flag also prints the scenario that would run for your manifests. If a check and a rule
-    /// have the same name, use rules/NAME for the rule.
+    /// A check applies one event, such as a rollout, to a workload. A rule reads the results of the checks, and reports
+    /// one kind of problem in your manifests. For a check, this flag also prints the scenario that would run for your
+    /// manifests. If a check and a rule have the same name, use rules/NAME for the rule.
     ///
     /// Pass no name to list all checks. Pass "rules" to list all rules, or "assumptions" to list what the test assumes
     /// about your workloads and cluster.

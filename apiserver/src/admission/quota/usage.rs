@@ -108,8 +108,8 @@ fn add_service(service: &Service, used: &mut Amounts) {
     used.insert("services.loadbalancers".to_owned(), count(usize::from(spec.r#type == "LoadBalancer")));
 }
 
-/// Maps each resource that the quota limits to the containers that do not specify an amount for it. Kubernetes: if a
-/// quota limits CPU or memory, every container must specify an amount, unless the pod has pod-level resources.
+/// For each resource in the quota, lists the containers that do not specify an amount. Kubernetes: if a quota limits
+/// CPU or memory, every container must specify an amount, unless the pod has pod-level resources.
 #[must_use]
 pub fn unspecified<'a>(pod: &Pod, limited: impl Iterator<Item = &'a String>) -> BTreeMap<String, Vec<String>> {
     const REQUIRED_RESOURCES: [&str; 6] =

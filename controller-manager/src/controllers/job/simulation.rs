@@ -130,8 +130,8 @@ impl Simulation {
         }
     }
 
-    /// Formats the status as `active/succeeded/failed`, followed by the conditions that are true. Uncounted pods appear
-    /// after a plus, for example `0/0+1/0,SuccessCriteriaMet`.
+    /// Formats the status as `active/succeeded/failed`, followed by the conditions that are true. Within the succeeded
+    /// or failed count, `+N` means N more pods that are not counted yet. An example is `0/0+1/0,SuccessCriteriaMet`.
     pub fn counts(&self) -> String {
         let status = &self.job.status;
         let uncounted = status.uncounted_terminated_pods.clone().unwrap_or_default();

@@ -9,9 +9,8 @@ use crate::trace::Trace;
 /// The cumulative number of objects that the controller has deleted, by phase and object name.
 pub type Deletions = BTreeMap<(usize, String), usize>;
 
-/// Counts the deletions in a run. Skips objects with generated names, which are replaceable. Stops at the first phase
-/// after which the cluster did not settle, because the counts are not comparable with the runs without faults from
-/// there on.
+/// Counts the deletions in a run. Skips objects with generated names, which are replaceable. Counting stops once the
+/// cluster fails to settle. Later counts could not be compared with those of the baseline runs.
 pub fn deletions(trace: &Trace, state_diff: &StateDiff) -> Deletions {
     let aliases = state_diff.aliases(&trace.changes);
     let mut uids = BTreeMap::<String, BTreeSet<&str>>::new();
@@ -36,8 +35,8 @@ pub fn deletions(trace: &Trace, state_diff: &StateDiff) -> Deletions {
     counts
 }
 
-/// Rule `destroys`: the controller deletes no object that it keeps in the runs without faults. Recreating the object
-/// afterwards does not excuse the deletion.
+/// Rule `destroys`: reports an object that the controller deletes after a fault, but keeps when there is no fault.
+/// Recreating the object afterwards does not excuse the deletion.
 pub fn destroys(deletions: Deletions, baseline: &Deletions) -> Option<Violation> {
     let ((_, object_name), _) =
         deletions.into_iter().find(|(key, count)| *count > baseline.get(key).copied().unwrap_or(0))?;

@@ -1,7 +1,7 @@
 //! `squall chaos`: runs fault injection scenarios and reports the results.
 //!
 //! A scenario has one or more arms, which are lists of steps that run in parallel. A mutant is a Squall process with
-//! one safety mechanism disabled, which shows that a scenario can fail.
+//! one safety mechanism disabled. Running a scenario against a mutant proves that the scenario can detect a bug.
 
 mod merge;
 mod outputs;
