@@ -77,9 +77,34 @@ pub fn lost_requests(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
             format!("{} requests fail in the check {check}: {}", cause.lost, describe_cause_kind(cause.breaker));
         let finding = case.finding(Rule::LostRequests, "", message, vec![*check]);
         // If other workloads share the Service, they may have caused the loss.
-        Some(
-            finding.advice_if(case.workload.has_peers).caused_by(format!("{check}/{:?}", cause.breaker).to_lowercase()),
-        )
+        Some(finding.advice_if(case.workload.has_peers).caused_by(format!("{check}/{}", cause_key(cause.breaker))))
     });
     found.collect()
+}
+
+/// Returns the name of a cause in finding IDs. Baselines and SARIF fingerprints store these names, so they never change.
+const fn cause_key(kind: CauseKind) -> &'static str {
+    match kind {
+        CauseKind::ErrorResponse => "badanswer",
+        CauseKind::EarlyStart => "earlystart",
+        CauseKind::EarlyEnd => "earlyend",
+        CauseKind::Crash => "crash",
+        CauseKind::Gap => "gap",
+        CauseKind::Fault => "fault",
+        CauseKind::Unknown => "unknown",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cause_keys_follow_the_stable_json_names() {
+        use CauseKind::{Crash, EarlyEnd, EarlyStart, ErrorResponse, Fault, Gap, Unknown};
+        for kind in [ErrorResponse, EarlyStart, EarlyEnd, Crash, Gap, Fault, Unknown] {
+            let json_name = serde_json::to_value(kind).unwrap();
+            assert_eq!(cause_key(kind), json_name.as_str().unwrap().to_lowercase());
+        }
+    }
 }
