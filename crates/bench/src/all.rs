@@ -37,7 +37,7 @@ pub enum Benchmark {
     Size,
     /// 150,000 pods on 5,000 nodes (needs 6 GiB of memory)
     Scale,
-    /// CPU time of a fixed load relative to a reference computation (quick, and similar on any machine)
+    /// CPU time to create 1,000 pods, as a ratio that is similar on any machine
     Cost,
 }
 

@@ -147,7 +147,7 @@ async fn read_with_retry(maps: &Api<ConfigMap>, key: usize) -> KeyState {
     }
 }
 
-/// The numbers of clients in addition to the writers.
+/// The number of readers and the number of watchers.
 #[derive(Debug, Clone, Copy)]
 pub struct ReadClients {
     /// The number of clients that read any key.

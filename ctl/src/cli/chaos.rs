@@ -92,8 +92,8 @@ pub struct ChaosRandomArgs {
     pub shard: Option<Shard>,
     /// Inject only these faults of the generated scenario, like 0,3
     ///
-    /// The scenario's faults are numbered from 0. After a failure, the printed command uses this flag to select the
-    /// faults that cause the failure.
+    /// The scenario's faults are numbered from 0. After a failure, Squall prints a command that reproduces it. That
+    /// command uses this flag to select the responsible faults.
     #[arg(long, value_delimiter = ',', value_name = "NUMBER")]
     pub faults: Option<Vec<usize>>,
     /// Do not search for the faults that cause a failure

@@ -36,7 +36,7 @@ pub struct TestArgs {
     /// Describe a check or a rule, and exit
     ///
     /// A check applies one event, such as a rollout, to a workload. A rule reads the results of the checks, and reports
-    /// one kind of problem in your manifests. For a check, this flag also prints the scenario that would run for your
+    /// one kind of problem in your manifests. For a check, this flag also prints the steps that would run for your
     /// manifests. If a check and a rule have the same name, use rules/NAME for the rule.
     ///
     /// Pass no name to list all checks. Pass "rules" to list all rules, or "assumptions" to list what the test assumes

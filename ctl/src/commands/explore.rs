@@ -176,7 +176,9 @@ fn reproduce_command(global: &Global, args: &ExploreArgs) -> ReproduceCommand {
 
 fn print_progress(event: Progress<'_>) {
     line_error(&match event {
-        Progress::BaselineRecorded { writes, plans } => format!("{writes} writes without faults; {plans} plans"),
+        Progress::BaselineRecorded { writes, plans } => {
+            format!("the run without faults made {writes} writes; {plans} plans")
+        }
         Progress::PlanFinished { result: tried, done, total: all } => match tried.outcome {
             Outcome::Fail => format!("{done}/{all}  {} fails", tried.plan),
             _ if done % PROGRESS_INTERVAL == 0 => format!("{done}/{all}"),

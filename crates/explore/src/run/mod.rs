@@ -33,7 +33,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(15);
 const SHORT_SETTLE_TIME: Duration = Duration::from_millis(90);
 /// The maximum duration of a phase, as a multiple of the idle timeout.
 const MAX_PHASE_IDLE_TIMEOUTS: u32 = 6;
-/// Program names that a step's command may start with. They are removed.
+/// Program names that a step's command may start with. They are stripped from the command line.
 const COMMAND_PREFIXES: [&str; 2] = ["squall", "kubectl"];
 /// The maximum time to wait for a second instance to acquire the Lease.
 const LEASE_TAKEOVER_TIMEOUT: Duration = Duration::from_secs(60);
@@ -269,8 +269,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Waits until the fault takes effect. For a fault that withholds something, also waits until everything else has
-    /// settled. Returns `false` if the request or event that triggers the fault never occurred.
+    /// Waits until the fault takes effect. If the fault holds back a request or watch events, also waits until the rest
+    /// of the cluster has settled. Returns `false` if the request or event that triggers the fault never occurred.
     async fn wait_for_fault(&mut self, number: usize, fault: FaultType) -> anyhow::Result<bool> {
         let Project { settle_time, idle_timeout, .. } = *self.project;
         let is_over = |run: &Self| {
@@ -290,7 +290,7 @@ impl Run<'_> {
                 .await
                 .map(|_| true);
         }
-        // For a crash fault, wait for just one poll, which kills the controller.
+        // A crash fault kills the controller when the fault is polled, so one poll is enough.
         let min_wait = if fault.lasts_until_settled() { settle_time / 2 } else { POLL_INTERVAL };
         self.poll_until(settle_time.saturating_mul(3), |run| {
             run.clock.waited >= min_wait && (run.clock.idle >= min_wait || !fault.lasts_until_settled())

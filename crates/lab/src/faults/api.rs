@@ -40,7 +40,7 @@ pub type Api = Box<ApiFault>;
     "fault api --of controller-leader --crash after --request 'POST pods #2'",
 ]))]
 pub struct ApiFault {
-    /// Client, if it is a cluster member, such as controller-leader or node-1
+    /// Disrupt the requests of this cluster member, such as `controller-leader` or `node-1`
     #[arg(long, value_name = "VICTIM")]
     of: Option<Target>,
     /// User name of the client
@@ -69,8 +69,8 @@ pub struct ApiFault {
     /// Only the Nth matching write, counting from 1
     #[arg(long, value_name = "NUMBER")]
     write: Option<usize>,
-    /// Only this request, such as 'POST pods #2' (the second one); or the event at which a watch fault starts, such as
-    /// 'EVENT pods #1'
+    /// Position of the fault. For example, 'POST pods #2' is the second request that creates a pod, and 'EVENT pods #1'
+    /// is the first watch event for pods
     #[arg(long)]
     request: Option<Position>,
     /// Kill the client before or after the write is applied, and restart it

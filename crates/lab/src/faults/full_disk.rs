@@ -19,7 +19,7 @@ use crate::help::examples;
 #[serde(transparent)]
 #[command(after_help = examples(&["fault full-disk apiserver-1"]))]
 pub struct FullDisk {
-    /// Apiservers to target: a name such as apiserver-0, or raft-leader, raft-follower, quorum or apiservers
+    /// Apiserver name, such as `apiserver-0`. Also accepts `raft-leader`, `raft-follower`, `quorum` and `apiservers`
     #[serde(deserialize_with = "apiservers::deserialize")]
     #[arg(value_name = "VICTIM", value_parser = apiservers::parse)]
     of: Victim,

@@ -22,7 +22,7 @@ use crate::help::examples;
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[command(after_help = examples(&["fault slow-disk raft-leader --sync 40ms"]))]
 pub struct SlowDisk {
-    /// Apiservers to target: a name such as apiserver-0, or raft-leader, raft-follower, quorum or apiservers
+    /// Apiserver name, such as `apiserver-0`. Also accepts `raft-leader`, `raft-follower`, `quorum` and `apiservers`
     #[serde(deserialize_with = "apiservers::deserialize")]
     #[arg(value_name = "VICTIM", value_parser = apiservers::parse)]
     of: Victim,

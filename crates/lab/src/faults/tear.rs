@@ -18,7 +18,7 @@ use super::victim::apiservers;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(transparent)]
 pub struct Tear {
-    /// Apiservers to target: a name such as apiserver-0, or raft-leader, raft-follower, quorum or apiservers
+    /// Apiserver name, such as `apiserver-0`. Also accepts `raft-leader`, `raft-follower`, `quorum` and `apiservers`
     #[serde(deserialize_with = "apiservers::deserialize")]
     #[arg(value_name = "VICTIM", value_parser = apiservers::parse)]
     victim: Victim,

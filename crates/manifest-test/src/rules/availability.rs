@@ -47,7 +47,8 @@ pub fn replicas(case: &Case<'_>) -> Option<Finding> {
 }
 
 /// The downside of a second pod.
-const SECOND_POD_TRADE_OFF: &str = "two pods serve side by side; if the app cannot do that, state `singleton: true`";
+const SECOND_POD_TRADE_OFF: &str =
+    "two pods serve side by side; if the app cannot do that, set `singleton: true` in squall.yaml";
 
 /// Returns the changes that give a workload a second pod. If a second pod may not be safe, the error gives the reason.
 pub fn second_pod(case: &Case<'_>) -> Result<Vec<Change>, &'static str> {

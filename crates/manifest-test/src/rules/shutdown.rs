@@ -48,7 +48,7 @@ pub fn pre_stop(case: &Case<'_>) -> Option<Finding> {
         return None;
     }
     let assumption = (!case.runs_real_program() && stated.is_none())
-        .then_some("the app stops accepting connections on SIGTERM; otherwise state `onSigterm: drain`");
+        .then_some("the app stops accepting connections on SIGTERM; otherwise set `onSigterm: drain` in squall.yaml");
     let pointer = case.in_container("/lifecycle/preStop");
     let finding = case.finding(Rule::PreStop, &pointer, "pods exit while nodes still send them requests", checks);
     let cause = if hook == PreStop::None { "no-hook" } else { "short-hook" };

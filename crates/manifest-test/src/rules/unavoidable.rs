@@ -60,7 +60,9 @@ fn role(case: &Case<'_>) -> Option<(Rule, String)> {
                 Singleton::Stated => "is stated to be a singleton",
                 Singleton::DataStore => "is a data store or a StatefulSet",
                 Singleton::Disk => "has a persistent volume",
-                Singleton::LocalState => "seems to keep state inside its pod (if not, state `singleton: false`)",
+                Singleton::LocalState => {
+                    "seems to keep state inside its pod (if not, set `singleton: false` in squall.yaml)"
+                }
                 Singleton::NoOverlap => "has a strategy that never runs two pods",
                 Singleton::NoLeaderElection => "writes to the Kubernetes API without leader election",
             };
