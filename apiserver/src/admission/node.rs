@@ -167,7 +167,7 @@ pub fn no_relationship(node: &str, resource: &ResourceRef) -> Error {
 const CLAIMS: &str = "persistentvolumeclaims";
 const VOLUMES: &str = "persistentvolumes";
 
-/// Returns whether a kubelet may read objects of this kind only when a pod on its node references them.
+/// Returns whether this kind is restricted: a kubelet may read only the objects that a pod on its node references.
 #[must_use]
 pub fn requires_pod_reference(kind: Kind) -> bool {
     matches!(kind, Kind::ConfigMap | Kind::Secret) || kind.info().plural == CLAIMS || is_volume(kind)

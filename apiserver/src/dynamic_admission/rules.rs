@@ -49,8 +49,8 @@ impl Matcher {
         self.resource_rules.is_empty()
     }
 
-    /// Returns the first of `versions` in which the rules match the object called `name`. `versions` must start with
-    /// the requested version.
+    /// Tries each of `versions` in order, and returns the first one for which the rules match. `name` is the name of
+    /// the object. `versions` must start with the requested version.
     pub fn matched_version<'v>(
         &self,
         request: &Request<'_>,

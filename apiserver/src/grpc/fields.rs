@@ -1,4 +1,4 @@
-//! Converts the fields that several requests of the objects service share.
+//! Converts the fields that are common to several gRPC requests for objects.
 
 use squall_api::Error;
 use squall_api::author::Election;

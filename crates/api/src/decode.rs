@@ -333,7 +333,8 @@ impl Walk {
                 let problem = match &*json {
                     Value::Null => return,
                     Value::String(text) => from_base64(text).err(),
-                    _ => Some("expected a base64 string".to_owned()),
+                    // Baselines of `squall test` store this message, so its wording must not change.
+                    _ => Some("bytes are a text in base64".to_owned()),
                 };
                 if let Some(problem) = problem {
                     self.mismatch.get_or_insert_with(|| DecodeError::Value(format!("{}: {problem}", dotted(path))));

@@ -293,8 +293,9 @@ fn validate_column(column: &CustomResourceColumnDefinition, path: &Path, errors:
 /// repeated recursive descent.
 pub(super) fn printer_path(text: &str) -> Result<jsonpath::Path, String> {
     if text.len() > MAX_PATH_BYTES || !jsonpath::is_simple(text) {
+        // Baselines of `squall test` store this message, so its wording must not change.
         return Err(format!(
-            "must consist of names, indexes, at most two \"*\", one \"..\" and one filter, and have at most \
+            "must be of names, indexes, at most two \"*\", one \"..\" and one filter, and have at most \
              {MAX_PATH_BYTES} bytes"
         ));
     }

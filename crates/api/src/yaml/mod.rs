@@ -19,8 +19,8 @@ pub use writer::write;
 /// The bound (2^53) below which an `f64` represents every integer exactly.
 const MAX_EXACT_INTEGER: f64 = 9_007_199_254_740_992.0;
 
-/// The maximum number of floats in a document that overflow an `f64`. Each such float is quoted, and the document is
-/// then parsed again.
+/// The maximum number of out-of-range floats in one document. Such a float overflows an `f64`. Each such float is
+/// quoted, and the document is then parsed again.
 const MAX_TOO_LARGE: usize = 100;
 
 /// The key whose value is merged into the mapping that contains it.
