@@ -28,7 +28,7 @@ pub struct ExploreArgs {
     /// time, and each file counts as one step of the test.
     #[arg(short, long, value_name = "PATH", value_delimiter = ',')]
     pub filename: Vec<PathBuf>,
-    /// Add a test step that runs a squall command, like 'scale deployment web --replicas=5'
+    /// Add a test step that runs a kubectl-style command, like 'scale deployment web --replicas=5'
     #[arg(long, value_name = "COMMAND")]
     pub then: Vec<String>,
     /// Run the controller with the permissions of this service account, as NAME or NAMESPACE/NAME
