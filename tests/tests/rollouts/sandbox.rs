@@ -118,7 +118,7 @@ fn write_executable(path: &Path, text: &str) {
 async fn landlock_confines_program_hooks_and_probes() {
     let cluster = Cluster::up(Kernel::LandlockOnly, &[]).await;
     let attempt =
-        |name: &str| format!("echo ran > {}; echo ran > $TMPDIR/{name}; true", cluster.outside(name).display());
+        |name: &str| format!("echo ran > {}; echo ran >> $TMPDIR/{name}; true", cluster.outside(name).display());
     let container = json!({
         "name": "main", "image": "process:/bin/sh", "args": ["-c", format!("{}; exec sleep 1000", attempt("program"))],
         "lifecycle": {"postStart": {"exec": {"command": ["sh", "-c", attempt("hook")]}}},
@@ -130,7 +130,8 @@ async fn landlock_confines_program_hooks_and_probes() {
     for name in ["program", "hook", "probe"] {
         assert!(!cluster.outside(name).exists(), "the {name} wrote outside the pod");
     }
-    assert_eq!(cluster.exec("writer", "cd $TMPDIR; cat hook probe").await.stdout, "ran\nran\n");
+    // The probe keeps running. It appends to its file, because a reader could see a truncated file.
+    assert_eq!(cluster.exec("writer", "cd $TMPDIR; cat hook; head -n 1 probe").await.stdout, "ran\nran\n");
     cluster.ctl.wait_for_text("get events", "The program is confined by Landlock").await.unwrap();
     cluster.down().await;
 }
