@@ -3,7 +3,7 @@
 //!
 //! The rules are those of client-go's `leaderelection`, so Squall and client-go candidates can compete for one Lease.
 
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::coordination::v1::{Lease, LeaseSpec};
@@ -205,7 +205,7 @@ impl Elector {
     /// Waits until the next renewal is due and returns the Lease duration to request. The idle period applies only
     /// after a confirmed renewal with the idle duration, and only while the leader stays idle.
     async fn next_renewal(&mut self, last: Option<&Lease>) -> Duration {
-        let next_tick = |period| tokio::time::sleep(until_next_tick(period, SystemTime::now()));
+        let next_tick = |period| tokio::time::sleep(until_next_tick(period, squall_platform::time::system_time()));
         let seconds = last.and_then(|lease| lease.spec.lease_duration_seconds);
         match self.idle.as_mut().filter(|idle| seconds == Some(lease_seconds(idle.duration))) {
             Some(idle) => tokio::select! {
@@ -266,7 +266,7 @@ mod tests {
             identity: "me".to_owned(),
             duration,
             retry: duration / 8,
-            clock: Timestamp::now,
+            clock: squall_platform::time::now,
         }
     }
 

@@ -6,8 +6,13 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::rt::TokioIo;
 use squall_api::Kind;
 use squall_api::discovery::v1::EndpointSlice;
+use squall_platform::is_simulated;
+use squall_platform::net::TcpStream;
+use squall_platform::task::Executor;
+use squall_server::grpc;
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint, Error as TransportError, Uri};
 use tower::Service as _;
 
@@ -134,12 +139,14 @@ pub fn over_tls(tls: ClientTlsConfig, link_port: Option<u16>) -> Connect {
     // With tonic's own connector, the connect timeout would cover only TCP.
     Arc::new(move |endpoint| {
         let endpoint = endpoint.tls_config(tls.clone())?;
-        let Some(port) = link_port else { return Ok(endpoint.connect_with_connector_lazy(tcp())) };
-        let linked = move |address: Uri| {
-            let connecting = with_port(address, port).map(|address| tcp().call(address));
-            async move { connecting.map_err(BoxError::from)?.await.map_err(BoxError::from) }
-        };
-        Ok(endpoint.connect_with_connector_lazy(tower::service_fn(linked)))
+        let connector = tower::service_fn(move |address: Uri| async move {
+            let address = match link_port {
+                Some(port) => with_port(address, port)?,
+                None => address,
+            };
+            connect(address).await.map(TokioIo::new)
+        });
+        Ok(endpoint.executor(Executor).connect_with_connector_lazy(connector))
     })
 }
 
@@ -152,11 +159,15 @@ fn with_port(address: Uri, port: u16) -> Result<Uri, http::Error> {
 
 type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
-fn tcp() -> HttpConnector {
+async fn connect(address: Uri) -> Result<TcpStream, BoxError> {
+    if is_simulated() {
+        return Ok(grpc::connect_tcp(address).await?);
+    }
+    // If a name has several addresses, this connector tries them concurrently.
     let mut connector = HttpConnector::new();
     connector.enforce_http(false);
     connector.set_nodelay(true);
-    connector
+    Ok(connector.call(address).await?.into_inner().into())
 }
 
 impl Client {

@@ -66,7 +66,7 @@ impl Recorder {
 
     /// Queues an event; drops it if the queue is full.
     pub fn record(&self, record: EventRecord) {
-        if let Err(error) = self.queue.try_send((record, self.host.clone(), Timestamp::now())) {
+        if let Err(error) = self.queue.try_send((record, self.host.clone(), squall_platform::time::now())) {
             tracing::debug!(%error, "dropped an event");
         }
     }

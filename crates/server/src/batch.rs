@@ -61,7 +61,7 @@ impl<I: Send + 'static, A: Send + 'static> Batcher<I, A> {
         if is_first {
             let batcher = self.clone();
             // Send from a separate task, so that cancelling this caller does not drop the other items.
-            tokio::spawn(async move {
+            squall_platform::task::spawn(async move {
                 // Yield so that other ready tasks can add their items.
                 tokio::task::yield_now().await;
                 let pending = std::mem::take(&mut *batcher.pending.lock());

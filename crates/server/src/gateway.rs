@@ -7,8 +7,8 @@
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 
+use squall_platform::net::TcpStream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 
 use crate::privileged_ports;
 
@@ -75,16 +75,16 @@ pub async fn confirm_connected(stream: &mut TcpStream) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use tokio::net::TcpListener;
+    use squall_platform::net::TcpListener;
 
     use super::*;
 
     #[tokio::test]
     async fn gateway_reads_target_and_confirms_connection() {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let gateway = Gateway::new(listener.local_addr().ok());
         let target: SocketAddr = "127.91.65.7:8080".parse().unwrap();
-        let serving = tokio::spawn(async move {
+        let serving = squall_platform::task::spawn(async move {
             let mut first = listener.accept().await.unwrap().0;
             let requested = destination(&mut first).await.unwrap();
             confirm_connected(&mut first).await.unwrap();

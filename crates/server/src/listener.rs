@@ -1,19 +1,20 @@
-//! Opens listening TCP sockets for servers.
+//! Opens a listening socket of the operating system, which can be handed to another process.
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};
+use std::time::Duration;
 
-/// The number of connections that may wait to be accepted. The kernel caps it at `net.core.somaxconn`.
-///
-/// The standard library's default is 128. When the queue is full, the kernel drops new connection attempts, and each
-/// client waits a second before it tries again. A burst from one client would then stall every other client.
-const BACKLOG: i32 = 4_096;
+use squall_platform::net::BACKLOG;
+
+/// The pause after a failed accept. The likely cause is running out of file descriptors, and an immediate retry would
+/// only spin the CPU.
+pub const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// Returns a non-blocking listener whose accept queue is long enough for bursts of connections.
 pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     let listener = TcpListener::bind(address)?;
     // On a socket that is already listening, this call only changes the backlog.
-    rustix::net::listen(&listener, BACKLOG)?;
+    rustix::net::listen(&listener, BACKLOG.cast_signed())?;
     listener.set_nonblocking(true)?;
     Ok(listener)
 }
@@ -21,7 +22,6 @@ pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
 #[cfg(test)]
 mod tests {
     use std::net::TcpStream;
-    use std::time::Duration;
 
     use super::*;
 

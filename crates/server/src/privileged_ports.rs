@@ -1,9 +1,9 @@
 //! Fallback ports for privileged ports, which unprivileged users cannot listen on.
 
 use std::io;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 
-use tokio::net::TcpStream;
+use squall_platform::net::{TcpSocket, TcpStream};
 
 /// The first unprivileged port (`ip_unprivileged_port_start` on Linux).
 const FIRST_UNPRIVILEGED: u16 = 1_024;
@@ -20,7 +20,7 @@ pub fn fallback(address: SocketAddr) -> Option<SocketAddr> {
 /// Returns whether this user is not permitted to listen on `address`.
 #[must_use]
 pub fn is_forbidden(address: SocketAddr) -> bool {
-    TcpListener::bind(address).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
+    TcpSocket::bind(address).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
 }
 
 /// Returns a message that says that `address` is served at `fallback` instead.
@@ -62,7 +62,7 @@ mod tests {
         assert!(connect(address).await.is_err(), "nothing is listening");
         let fallback = fallback(address).unwrap();
         assert_eq!(fallback.to_string(), "127.0.0.77:40081");
-        let listener = tokio::net::TcpListener::bind(fallback).await.unwrap();
+        let listener = squall_platform::net::TcpListener::bind(fallback).unwrap();
         assert_eq!(connect(address).await.unwrap().peer_addr().unwrap(), fallback);
         drop(listener);
         assert_eq!(super::fallback(SocketAddr::from(([127, 0, 0, 77], 8080))), None);

@@ -48,7 +48,7 @@ pub fn run(flags: &ProcessFlags, work: impl FnOnce(CancellationToken) -> Work) -
             traces.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
             ignore_sigxfsz()?;
             raise_soft_file_limit()?;
-            drop(tokio::spawn(huge_pages::enable_when_large()));
+            drop(squall_platform::task::spawn(huge_pages::enable_when_large()));
             let stopping = CancellationToken::new();
             let mut work = work(stopping.clone());
             tokio::select! {
@@ -58,10 +58,9 @@ pub fn run(flags: &ProcessFlags, work: impl FnOnce(CancellationToken) -> Work) -
                 }
                 () = shutdown_requested(flags.end_with_stdin) => tracing::info!("shutting down"),
             }
-            stopping.cancel();
-            let drained = tokio::time::timeout(SHUTDOWN_TIMEOUT, work).await;
+            let drained = drain(work, &stopping).await;
             traces.finish().await;
-            drained.unwrap_or_else(|_| Err(anyhow::anyhow!("graceful shutdown timed out after {SHUTDOWN_TIMEOUT:?}")))
+            drained
         });
         // A thread that blocks on standard input must not delay the shutdown.
         runtime.shutdown_background();
@@ -74,6 +73,13 @@ pub fn run(flags: &ProcessFlags, work: impl FnOnce(CancellationToken) -> Work) -
             ExitCode::FAILURE
         }
     }
+}
+
+/// Asks `work` to stop, and waits for it for a limited time.
+pub(crate) async fn drain(work: Work, stopping: &CancellationToken) -> anyhow::Result<()> {
+    stopping.cancel();
+    let drained = tokio::time::timeout(SHUTDOWN_TIMEOUT, work).await;
+    drained.unwrap_or_else(|_| Err(anyhow::anyhow!("graceful shutdown timed out after {SHUTDOWN_TIMEOUT:?}")))
 }
 
 /// Runs several futures until the first completes. Unlike `select!`, this polls only the future that was woken.

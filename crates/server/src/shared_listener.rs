@@ -7,6 +7,8 @@
 //! The first process opens the socket. Each later process receives it from a running process over a Unix socket, called
 //! the handover socket. The handover socket is passed along too, so any running process can serve the next one.
 
+#![expect(clippy::disallowed_types, reason = "only real processes hand over sockets")]
+
 use std::future::poll_fn;
 use std::io::{self, ErrorKind, IoSlice, IoSliceMut};
 use std::mem::MaybeUninit;
@@ -46,14 +48,14 @@ pub fn accept_shared(
     address: SocketAddr,
     handover: PathBuf,
     is_healthy: impl Fn() -> bool,
-) -> impl Stream<Item = io::Result<TcpStream>> {
+) -> impl Stream<Item = io::Result<squall_platform::net::TcpStream>> {
     let initial = (None::<SharedListener>, address, handover, is_healthy);
     stream::unfold(initial, async |(listener, address, handover, is_healthy)| {
         let listener = match listener {
             Some(listener) => listener,
             None => SharedListener::join(address, &handover).await,
         };
-        let accepted = listener.accept(&is_healthy).await;
+        let accepted = listener.accept(&is_healthy).await.map(Into::into);
         Some((accepted, (Some(listener), address, handover, is_healthy)))
     })
 }

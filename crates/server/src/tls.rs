@@ -8,7 +8,7 @@ use std::{fs, io};
 use crate::flags::TlsFlags;
 pub use crate::trust::{CertificateListVerifier, InsecureVerifier};
 use anyhow::Context;
-use tokio::net::TcpStream;
+use squall_platform::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 pub use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::pki_types::pem::PemObject;

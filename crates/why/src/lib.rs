@@ -146,7 +146,7 @@ impl Display for Explanation {
 /// # Errors
 /// If the related objects cannot be read.
 pub async fn explain(client: &Client, object: &Object) -> Result<Option<Explanation>, Error> {
-    explain_at(client, object, Timestamp::now()).await
+    explain_at(client, object, squall_platform::time::now()).await
 }
 
 /// Explains what an object was waiting for at the time `now`. The client must read the cluster as of that time.

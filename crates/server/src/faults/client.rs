@@ -1,21 +1,18 @@
 //! A client that injects faults into a process and heals them.
 
-use std::fs::File;
-use std::os::fd::AsRawFd;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
-use hyper_util::rt::TokioIo;
+use squall_platform::net::UnixStream;
 use squall_proto::squall::faults::v1::faults_client::FaultsClient;
 use squall_proto::squall::faults::v1::{Fault, HealRequest, InForce, InjectRequest, ListRequest, Receipt};
-use tokio::net::UnixStream;
 use tokio_stream::StreamExt;
-use tonic::transport::{Channel, Endpoint, Uri};
+use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Response, Status};
 
 use crate::faults::taps::{Askers, Steps, TapHandle};
+use crate::grpc;
 
 /// The request timeout. A process that does not respond in time is probably frozen.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -43,21 +40,13 @@ pub struct FaultClient {
 impl FaultClient {
     /// Creates a client for the process that listens on `socket` in `dir`.
     pub fn of(dir: &Path, socket: &str) -> anyhow::Result<Self> {
-        // Connect through the directory's file descriptor, because socket paths have a length limit.
-        let dir = File::open(dir).with_context(|| format!("opening {}", dir.display()))?;
-        let dir = Arc::new(dir);
+        let dir = dir.canonicalize().with_context(|| format!("opening {}", dir.display()))?;
         let socket = socket.to_owned();
         // The address is a placeholder: the connector ignores it.
-        let channel = Endpoint::from_static("http://faults").timeout(TIMEOUT).connect_with_connector_lazy(
-            tower::service_fn(move |_: Uri| {
-                let dir = dir.clone();
-                let socket = socket.clone();
-                async move {
-                    let path = PathBuf::from(format!("/proc/self/fd/{}", dir.as_raw_fd())).join(socket);
-                    UnixStream::connect(path).await.map(TokioIo::new)
-                }
-            }),
-        );
+        let channel = grpc::channel(Endpoint::from_static("http://faults").timeout(TIMEOUT), move |_| {
+            let (dir, socket) = (dir.clone(), socket.clone());
+            async move { UnixStream::connect_in(&dir, &socket).await }
+        });
         Ok(Self { client: FaultsClient::new(channel) })
     }
 

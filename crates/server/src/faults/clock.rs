@@ -8,7 +8,7 @@ use crate::faults::registry::process;
 /// Returns the current time, as this process sees it.
 #[must_use]
 pub fn now() -> Timestamp {
-    let true_now = Timestamp::now();
+    let true_now = squall_platform::time::now();
     let skewed = process().find(
         |what| match what {
             What::Clock(clock) => Some(clock.skew_ms),

@@ -3,6 +3,8 @@
 
 use std::sync::OnceLock;
 
+use squall_platform::process::ProcessLocal;
+
 /// A safety mechanism that can be disabled. Each variant describes how the process behaves without the mechanism.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mutant {
@@ -118,7 +120,7 @@ impl Mutant {
 }
 
 /// The mutant that this process runs, if any.
-static ACTIVE: OnceLock<Mutant> = OnceLock::new();
+static ACTIVE: ProcessLocal<OnceLock<Mutant>> = ProcessLocal::new(OnceLock::new);
 
 /// Returns the mutant with this name. Fails for an unknown name, and in a release build.
 pub fn find(name: &str) -> Result<Mutant, String> {

@@ -2,10 +2,11 @@
 //! apply to it.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, LazyLock};
 
 use parking_lot::{Mutex, MutexGuard};
+use squall_platform::process::ProcessLocal;
 use tokio::sync::watch;
 
 use crate::faults::service::Target;
@@ -46,7 +47,7 @@ impl<T> FaultMatch<T> {
 /// Returns the fault registry of this process.
 #[must_use]
 pub fn process() -> Arc<FaultRegistry> {
-    static REGISTRY: LazyLock<Arc<FaultRegistry>> = LazyLock::new(|| {
+    static REGISTRY: ProcessLocal<Arc<FaultRegistry>> = ProcessLocal::new(|| {
         let entries = Mutex::default();
         let active_count = AtomicUsize::new(0);
         let updates = watch::Sender::new(0);
@@ -164,12 +165,12 @@ mod tests {
         assert_eq!(delay(&registry, "Pod", "default/a").unwrap().value, Duration::MAX);
         assert!(delay(&registry, "Node", "a").is_none());
         registry.inject(fault("late", What::Clock(ClockFault { skew_ms: 3_600_000 }))).unwrap();
-        assert!(clock::now() > jiff::Timestamp::now());
+        assert!(clock::now() > squall_platform::time::now());
         assert!(registry.inject(fault("cut", What::Link(LinkFault::default()))).is_err());
         assert_eq!(registry.list().len(), 4);
         for (name, count) in [("slow", 1), ("slower", 1), ("late", 1), ("held", 0)] {
             assert_eq!(registry.heal(name).unwrap().count, count, "{name}");
         }
-        assert!(registry.heal("held").is_none() && clock::now() <= jiff::Timestamp::now());
+        assert!(registry.heal("held").is_none() && clock::now() <= squall_platform::time::now());
     }
 }

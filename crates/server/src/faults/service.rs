@@ -5,15 +5,17 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use futures_util::stream::BoxStream;
+use squall_platform::net::UnixListener;
+use squall_platform::task;
 use squall_proto::squall::faults::v1::faults_server::{Faults, FaultsServer};
 use squall_proto::squall::faults::v1::{
     Fault, HealReply, HealRequest, InForce, InjectReply, InjectRequest, ListReply, ListRequest, Receipt, Step, TapOrder,
 };
-use tokio::net::UnixListener;
-use tokio_stream::wrappers::UnixListenerStream;
+use tonic::service::Routes;
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::faults::taps;
+use crate::grpc;
 
 /// Something that faults can be injected into: a process, or the network links between a cluster's processes.
 pub trait Target: Send + Sync + 'static {
@@ -59,19 +61,7 @@ impl Faults for Service {
 
 /// Accepts faults for a target on a socket, until the current runtime shuts down.
 pub fn serve(socket: &Path, target: Arc<dyn Target>) -> anyhow::Result<()> {
-    // A killed process leaves its socket behind.
-    match std::fs::remove_file(socket) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            return Err(error).context("removing an old socket");
-        }
-        _ => {}
-    }
     let listener = UnixListener::bind(socket).with_context(|| format!("listening on {}", socket.display()))?;
-    let server = tonic::transport::Server::builder().add_service(FaultsServer::new(Service(target)));
-    tokio::spawn(async move {
-        if let Err(error) = server.serve_with_incoming(UnixListenerStream::new(listener)).await {
-            tracing::error!(%error, "the faults service stopped");
-        }
-    });
+    task::spawn(grpc::serve_unix(listener, Routes::new(FaultsServer::new(Service(target)))));
     Ok(())
 }

@@ -7,11 +7,13 @@
 //! When a tap's stream ends, every waiting step continues.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, LazyLock};
 
 use futures_util::stream::{BoxStream, Stream, StreamExt};
 use parking_lot::Mutex;
+use squall_platform::process::ProcessLocal;
+use squall_platform::task;
 use squall_proto::squall::faults::v1::tap_order::Order;
 use squall_proto::squall::faults::v1::{Ruling, TapOrder};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -74,7 +76,7 @@ struct Taps {
     next_id: AtomicU64,
 }
 
-static TAPS: LazyLock<Taps> = LazyLock::new(|| Taps {
+static TAPS: ProcessLocal<Taps> = ProcessLocal::new(|| Taps {
     open: Mutex::default(),
     is_any_open: AtomicBool::new(false),
     watch_rechecks: watch::Sender::new(()),
@@ -123,7 +125,7 @@ pub(super) async fn open(
     let (steps, receiver) = mpsc::channel(QUEUE_CAPACITY);
     let tap = Arc::new(Tap { filter, steps, waiting: Mutex::new(Some(HashMap::new())) });
     update_open_taps(|open| open.push(tap.clone()));
-    tokio::spawn(async move {
+    task::spawn(async move {
         while let Ok(Some(TapOrder { order: message })) = messages.message().await {
             match message {
                 Some(Order::Ruling(ruling)) => tap.apply_ruling(ruling),

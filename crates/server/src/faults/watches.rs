@@ -1,6 +1,8 @@
 //! Watch faults, which delay events or hold them back until the fault is healed.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use squall_platform::time::Instant;
 
 use crate::faults::registry::{FaultMatch, FaultRegistry, process};
 use crate::faults::{WatchFault, What};

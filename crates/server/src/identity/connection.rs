@@ -8,8 +8,9 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_util::{Stream, StreamExt, stream};
+use squall_platform::net::{TcpListener, TcpStream};
+use squall_platform::task;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{TcpListener, TcpStream};
 use tokio::time::Sleep;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
@@ -18,11 +19,10 @@ use tonic::transport::server::Connected;
 
 use super::Caller;
 use super::slots::{Closed, Limits, Slot, Slots};
+use crate::listener::ACCEPT_RETRY_DELAY;
 
 /// The timeout of a TLS handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// The pause after a failed accept.
-const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(20);
 /// The timeout for the start of a client's first request.
 const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long an anonymous caller may keep a connection open. Long-lived callers authenticate, at least with a token.
@@ -54,7 +54,6 @@ pub fn accepted(listener: TcpListener) -> impl Stream<Item = io::Result<TcpStrea
     stream::unfold(listener, async |listener| {
         let accepted = listener.accept().await;
         if accepted.is_err() {
-            // The likely cause is running out of file descriptors, and an immediate retry would only spin the CPU.
             tokio::time::sleep(ACCEPT_RETRY_DELAY).await;
         }
         Some((accepted.map(|(stream, _)| stream), listener))
@@ -79,7 +78,7 @@ pub fn incoming(
                 let stream = accepted?;
                 let Some((slot, closed)) = slot else { return Err(io::ErrorKind::ConnectionAborted.into()) };
                 // Run the handshake in its own task, because its signature operation takes significant CPU time.
-                let handshake = tokio::spawn(async move {
+                let handshake = task::spawn(async move {
                     let _slot = slot;
                     tokio::select! {
                         connection = perform_handshake(acceptor, stream, slots) => connection,

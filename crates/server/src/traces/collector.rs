@@ -19,8 +19,8 @@ use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::error::{OTelSdkError, OTelSdkResult};
 use opentelemetry_sdk::trace::{SpanData, SpanExporter};
 use prost::Message;
+use squall_platform::net::TcpStream;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity};
 
@@ -164,7 +164,7 @@ impl Target {
 
     async fn post(&self, body: Bytes) -> Result<(), Failure> {
         let transient = |error: std::io::Error| Failure::Transient(error.to_string());
-        let stream = TcpStream::connect((self.host.as_str(), self.port)).await.map_err(transient)?;
+        let stream = TcpStream::connect_to_host(&self.host, self.port).await.map_err(transient)?;
         match &self.tls {
             Some(tls) => self.send(tls.handshake(stream, &self.host).await.map_err(transient)?, body).await,
             None => self.send(stream, body).await,
@@ -204,8 +204,8 @@ mod tests {
     use opentelemetry::InstrumentationScope;
     use opentelemetry::trace::{SpanContext, SpanId, SpanKind, Status};
     use opentelemetry_sdk::trace::{SpanEvents, SpanLinks};
+    use squall_platform::net::TcpListener;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    use tokio::net::TcpListener;
 
     use super::*;
 
@@ -245,7 +245,7 @@ mod tests {
 
     #[tokio::test]
     async fn export_retries_transient_failures_only() {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let variables = [
             ("OTEL_EXPORTER_OTLP_ENDPOINT", format!("http://{}", listener.local_addr().unwrap())),
             ("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf".to_owned()),

@@ -8,6 +8,8 @@
 //! No trace context is propagated between processes. Instead, the trace ID is derived from the request ID, which every
 //! apiserver already sees. Each span ID is derived from the trace ID.
 
+#![expect(clippy::disallowed_methods, reason = "only real processes export traces")]
+
 mod collector;
 mod environment;
 mod hop;

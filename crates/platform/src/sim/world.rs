@@ -1,0 +1,82 @@
+//! The state that all processes of a simulation share: the calendar, and the programs that can be started.
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use tokio::time::Instant;
+
+use super::process::Main;
+
+/// The date at which every simulation starts: midnight on 1 January 2026, UTC.
+pub const START: Timestamp = Timestamp::constant(1_767_225_600, 0);
+
+/// Returns the entry point of the program with a given name.
+pub type Programs = fn(&str) -> Option<Main>;
+
+#[derive(Clone, Copy)]
+struct World {
+    programs: Programs,
+    started: Instant,
+    /// The time since [`START`] that [`now`] returned last.
+    last_reading: Duration,
+    last_process_id: u32,
+}
+
+thread_local! {
+    static WORLD: Cell<Option<World>> = const { Cell::new(None) };
+}
+
+/// Runs `main` as the first process of a simulation on this thread. The simulation ends when `main` returns.
+///
+/// This function seeds only `fastrand`. The order of hash maps and of `select!` branches comes from `getrandom`, and
+/// from a counter in tokio. For a run that repeats exactly, also seed `getrandom`, and use a new thread of a new
+/// operating system process.
+///
+/// # Errors
+/// If the runtime cannot be created.
+#[cfg(any(test, feature = "simulation"))]
+pub fn run<T>(seed: u64, programs: Programs, main: impl Future<Output = T>) -> std::io::Result<T> {
+    use super::{Command, Owned, Process};
+
+    fastrand::seed(seed);
+    let mut builder = tokio::runtime::Builder::new_current_thread();
+    let runtime = builder.enable_time().start_paused(true).build_local(tokio::runtime::LocalOptions::default())?;
+    let result = runtime.block_on(async {
+        WORLD.set(Some(World { programs, started: Instant::now(), last_reading: Duration::ZERO, last_process_id: 0 }));
+        let first = Process::new(Command::new("init"));
+        let result = Owned::by(first.clone(), Box::pin(main)).await;
+        first.kill();
+        result
+    });
+    // Destructors still run in the simulation.
+    drop(runtime);
+    WORLD.set(None);
+    Ok(result)
+}
+
+/// Returns whether this thread runs a simulation.
+#[must_use]
+pub fn is_simulated() -> bool {
+    WORLD.get().is_some()
+}
+
+/// Returns the virtual date and time, or `None` outside a simulation. No two readings are equal, as with a real clock
+/// of nanosecond resolution. The names of Events rely on that.
+pub(crate) fn now() -> Option<Timestamp> {
+    let world = WORLD.get()?;
+    let reading = world.started.elapsed().max(world.last_reading.saturating_add(Duration::from_nanos(1)));
+    WORLD.set(Some(World { last_reading: reading, ..world }));
+    Some(START.checked_add(reading).unwrap_or(Timestamp::MAX))
+}
+
+pub(super) fn find_program(name: &str) -> Option<Main> {
+    (WORLD.get()?.programs)(name)
+}
+
+pub(super) fn next_process_id() -> u32 {
+    let Some(world) = WORLD.get() else { return 0 };
+    let id = world.last_process_id.wrapping_add(1);
+    WORLD.set(Some(World { last_process_id: id, ..world }));
+    id
+}

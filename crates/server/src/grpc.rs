@@ -1,0 +1,99 @@
+//! gRPC servers and channels whose tasks belong to the calling process. The server of tonic spawns tasks directly with
+//! tokio, so they would outlive a simulated process.
+
+use std::io;
+use std::pin::pin;
+
+use futures_util::{Stream, StreamExt, stream};
+use hyper::body::Incoming;
+use hyper::server::conn::http2;
+use hyper::service::service_fn;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use squall_platform::net::{TcpStream, UnixListener};
+use squall_platform::task::{Executor, JoinSet};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tonic::service::Routes;
+use tonic::transport::server::Connected;
+use tonic::transport::{Channel, Endpoint, Uri};
+use tower::ServiceExt;
+
+use crate::identity::{Caller, Connection};
+use crate::listener::ACCEPT_RETRY_DELAY;
+
+/// Returns a channel that opens its connections with `connect`. It connects on first use, and again after a failure.
+pub fn channel<S, F>(endpoint: Endpoint, connect: impl Fn(Uri) -> F + Send + 'static) -> Channel
+where
+    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    F: Future<Output = io::Result<S>> + Send + 'static,
+{
+    let connector = tower::service_fn(move |uri| {
+        let connecting = connect(uri);
+        async move { connecting.await.map(TokioIo::new) }
+    });
+    endpoint.executor(Executor).connect_with_connector_lazy(connector)
+}
+
+/// Connects to the host and port of a URI. The default port is 443.
+///
+/// # Errors
+/// If the host cannot be resolved, or does not accept the connection.
+pub async fn connect_tcp(uri: Uri) -> io::Result<TcpStream> {
+    let stream = TcpStream::connect_to_host(uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(443)).await?;
+    stream.set_nodelay(true)?;
+    Ok(stream)
+}
+
+/// Serves TLS connections until `incoming` ends. Each request has its [`Caller`] as an extension. Dropping the future
+/// closes the connections.
+pub async fn serve_tls(incoming: impl Stream<Item = io::Result<Connection>>, routes: Routes) {
+    serve(incoming, routes, |connection| Some(connection.connect_info())).await;
+}
+
+/// Serves a Unix socket. Dropping the future closes the connections.
+pub async fn serve_unix(listener: UnixListener, routes: Routes) {
+    let incoming = stream::unfold(listener, async |listener| {
+        let accepted = listener.accept().await;
+        if accepted.is_err() {
+            tokio::time::sleep(ACCEPT_RETRY_DELAY).await;
+        }
+        Some((accepted, listener))
+    });
+    serve(incoming, routes, |_| None).await;
+}
+
+async fn serve<C>(incoming: impl Stream<Item = io::Result<C>>, routes: Routes, identify: fn(&C) -> Option<Caller>)
+where
+    C: AsyncRead + AsyncWrite + Unpin + Send + 'static,
+{
+    let routes = routes.prepare();
+    let mut incoming = pin!(incoming);
+    let mut connections = JoinSet::new();
+    loop {
+        tokio::select! {
+            next = incoming.next() => match next {
+                Some(Ok(connection)) => {
+                    let caller = identify(&connection);
+                    connections.spawn(serve_connection(connection, routes.clone(), caller));
+                }
+                Some(Err(error)) => tracing::debug!(%error, "failed to accept a connection"),
+                None => return,
+            },
+            Some(_) = connections.join_next() => {}
+        }
+    }
+}
+
+async fn serve_connection(connection: impl AsyncRead + AsyncWrite + Unpin, routes: Routes, caller: Option<Caller>) {
+    let service = service_fn(move |mut request: http::Request<Incoming>| {
+        if let Some(caller) = &caller {
+            request.extensions_mut().insert(caller.clone());
+        }
+        routes.clone().oneshot(request)
+    });
+    let mut server = http2::Builder::new(Executor);
+    // Each pod may have long calls open, such as a hook or a log stream.
+    server.timer(TokioTimer::new()).max_concurrent_streams(None);
+    if let Err(error) = server.serve_connection(TokioIo::new(connection), service).await {
+        tracing::debug!(%error, "a connection failed");
+    }
+}
