@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use clap::Parser;
+use futures_util::future::LocalBoxFuture;
 use squall_server::flags::{ControllerManagerFlags, ProcessFlags};
 
 use crate::manager::run;
@@ -22,4 +23,10 @@ struct Arguments {
 pub fn main() -> ExitCode {
     let arguments = Arguments::parse();
     squall_server::run(&arguments.process, |stopping| run(arguments.manager, stopping))
+}
+
+/// Runs the controller-manager as a simulated process, and returns its exit code.
+#[must_use]
+pub fn simulated() -> LocalBoxFuture<'static, u8> {
+    squall_server::simulate(|arguments: Arguments, stopping| run(arguments.manager, stopping))
 }

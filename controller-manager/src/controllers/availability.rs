@@ -5,13 +5,14 @@
 //! observes. It uses the node's timestamp only for transitions that happened before the controller started.
 
 use std::collections::HashMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use parking_lot::Mutex;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::pod_condition;
 use squall_api::metav1::v1::Time;
+use squall_platform::time::Instant;
 use squall_server::faults::mutants::Mutant;
 
 use crate::runtime::Key;

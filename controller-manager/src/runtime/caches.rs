@@ -57,6 +57,12 @@ impl ObjectChange {
     pub fn latest(&self) -> Option<&ObjectMeta> {
         self.new.as_deref().or(self.old.as_deref())
     }
+
+    /// Returns whether this is an update of a Lease that leaves its identity, owners and deletion state as they were.
+    fn is_lease_renewal(&self) -> bool {
+        let (CachedKind::Lease, Some(old), Some(new)) = (self.kind, &self.old, &self.new) else { return false };
+        old.uid == new.uid && old.owner_references == new.owner_references && new.deletion_timestamp.is_none()
+    }
 }
 
 macro_rules! caches {
@@ -278,7 +284,7 @@ caches! {
 }
 
 impl Caches {
-    /// Subscribes to future changes.
+    /// Subscribes to future changes, except for the renewals of Leases.
     #[must_use]
     pub fn changes(&self) -> broadcast::Receiver<ObjectChange> {
         self.changes.subscribe()
@@ -308,8 +314,11 @@ impl Caches {
                 change.new.as_ref().map(|new| new.meta()),
             );
             let change = ObjectChange { kind, old: meta(change.old), new: meta(change.new) };
-            // Sending fails if no controller is subscribed, which is normal on a standby replica.
-            drop(self.changes.send(change));
+            // Renewals are the only changes in an idle cluster. No controller reacts to one, but each would be woken.
+            if !change.is_lease_renewal() {
+                // Sending fails if no controller is subscribed, which is normal on a standby replica.
+                drop(self.changes.send(change));
+            }
         };
         cache.follow(client.clone(), Selection::all(kind.kind()), publish).await
     }
@@ -326,6 +335,20 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+
+    #[test]
+    fn lease_changes_that_the_garbage_collector_needs_are_not_renewals() {
+        let lease = |metadata: Value| {
+            Some(SharedMeta(Arc::new(serde_json::from_value::<Lease>(json!({"metadata": metadata})).unwrap())))
+        };
+        let is_renewal =
+            |new| ObjectChange { kind: CachedKind::Lease, old: lease(json!({"uid": "a"})), new }.is_lease_renewal();
+        assert!(is_renewal(lease(json!({"uid": "a", "resourceVersion": "2"}))));
+        assert!(!is_renewal(None));
+        assert!(!is_renewal(lease(json!({"uid": "b"}))));
+        assert!(!is_renewal(lease(json!({"uid": "a", "ownerReferences": [{"uid": "c"}]}))));
+        assert!(!is_renewal(lease(json!({"uid": "a", "deletionTimestamp": "2025-01-01T00:00:00Z"}))));
+    }
 
     #[test]
     fn cached_pod_keeps_controller_fields_and_full_status() {

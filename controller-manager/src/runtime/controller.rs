@@ -11,10 +11,10 @@ use squall_api::Kind;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_client::events::Recorder;
 use squall_client::{Client, Error, Reason, Shown};
+use squall_platform::task::JoinSet;
+use squall_platform::time::Instant;
 use squall_server::faults::mutants::Mutant;
 use tokio::sync::broadcast::error::RecvError;
-use tokio::task::JoinSet;
-use tokio::time::Instant;
 
 use super::action::{Action, Plan};
 use super::caches::{CachedKind, Caches, ObjectChange};
@@ -253,6 +253,8 @@ impl ObjectChange {
 mod tests {
     use super::*;
     use squall_api::core::v1::Pod;
+    use squall_client::Connect;
+    use squall_server::grpc;
 
     /// A controller that asserts that the cache contains the pod that it wrote.
     struct Counting;
@@ -283,9 +285,8 @@ mod tests {
     /// objects twice.
     #[tokio::test(start_paused = true)]
     async fn reconcile_waits_until_cache_contains_last_write() {
-        let client =
-            Client::connect(&["http://127.0.0.1:1".to_owned()], Arc::new(|endpoint| Ok(endpoint.connect_lazy())))
-                .unwrap();
+        let connect: Connect = Arc::new(|endpoint| Ok(grpc::channel(endpoint, grpc::connect_tcp)));
+        let client = Client::connect(&["http://127.0.0.1:1".to_owned()], connect).unwrap();
         let (recorder, _) = Recorder::new(client.clone(), "counting", "");
         let caches = Caches::new();
         let runner = Runner {

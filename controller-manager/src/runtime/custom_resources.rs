@@ -8,8 +8,8 @@ use squall_api::Kind;
 use squall_api::apiextensions::v1::CustomResourceDefinition;
 use squall_api::kinds::{CustomKind, CustomName, Meta, has_condition};
 use squall_client::{Cache, Client, Error};
+use squall_platform::task::{AbortHandle, JoinSet};
 use tokio::sync::broadcast::error::RecvError;
-use tokio::task::{AbortHandle, JoinSet};
 
 use super::caches::{CachedKind, Caches};
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
 use squall_api::timing::later;
+use squall_platform::time::Instant;
 use tokio::sync::Notify;
-use tokio::time::Instant;
 
 /// Backoff after the first failure (Kubernetes: 5 ms, doubled each time).
 const INITIAL_BACKOFF: Duration = Duration::from_millis(5);

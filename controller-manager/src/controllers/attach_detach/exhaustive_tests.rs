@@ -2,7 +2,8 @@
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
-use std::time::Instant;
+
+use squall_platform::time::Instant;
 
 use super::fixtures::{FORCE_DETACH_TIMEOUT, NODES, Step, Write, observed, steps, volume_node};
 use super::plan::{VolumeWaits, plan};

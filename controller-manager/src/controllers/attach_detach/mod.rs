@@ -18,13 +18,14 @@ mod plan;
 mod tests;
 
 use std::collections::{BTreeSet, HashMap};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use squall_api::Kind;
 use squall_api::core::v1::PersistentVolumeClaim;
 use squall_api::kinds::{Meta, OneKind};
+use squall_platform::time::Instant;
 use squall_server::Timing;
 
 use super::persistent_volume::volume::Volume;

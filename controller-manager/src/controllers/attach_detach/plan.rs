@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::json;
 use squall_api::Object;
@@ -10,6 +10,7 @@ use squall_api::attachment::name_of;
 use squall_api::core::v1::{AttachedVolume, Pod};
 use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::kinds::Meta;
+use squall_platform::time::Instant;
 use squall_server::faults::mutants::Mutant;
 
 use super::objects::{attachment_name, is_listed_as_attached, schema_defined};

@@ -1,9 +1,9 @@
 //! Tests the attach and detach plans for individual cases.
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use serde_json::json;
+use squall_platform::time::Instant;
 
 use super::fixtures::{FORCE_DETACH_TIMEOUT, Step, Write, observed, steps, volume_node};
 use super::plan::{OUT_OF_SERVICE, VolumeWaits, plan};

@@ -2,10 +2,11 @@
 //! may reject too. Each successive failed pod is therefore kept longer.
 
 use std::collections::HashMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use squall_api::core::v1::Pod;
+use squall_platform::time::Instant;
 use squall_server::Timing;
 
 use super::pod;

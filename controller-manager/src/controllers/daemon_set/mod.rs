@@ -21,7 +21,7 @@ mod traces;
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::apps::v1::{ControllerRevision, DaemonSet};
@@ -30,6 +30,7 @@ use squall_api::kinds::OneKind;
 use squall_api::labels::Selector;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, meta};
+use squall_platform::time::Instant;
 use squall_server::Timing;
 use squall_server::faults::mutants::Mutant;
 

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -11,6 +11,7 @@ use squall_api::apps::v1::{ControllerRevision, DaemonSet};
 use squall_api::core::v1::{Node, Pod, PodCondition};
 use squall_api::kinds::{OneKind, is_pod_ready};
 use squall_api::metav1::v1::Time;
+use squall_platform::time::Instant;
 use squall_server::Timing;
 
 use super::backoff::FailureBackoff;

@@ -2,9 +2,10 @@
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use squall_api::core::v1::Node;
+use squall_platform::time::Instant;
 use squall_server::Timing;
 
 const ZONE: &str = "topology.kubernetes.io/zone";

@@ -3,12 +3,13 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use squall_api::core::v1::{Node, Pod, PodCondition};
 use squall_api::kinds::{is_pod_terminal, set_pod_condition};
+use squall_platform::time::Instant;
 use squall_server::Timing;
 
 use crate::runtime::{Action, Caches, Controller, Key, ObjectChange, Plan};
