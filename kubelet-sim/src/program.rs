@@ -4,8 +4,13 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use anyhow::bail;
 use clap::{Parser, Subcommand};
+use futures_util::future::LocalBoxFuture;
+use squall_platform::process::resolve;
+use squall_server::Work;
 use squall_server::flags::{KubeletFlags, ProcessFlags, RuntimeFlags};
+use tokio_util::sync::CancellationToken;
 
 use crate::agent::run_agent;
 use crate::catalog::Catalog;
@@ -53,14 +58,29 @@ enum Role {
 #[must_use]
 pub fn main() -> ExitCode {
     match Arguments::parse().role {
-        Role::Agent { agent, process } => squall_server::run(&process, |stopping| match agent.nodes.clone() {
-            Some(nodes) => run_multi_node(agent, nodes.0, stopping),
-            None => run_agent(agent, stopping),
-        }),
+        Role::Agent { agent, process } => squall_server::run(&process, |stopping| run_kubelet(agent, stopping)),
         Role::Runtime { runtime, process } => squall_server::run(&process, |stopping| run_runtime(runtime, stopping)),
         Role::CheckImages { file } => exit_code(Catalog::load(Some(&file)).map(drop)),
         Role::Supervisor => exit_code(squall_sandbox::run_supervisor()),
         Role::Enter => exit_code(squall_sandbox::enter()),
+    }
+}
+
+/// Like [`main`], for a simulated process.
+#[must_use]
+pub fn simulated() -> LocalBoxFuture<'static, u8> {
+    squall_server::simulate(|arguments: Arguments, stopping| match arguments.role {
+        Role::Agent { agent, .. } => run_kubelet(agent, stopping),
+        Role::Runtime { runtime, .. } => run_runtime(runtime, stopping),
+        Role::CheckImages { file } => Box::pin(async move { Catalog::load(Some(&resolve(file))).map(drop) }),
+        Role::Supervisor | Role::Enter => Box::pin(async { bail!("the sandbox cannot run in a simulation") }),
+    })
+}
+
+fn run_kubelet(flags: KubeletFlags, stopping: CancellationToken) -> Work {
+    match flags.nodes.clone() {
+        Some(nodes) => run_multi_node(flags, nodes.0, stopping),
+        None => run_agent(flags, stopping),
     }
 }
 

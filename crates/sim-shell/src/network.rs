@@ -4,8 +4,8 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use squall_platform::net::TcpStream;
 use squall_proto::squall::cri::v1 as cri;
-use tokio::net::TcpStream;
 
 /// The network of a pod: name resolution and TCP connections inside the cluster.
 pub trait PodNetwork: Send + Sync {

@@ -3,12 +3,13 @@
 use std::net::{IpAddr, SocketAddr};
 
 use bytes::Bytes;
+use squall_platform::net::TcpStream;
+use squall_platform::task;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::node::v1 as proto;
 use squall_proto::squall::node::v1::forward_input::Input;
 use squall_server::privileged_ports;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
@@ -40,7 +41,7 @@ pub fn relay(
     mut input: Streaming<proto::ForwardInput>,
 ) -> ReceiverStream<Result<proto::ForwardOutput, Status>> {
     let (output, chunks) = mpsc::channel(MAX_BUFFERED_CHUNKS);
-    tokio::spawn(async move {
+    task::spawn(async move {
         let (mut reader, mut writer) = connection.into_split();
         let writing = async {
             while let Ok(Some(proto::ForwardInput { input: Some(Input::Data(bytes)) })) = input.message().await {

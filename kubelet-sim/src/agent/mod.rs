@@ -28,7 +28,6 @@ pub(crate) mod volumes;
 mod worker;
 
 use std::sync::Arc;
-use std::time::SystemTime;
 
 use anyhow::{Context, bail};
 use parking_lot::Mutex;
@@ -36,6 +35,7 @@ use squall_api::Kind;
 use squall_api::timing::later;
 use squall_client::events::Recorder;
 use squall_client::{Cache, Client, Gate, Selection, over_tls};
+use squall_platform::time;
 use squall_server::faults::wait_for_delivery;
 use squall_server::flags::KubeletFlags;
 use squall_server::{Timing, Work, tls, until_next_tick};
@@ -87,7 +87,7 @@ async fn run(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Result
             recorder: recorder.clone(),
             timing,
             nodes: nodes.clone(),
-            next_heartbeat: later(Instant::now(), until_next_tick(timing.node_renew, SystemTime::now())),
+            next_heartbeat: later(Instant::now(), until_next_tick(timing.node_renew, time::system_time())),
             volumes: volumes.clone(),
         },
         context: WorkerContext {

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use squall_api::core::v1::Pod;
 use squall_client::Change;
+use squall_platform::task::JoinHandle;
 use squall_proto::squall::cri::v1 as cri;
 use squall_server::faults::mutants::Mutant;
-use tokio::task::JoinHandle;
 
 use super::admission::{Rejection, rejection};
 use super::bound_pods::{BoundPods, ChangeReceiver};
@@ -53,6 +53,8 @@ impl PodWorkers {
             // Subscribe to events before reading the state, so a concurrent change is seen twice instead of being
             // missed.
             let (events, state) = Box::pin(self.connect()).await;
+            // A runtime that has restarted needs the Service routing table again.
+            bound_pods.changed.notify_one();
             self.context.link.wait_until_up().await;
             self.adopt(&bound_pods.pods.group(&self.node), state.containers).await;
             self.serve(events, &mut changes).await;

@@ -7,11 +7,11 @@ use std::task::{Context, Poll};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use hyper::http::{Request, Response};
-use hyper_util::rt::TokioIo;
+use squall_platform::net::UnixStream;
 use squall_proto::squall::cri::v1::runtime_client::RuntimeClient;
-use tokio::net::UnixStream;
+use squall_server::grpc;
 use tonic::body::Body;
-use tonic::transport::{Channel, Endpoint, Uri};
+use tonic::transport::{Channel, Endpoint};
 use tower::{BoxError, Service};
 
 /// A client of the runtime. Connects on first use, and reconnects when the connection breaks.
@@ -53,10 +53,9 @@ impl Service<Request<Body>> for Transport {
 pub fn connect(socket: &Path) -> Runtime {
     let socket = socket.to_owned();
     // The address is never resolved: the connector opens the socket instead.
-    let channel =
-        Endpoint::from_static("http://runtime").connect_with_connector_lazy(tower::service_fn(move |_: Uri| {
-            let socket = socket.clone();
-            async move { UnixStream::connect(socket).await.map(TokioIo::new) }
-        }));
+    let channel = grpc::channel(Endpoint::from_static("http://runtime"), move |_| {
+        let socket = socket.clone();
+        async move { UnixStream::connect(&socket).await }
+    });
     RuntimeClient::new(Transport::Socket(channel))
 }

@@ -7,18 +7,19 @@ use std::sync::Arc;
 use anyhow::Context;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{Stream, StreamExt};
+use squall_platform::net::TcpListener;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_input::Input as RuntimeInput;
 use squall_proto::squall::node::v1 as proto;
 use squall_proto::squall::node::v1::exec_input::Input;
 use squall_proto::squall::node::v1::forward_input::Input as Forwarded;
 use squall_proto::squall::node::v1::kubelet_server::{Kubelet, KubeletServer};
+use squall_server::grpc;
 use squall_server::identity::{self, Caller};
 use squall_server::tls::ServerConfig;
-use tokio::net::TcpListener;
 use tokio::sync::watch;
+use tonic::service::Routes;
 use tonic::service::interceptor::InterceptedService;
-use tonic::transport::Server;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::bound_pods::BoundPods;
@@ -65,10 +66,11 @@ pub async fn serve(
 ) -> anyhow::Result<()> {
     let (_alive, kubelet) = watch::channel(());
     let service = KubeletService { context, bound_pods, kubelet };
-    let listener = TcpListener::bind(address).await.with_context(|| format!("listening on {address}"))?;
+    let listener = TcpListener::bind(address).with_context(|| format!("listening on {address}"))?;
     let incoming = Box::pin(identity::incoming(identity::accepted(listener), tls));
     let service = InterceptedService::new(KubeletServer::new(service), apiservers_only);
-    Server::builder().add_service(service).serve_with_incoming(incoming).await.context("serving")
+    grpc::serve_tls(incoming, Routes::new(service)).await;
+    Ok(())
 }
 
 fn apiservers_only(request: Request<()>) -> Result<Request<()>, Status> {

@@ -23,8 +23,10 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// The pause between two table updates, as a multiple of the time that the last update took.
 const SYNC_PAUSE_FACTOR: u32 = 4;
 const MAX_SYNC_PAUSE: Duration = Duration::from_secs(1);
-/// The table is sent again after this time, in case the runtime has restarted.
-const RESYNC_INTERVAL: Duration = Duration::from_secs(2);
+/// An unchanged table is sent again after this time (kube-proxy: `syncPeriod`).
+const RESYNC_INTERVAL: Duration = Duration::from_secs(30);
+/// The resync interval while an address could not be bound, because its port may become free.
+const REBIND_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The maximum lag of kube-proxy (its `minSyncPeriod`), in seconds before [`Timing`] scales them.
 const PROXY_LAG_SECONDS: i64 = 1;
@@ -106,7 +108,8 @@ impl RouteSources<'_> {
                     // second.)
                     tokio::time::sleep(start.elapsed().saturating_mul(SYNC_PAUSE_FACTOR).min(MAX_SYNC_PAUSE)).await;
                     // Send the table again after a change or a timeout.
-                    tokio::time::timeout(RESYNC_INTERVAL, self.bound_pods.changed.notified()).await.ok();
+                    let interval = if reported.is_empty() { RESYNC_INTERVAL } else { REBIND_INTERVAL };
+                    tokio::time::timeout(interval, self.bound_pods.changed.notified()).await.ok();
                 }
                 Err(error) => {
                     tracing::debug!(%error, "could not send the services to the runtime");

@@ -6,6 +6,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use squall_api::core::v1::{Container, HostAlias, LifecycleHandler, Pod};
 use squall_api::event_record::{EventRecord, EventType, ObjectId};
+use squall_platform::task;
 use squall_proto::squall::cri::v1 as cri;
 use squall_server::faults::mutants::Mutant;
 use tokio::time::timeout;
@@ -242,7 +243,7 @@ fn spawn(inbox: &Inbox, work: impl Future<Output = ()> + Send + 'static) {
     // Box the future, or the task would reserve space for it twice.
     let inbox = inbox.clone();
     let work = Box::pin(work);
-    tokio::spawn(async move {
+    task::spawn(async move {
         tokio::select! {
             () = inbox.closed() => {}
             () = work => {}

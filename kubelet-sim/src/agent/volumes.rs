@@ -11,6 +11,7 @@ use squall_api::core::v1::{ConfigMap, Container, Pod, Secret};
 use squall_api::kinds::SchemaDefinedObject;
 use squall_api::{Kind, Object, Resource};
 use squall_client::{Api, Client, Error, ResourceRef};
+use squall_platform::task;
 use squall_sim_shell::volumes::bundle::FilledBy;
 use squall_sim_shell::volumes::paths::{DataPaths, service_account_dir};
 
@@ -150,7 +151,7 @@ impl Volumes {
     /// Runs a file operation on a blocking thread, while holding the write lock.
     async fn write(&self, work: impl FnOnce() -> io::Result<()> + Send + 'static) -> io::Result<()> {
         let write_lock = self.write_lock.clone();
-        let done = tokio::task::spawn_blocking(move || {
+        let done = task::spawn_blocking(move || {
             let _guard = write_lock.lock();
             work()
         });

@@ -9,11 +9,11 @@ use squall_api::kinds::is_pod_terminal;
 use squall_api::meta::parse_resource_version;
 use squall_api::timing::later;
 use squall_client::{Api, DeleteParams, Reason};
+use squall_platform::task::{self, JoinHandle, JoinSet};
 use squall_proto::squall::cri::v1 as cri;
 use squall_server::Timing;
 use squall_server::faults::mutants::Mutant;
 use tokio::sync::mpsc;
-use tokio::task::{JoinHandle, JoinSet};
 
 use super::admission::Rejection;
 use super::context::WorkerContext;
@@ -61,7 +61,7 @@ pub fn start(context: WorkerContext, pod: Arc<Pod>, rejection: Option<Rejection>
         refresh_at,
         finished: false,
     };
-    let task = tokio::spawn(worker.run(receiver));
+    let task = task::spawn(worker.run(receiver));
     (sender, task)
 }
 
@@ -115,6 +115,7 @@ impl Worker {
             tokio::select! {
                 acquired = self.ticket.acquired() => permit = acquired,
                 message = receiver.recv() => match message {
+                    Some(message) if self.is_routine_probe(&message) => continue,
                     Some(message) => {
                         is_initialized |= matches!(*message, Message::Containers(_) | Message::Pod(_));
                         self.handle(*message);
@@ -135,6 +136,17 @@ impl Worker {
                 wake = Box::pin(self.sync(permit)).await;
             }
         }
+    }
+
+    /// Returns whether a message is a successful probe that changes nothing. These are all that a healthy pod gets.
+    fn is_routine_probe(&self, message: &Message) -> bool {
+        let Message::Probed(report) = message else { return false };
+        report.outcome.is_ok()
+            && match report.kind {
+                ProbeKind::Liveness => true,
+                ProbeKind::Readiness => self.views.all().get(report.index).is_some_and(|view| view.ready),
+                ProbeKind::Startup => false,
+            }
     }
 
     fn handle(&mut self, message: Message) {

@@ -5,9 +5,10 @@ mod process;
 mod project;
 
 use std::path::Path;
+use std::sync::LazyLock;
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use serde::Deserialize;
 use squall_api::{duration, manifest};
 use squall_client::files;
@@ -16,13 +17,17 @@ pub use process::{PROCESS_PREFIX, Process, ResolvedProcess, SEARCH_PATH, path_an
 pub use project::Project;
 
 /// The built-in images.
-const BUILT_IN: &str = include_str!("../../../examples/images.yaml");
+static BUILT_IN: LazyLock<anyhow::Result<Catalog>> =
+    LazyLock::new(|| Catalog::parse(include_str!("../../../examples/images.yaml")));
 
 /// The known images.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Catalog {
     images: Vec<Image>,
+    /// The built-in images, which come after `images`.
+    #[serde(skip)]
+    built_in: &'static [Image],
     /// The policy for images that are not in the catalog.
     #[serde(skip)]
     unknown_images: UnknownImages,
@@ -283,8 +288,8 @@ impl Catalog {
             let text = files::text(path).with_context(|| format!("reading {}", path.display()))?;
             images = Self::parse(&text).with_context(|| format!("reading the images of {}", path.display()))?.images;
         }
-        images.extend(Self::parse(BUILT_IN).context("reading the built-in images")?.images);
-        Ok(Self { images, unknown_images: UnknownImages::Run })
+        let built_in = BUILT_IN.as_ref().map_err(|error| anyhow!("reading the built-in images: {error}"))?;
+        Ok(Self { images, built_in: &built_in.images, unknown_images: UnknownImages::Run })
     }
 
     pub(crate) fn parse(text: &str) -> anyhow::Result<Self> {
@@ -302,7 +307,7 @@ impl Catalog {
     pub fn find(&self, name: &str) -> Option<Image> {
         let short = short_name(name);
         let described =
-            self.images.iter().find(|image| image.name == name || entry_matches(short_name(&image.name), short));
+            self.entries().find(|image| image.name == name || entry_matches(short_name(&image.name), short));
         let by_name = described.filter(|image| !image.name.ends_with(":*"));
         let tag = path_and_tag(name).map(|(_, tag)| tag);
         match (described, self.unknown_images) {
@@ -315,11 +320,15 @@ impl Catalog {
 }
 
 impl Catalog {
+    fn entries(&self) -> impl Iterator<Item = &Image> {
+        self.images.iter().chain(self.built_in)
+    }
+
     /// Returns `image` with the fields that it inherits through `like`.
     fn with_inherited(&self, image: &Image) -> Image {
         let Some(like) = &image.like else { return image.clone() };
         let short = short_name(like);
-        let mut originals = self.images.iter().filter(|original| original.like.is_none());
+        let mut originals = self.entries().filter(|original| original.like.is_none());
         let base =
             originals.find(|original| original.name == *like || entry_matches(short_name(&original.name), short));
         // If the base image is not in the catalog, generate it under the name of the derived image, so that it responds
@@ -352,15 +361,17 @@ fn name_implies_missing(name: &str) -> bool {
 
 /// Returns whether a catalog entry matches an image. For example, `nginx:*` matches `nginx:1.27` and `nginx@sha256:…`.
 fn entry_matches(entry: &str, image: &str) -> bool {
-    let parts = |name: &str| {
-        let dir = name.rfind('/').map_or(0, |slash| slash.saturating_add(1));
-        let tag = name.get(dir..).and_then(|last| last.find([':', '@'])).map(|at| dir.saturating_add(at));
-        let (repository, tag) = name.split_at(tag.unwrap_or(name.len()));
-        (repository.to_owned(), if tag.is_empty() { ":latest".to_owned() } else { tag.to_owned() })
-    };
-    let (entry, tag) = parts(entry);
-    let (image, image_tag) = parts(image);
+    let (entry, tag) = split_tag(entry);
+    let (image, image_tag) = split_tag(image);
     entry == image && (tag == image_tag || tag == ":*")
+}
+
+/// Splits an image name into its repository and its tag or digest, which keeps the separator.
+fn split_tag(name: &str) -> (&str, &str) {
+    let dir = name.rfind('/').map_or(0, |slash| slash.saturating_add(1));
+    let tag = name.get(dir..).and_then(|last| last.find([':', '@'])).map(|at| dir.saturating_add(at));
+    let (repository, tag) = name.split_at(tag.unwrap_or(name.len()));
+    (repository, if tag.is_empty() { ":latest" } else { tag })
 }
 
 #[cfg(test)]
@@ -420,7 +431,7 @@ mod tests {
             - {name: 'nginx:slow', like: 'nginx:1.27', startTime: 1m}
             - {name: 'other:slow', like: 'other:1', startTime: 1m}";
         let mut catalog = Catalog::parse(text).unwrap();
-        catalog.images.extend(Catalog::load(None).unwrap().images);
+        catalog.built_in = Catalog::load(None).unwrap().built_in;
         let found = ["shop:slow", "nginx:slow", "other:slow"].map(|name| catalog.find(name).unwrap());
         assert!(found.iter().all(|image| image.start_time == Duration::from_secs(60)));
         assert_eq!(found.each_ref().map(|image| image.port), [Some(9_000), Some(80), None]);

@@ -10,11 +10,11 @@ use parking_lot::{Mutex, MutexGuard};
 use squall_api::core::v1::{Node, Pod};
 use squall_client::events::Recorder;
 use squall_client::{Cache, Change, Client, RequestGate};
+use squall_platform::task::{self, AbortHandle};
 use squall_proto::squall::cri::v1::runtime_client::RuntimeClient;
 use squall_server::Timing;
 use squall_server::identity::NODES;
 use squall_server::tls::ServerConfig;
-use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
 use crate::agent::addresses::{AddressPool, PodRange};
@@ -130,7 +130,7 @@ impl Host {
     pub fn start_kubelet(self: &Arc<Self>) {
         let mut kubelet = self.kubelet();
         if kubelet.is_none() {
-            *kubelet = Some(tokio::spawn(self.clone().supervise_kubelet()).abort_handle());
+            *kubelet = Some(task::spawn(self.clone().supervise_kubelet()).abort_handle());
         }
     }
 

@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::SystemTime;
 
 use anyhow::bail;
 use squall_api::Kind;
@@ -19,6 +18,7 @@ use squall_api::core::v1::Pod;
 use squall_api::timing::later;
 use squall_client::events::Recorder;
 use squall_client::{Cache, Change, Selection};
+use squall_platform::{is_simulated, time};
 use squall_proto::squall::cri::v1::runtime_client::RuntimeClient;
 use squall_server::flags::KubeletFlags;
 use squall_server::{Gateway, Timing, Work, raise_file_limit, tls, until_next_tick};
@@ -54,6 +54,10 @@ pub fn run_multi_node(flags: KubeletFlags, nodes: Range<usize>, stopping: Cancel
 /// Raises the open file limit as needed for this number of nodes. Returns the total number of ports on which their
 /// containers may listen.
 fn max_listeners(nodes: usize) -> anyhow::Result<usize> {
+    if is_simulated() {
+        // A simulated socket needs no file descriptor.
+        return Ok(Semaphore::MAX_PERMITS);
+    }
     let nodes = u64::try_from(nodes)?;
     let needed = nodes.saturating_mul(FDS_PER_NODE).saturating_add(PROCESS_FDS);
     let allowed = raise_file_limit(needed);
@@ -97,7 +101,7 @@ async fn run(flags: KubeletFlags, nodes: Range<usize>, stopping: CancellationTok
         ca: flags.tls.ca.clone(),
         permits: StatusPermits::default(),
     });
-    let start = later(Instant::now(), until_next_tick(timing.node_renew, SystemTime::now()));
+    let start = later(Instant::now(), until_next_tick(timing.node_renew, time::system_time()));
     let phase = timing.node_renew.checked_div(u32::try_from(HEARTBEAT_PHASES)?).unwrap_or_default();
     let hosts: BTreeMap<String, Arc<Host>> = nodes
         .clone()

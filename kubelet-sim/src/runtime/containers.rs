@@ -8,8 +8,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use jiff::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
+use squall_platform::{task, time};
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use squall_sim_shell::network::{PodIdentity, PodNetwork};
@@ -60,7 +60,7 @@ struct ContainerEntry {
     meter: Arc<Meter>,
     backend: Backend,
     termination_message: Arc<TerminationMessageSource>,
-    task: Option<tokio::task::AbortHandle>,
+    task: Option<task::AbortHandle>,
 }
 
 /// The implementation behind a container.
@@ -145,7 +145,7 @@ impl Containers {
         let control = running.control.clone();
         drop(state);
         let (output, chunks) = mpsc::channel(MAX_BUFFERED_CHUNKS);
-        tokio::spawn(async move {
+        task::spawn(async move {
             let mut progress = log.subscribe();
             let is_command = !request.command.is_empty();
             let running = async {
@@ -233,7 +233,7 @@ impl Containers {
         let containers = self.clone();
         let id = info.id.clone();
         let mut state = self.state();
-        let task = Some(tokio::spawn(async move { containers.record_exit(&id, run.await) }).abort_handle());
+        let task = Some(task::spawn(async move { containers.record_exit(&id, run.await) }).abort_handle());
         state.containers.insert(
             info.id.clone(),
             ContainerEntry { info: info.clone(), control, log, meter, backend, termination_message, task },
@@ -281,7 +281,7 @@ impl Containers {
         )
         .collect();
         let supervisors = self.inner.config.supervisors.clone();
-        let starting = tokio::task::spawn_blocking(move || {
+        let starting = task::spawn_blocking(move || {
             process::start(supervisors.as_deref().ok_or(std::io::ErrorKind::Unsupported)?, &spec)
         });
         let started = starting.await.map_err(std::io::Error::other).flatten();
@@ -319,7 +319,7 @@ impl Containers {
         // Hold only a weak reference, because the runtime may be dropped before the grace period expires.
         let runtime = Arc::downgrade(&self.inner);
         let id = id.to_owned();
-        tokio::spawn(async move {
+        task::spawn(async move {
             tokio::time::sleep(grace).await;
             if let Some(inner) = runtime.upgrade() {
                 Self { inner }.kill(&id);
@@ -369,7 +369,7 @@ impl Containers {
         let mut state = self.state();
         self.inner.images.clear();
         for running in std::mem::take(&mut *state).containers.into_values() {
-            running.task.inspect(tokio::task::AbortHandle::abort);
+            running.task.inspect(task::AbortHandle::abort);
             running.log.end();
         }
     }
@@ -415,5 +415,5 @@ impl Containers {
 }
 
 fn nanos_now() -> i64 {
-    i64::try_from(Timestamp::now().as_nanosecond()).unwrap_or(i64::MAX)
+    i64::try_from(time::now().as_nanosecond()).unwrap_or(i64::MAX)
 }

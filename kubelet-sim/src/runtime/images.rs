@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use parking_lot::Mutex;
+use squall_platform::is_simulated;
 use squall_proto::squall::cri::v1 as cri;
 use tokio::time::Instant;
 use tonic::Status;
@@ -68,8 +69,11 @@ pub fn find(config: &RuntimeConfig, name: &str) -> Result<(Image, Option<Resolve
     };
     let image = config.catalog.find(name).ok_or_else(|| missing("the image catalog does not have it"))?;
     let Some(process) = &image.process else { return Ok((image, None)) };
-    let supervisors = config.supervisors.as_ref().ok_or_else(|| missing("the cluster has --process-images off"))?;
     let no_program = |reason: String| Status::not_found(format!("no program for image {name:?}: {reason}"));
+    if is_simulated() {
+        return Err(no_program("a simulation cannot run real programs; use --backend processes".to_owned()));
+    }
+    let supervisors = config.supervisors.as_ref().ok_or_else(|| missing("the cluster has --process-images off"))?;
     let program = process.find(&config.project.directory).map_err(no_program)?;
     if process.is_from_image_name && supervisors.confines_programs() {
         program.files.iter().try_for_each(|file| config.project.check_program(file)).map_err(no_program)?;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use futures_util::{Stream, StreamExt, stream};
 use jiff::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
+use squall_platform::time;
 use squall_proto::squall::cri::v1 as cri;
 use squall_sim_shell::streams::ContainerLog;
 use tokio::sync::watch;
@@ -74,7 +75,7 @@ impl Log {
     pub fn write(&self, text: String) {
         let mut lines = self.lines();
         lines.bytes = lines.bytes.saturating_add(text.len());
-        lines.retained.push_back(Line { at: Timestamp::now(), text });
+        lines.retained.push_back(Line { at: time::now(), text });
         while (lines.retained.len() > self.max_lines || lines.bytes > MAX_BYTES)
             && let Some(oldest) = lines.retained.pop_front()
         {
@@ -83,7 +84,11 @@ impl Log {
         }
         let total = lines.dropped.saturating_add(lines.retained.len());
         drop(lines);
-        self.count.send_modify(|count| count.lines = total);
+        // Every request writes a line, and most logs have no subscriber to notify.
+        self.count.send_if_modified(|count| {
+            count.lines = total;
+            self.count.receiver_count() > 0
+        });
     }
 
     /// Marks the log as ended.
@@ -201,7 +206,7 @@ mod tests {
         let future = cri::LogsRequest { since: i64::MAX, ..cri::LogsRequest::default() };
         assert!(texts(&log, future).await.is_empty());
         let follow = cri::LogsRequest { follow: true, ..cri::LogsRequest::default() };
-        let following = tokio::spawn({
+        let following = squall_platform::task::spawn({
             let log = log.clone();
             async move { texts(&log, follow).await }
         });

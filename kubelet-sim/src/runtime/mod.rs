@@ -20,15 +20,15 @@ mod usage;
 use std::path::Path;
 use std::sync::Arc;
 
-use anyhow::Context;
+use anyhow::{Context, bail};
+use squall_platform::net::UnixListener;
 use squall_proto::squall::cri::v1::runtime_server::RuntimeServer;
 use squall_server::flags::{ContainerFlags, RuntimeFlags};
-use squall_server::{Gateway, Work};
+use squall_server::{Gateway, Work, grpc};
 use squall_sim_shell::volumes::paths::DataPaths;
-use tokio::net::UnixListener;
 use tokio::sync::Semaphore;
-use tokio_stream::wrappers::UnixListenerStream;
 use tokio_util::sync::CancellationToken;
+use tonic::service::Routes;
 
 use crate::catalog::{Catalog, Project, UnknownImages};
 use network::Services;
@@ -98,21 +98,12 @@ pub fn run_runtime(flags: RuntimeFlags, stopping: CancellationToken) -> Work {
 async fn run(flags: RuntimeFlags, stopping: CancellationToken) -> anyhow::Result<()> {
     squall_server::faults::init(&flags.faults)?;
     let config = RuntimeConfig::from_flags(&flags.containers, Gateway::new(flags.gateway))?;
-    // A runtime that was killed leaves its socket behind.
-    match std::fs::remove_file(&flags.socket) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            return Err(error).context("removing the old socket");
-        }
-        _ => {}
-    }
     let listener =
         UnixListener::bind(&flags.socket).with_context(|| format!("listening on {}", flags.socket.display()))?;
     tracing::info!(socket = %flags.socket.display(), "serving");
-    let server = tonic::transport::Server::builder()
-        .add_service(RuntimeServer::new(RuntimeService::new(&config)))
-        .serve_with_incoming(UnixListenerStream::new(listener));
+    let routes = Routes::new(RuntimeServer::new(RuntimeService::new(&config)));
     tokio::select! {
-        result = server => result.context("serving"),
+        () = grpc::serve_unix(listener, routes) => bail!("the runtime's server stopped"),
         () = stopping.cancelled() => {
             config.kill_programs();
             Ok(())

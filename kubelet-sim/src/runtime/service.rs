@@ -7,6 +7,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 use futures_util::{FutureExt, StreamExt};
 use hyper::http;
+use squall_platform::task;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_input::Input;
 use squall_proto::squall::cri::v1::runtime_server::{Runtime, RuntimeServer};
@@ -65,7 +66,7 @@ impl Runtime for RuntimeService {
         };
         let (stdin_sender, stdin) = mpsc::channel(1);
         let output = self.containers.exec(command, stdin)?;
-        tokio::spawn(async move {
+        task::spawn(async move {
             // Runs until the client closes the stream or the command exits.
             while let Ok(Some(cri::ExecInput { input: Some(Input::Stdin(bytes)) })) = input.message().await {
                 if stdin_sender.send(bytes).await.is_err() {

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Permissions};
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
 
@@ -34,10 +34,14 @@ pub fn write(dir: &Path, payload: &Payload, now: Timestamp) -> io::Result<bool> 
             _ => {}
         }
     }
-    // A killed kubelet may have left this link behind.
-    existing(fs::remove_file(dir.join(TEMP_LINK)))?;
-    symlink(&name, dir.join(TEMP_LINK))?;
-    fs::rename(dir.join(TEMP_LINK), &data)?;
+    if old.is_some() {
+        // A killed kubelet may have left this link behind.
+        existing(fs::remove_file(dir.join(TEMP_LINK)))?;
+        symlink(&name, dir.join(TEMP_LINK))?;
+        fs::rename(dir.join(TEMP_LINK), &data)?;
+    } else {
+        symlink(&name, &data)?;
+    }
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
@@ -61,12 +65,13 @@ fn fill(dir: &Path, payload: &Payload) -> io::Result<()> {
     fs::create_dir_all(dir)?;
     for (path, file) in payload {
         let path = dir.join(path);
-        if let Some(parent) = path.parent() {
+        if let Some(parent) = path.parent().filter(|parent| *parent != dir) {
             fs::create_dir_all(parent)?;
         }
-        fs::write(&path, &file.data)?;
+        let mut written = fs::File::create(&path)?;
+        written.write_all(&file.data)?;
         // Keep the file readable: root can read everything in a container, but this process may not be root.
-        fs::set_permissions(&path, Permissions::from_mode(file.mode | 0o400))?;
+        written.set_permissions(Permissions::from_mode(file.mode | 0o400))?;
     }
     Ok(())
 }

@@ -66,7 +66,7 @@ impl HostDir {
         openat(&*self.0, name, flags | SAFE_FLAGS, mode).map(File::from)
     }
 
-    /// Returns the names of the entries.
+    /// Returns the names of the entries, sorted.
     pub fn names(&self) -> Result<Vec<String>, Errno> {
         let mut names = Vec::new();
         for entry in Dir::read_from(&*self.0)? {
@@ -75,6 +75,7 @@ impl HostDir {
                 names.push(name);
             }
         }
+        names.sort_unstable();
         Ok(names)
     }
 

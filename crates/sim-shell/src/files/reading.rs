@@ -7,6 +7,7 @@ use std::os::unix::fs::MetadataExt;
 
 use rustix::fs::OFlags;
 use rustix::io::Errno;
+use squall_platform::sim;
 
 use super::error::FileError;
 use super::image::DIRS;
@@ -58,6 +59,12 @@ pub struct Listing {
     pub provenance: Provenance,
 }
 
+/// Returns the modification time of a host file. The host's clock must not affect a simulation, so there every file
+/// dates from its start.
+fn modified_at(metadata: &Metadata) -> i64 {
+    if sim::is_simulated() { sim::START.as_second() } else { metadata.mtime() }
+}
+
 impl View<'_> {
     /// Returns the metadata of a path.
     pub fn info(&self, path: &str, last: LastLink) -> Result<Info, FileError> {
@@ -74,7 +81,7 @@ impl View<'_> {
             mode,
             bytes: 4_096,
             // Entries of the image have the modification time 0.
-            changed_at: changed_at.as_ref().map_or(0, Metadata::mtime),
+            changed_at: changed_at.as_ref().map_or(0, modified_at),
             target: String::new(),
             path: String::new(),
             provenance: Provenance::Simulated,
@@ -99,7 +106,7 @@ impl View<'_> {
                     if data.mode() & UNKNOWN_CONTENT_BIT == 0 { Provenance::Simulated } else { Provenance::Assumed };
                 let mode = data.mode() & 0o777;
                 let bytes = data.len();
-                let changed_at = data.mtime();
+                let changed_at = modified_at(&data);
                 Ok(Info { bytes, changed_at, provenance, ..info(FileKind::File, mode) })
             }
             LookupResult::Missing => Err(Errno::NOENT.into()),

@@ -1,10 +1,11 @@
 //! The disk quota of a simulated container. Each volume has its own quota, as do the container's files outside the
 //! volumes. A quota is large enough for experiments and too small to fill the host's disk.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use rustix::io::Errno;
+use squall_platform::time::Instant;
 
 use super::host::HostDir;
 use super::walk::MAX_DEPTH;

@@ -7,10 +7,10 @@ use std::fs::{File, Permissions};
 use std::io::Write;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::SystemTime;
 
 use rustix::fs::OFlags;
 use rustix::io::Errno;
+use squall_platform::time;
 
 use super::error::FileError;
 use super::host::HostDir;
@@ -105,7 +105,7 @@ impl View<'_> {
         if matches!(self.find(path, LastLink::Follow)?.entry, LookupResult::Directory(_)) {
             return Ok(());
         }
-        Ok(self.write(path, WriteMode::Append)?.file.set_modified(SystemTime::now())?)
+        Ok(self.write(path, WriteMode::Append)?.file.set_modified(time::system_time())?)
     }
 
     /// Creates a directory.

@@ -1,7 +1,7 @@
 //! Commands that connect to a port: `nc`, `telnet`, and bash's `/dev/tcp` redirection.
 
+use squall_platform::net::TcpStream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 
 use super::options::Options;
 use super::target::Target;

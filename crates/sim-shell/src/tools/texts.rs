@@ -1,8 +1,8 @@
 //! Commands that print or search text.
 
-use jiff::Timestamp;
 use jiff::fmt::strtime;
 use jiff::tz::TimeZone;
+use squall_platform::time;
 
 use super::Call;
 use super::options::Options;
@@ -145,7 +145,7 @@ fn format_printf(arguments: &[&str]) -> String {
 fn date(call: &Call<'_>, format: Option<&str>) {
     let real = call.environment.started_at.elapsed();
     let scaled = call.environment.age();
-    let now = Timestamp::now().checked_sub(real).and_then(|start| start.checked_add(scaled)).unwrap_or_default();
+    let now = time::now().checked_sub(real).and_then(|start| start.checked_add(scaled)).unwrap_or_default();
     let format = format.unwrap_or("%a %b %e %H:%M:%S UTC %Y");
     let text = strtime::format(format, &now.to_zoned_datetime(TimeZone::UTC)).unwrap_or_else(|_| format.to_owned());
     call.print(&(text + "\n"));

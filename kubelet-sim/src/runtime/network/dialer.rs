@@ -4,8 +4,8 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
+use squall_platform::net::TcpStream;
 use squall_server::Gateway;
-use tokio::net::TcpStream;
 
 use super::loss_log::LossLog;
 use crate::node_link::NodeLink;

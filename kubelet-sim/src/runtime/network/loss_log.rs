@@ -7,10 +7,10 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Context;
 use serde_json::{Value, json};
+use squall_platform::time;
 use squall_proto::squall::cri::v1 as cri;
 
 /// The maximum number of lines per file. A Service without pods loses thousands of connections per second.
@@ -73,8 +73,8 @@ impl JsonLines {
         if self.written.fetch_add(1, Ordering::Relaxed) >= MAX_LINES {
             return;
         }
-        let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_micros();
-        let line = format!("{}\n", line(u64::try_from(at).unwrap_or(u64::MAX)));
+        let at = time::now().as_microsecond();
+        let line = format!("{}\n", line(u64::try_from(at).unwrap_or(0)));
         // Write each line with one call, so lines from several processes do not interleave.
         if let Err(error) = (&self.file).write_all(line.as_bytes()) {
             tracing::warn!(%error, "could not write to the loss log");

@@ -17,9 +17,9 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use futures_util::future::BoxFuture;
+use squall_platform::net::TcpStream;
 use squall_proto::squall::cri::v1 as cri;
 use squall_sim_shell::network::{Connection, Lookup, PodIdentity, PodNetwork};
-use tokio::net::TcpStream;
 
 use backends::{rank, socket_address};
 use dialer::Dialer;
@@ -358,7 +358,7 @@ mod tests {
 
     #[tokio::test]
     async fn service_connection_is_refused_without_endpoints() {
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let listener = squall_platform::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
         let pod = listener.local_addr().unwrap();
         let endpoint = |at: SocketAddr| cri::Endpoint { address: at.ip().to_string(), port: at.port().into() };
         let service: SocketAddr = "127.80.0.1:5432".parse().unwrap();

@@ -9,12 +9,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use squall_platform::net::{TcpListener, TcpSocket, TcpStream};
+use squall_platform::task::{self, AbortHandle};
 use squall_proto::squall::cri::v1 as cri;
 use squall_server::faults::mutants::Mutant;
 use squall_server::privileged_ports::{fallback, fallback_notice};
 use tokio::io::copy_bidirectional;
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
-use tokio::task::AbortHandle;
 
 use super::backends::{rank, socket_address};
 use super::dialer::Dialer;
@@ -105,7 +105,7 @@ impl Proxy {
                         problem.into_iter().for_each(&mut report_unbound);
                         let backends: Backends = Arc::new(ArcSwap::from_pointee(table));
                         let accepting = accept(listener, backends.clone(), self.dialer.clone(), self.retries);
-                        let task = tokio::spawn(accepting).abort_handle();
+                        let task = task::spawn(accepting).abort_handle();
                         self.frontends.insert(address, Frontend { backends, task });
                     }
                     Err(error) => report_unbound(format!("{address} is not served: {error}")),
@@ -118,11 +118,7 @@ impl Proxy {
 
 /// Listens with `SO_REUSEPORT`, because every node listens on the addresses of every Service.
 fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
-    let socket = TcpSocket::new_v4()?;
-    socket.set_reuseaddr(true)?;
-    socket.set_reuseport(true)?;
-    socket.bind(address)?;
-    socket.listen(BACKLOG)
+    TcpSocket::bind_shared(address)?.listen(BACKLOG)
 }
 
 /// Listens on an address. If this user may not bind the port, listens on an unprivileged substitute port instead and
@@ -149,7 +145,7 @@ async fn accept(listener: TcpListener, backends: Backends, dialer: Dialer, retri
             }
             let node_link = node_link.clone();
             let forwarding = forward(client, from, order, dialer.clone());
-            tokio::spawn(async move {
+            task::spawn(async move {
                 match node_link {
                     Some(link) => link.run_while_up(forwarding).await,
                     None => forwarding.await,
@@ -217,15 +213,16 @@ mod tests {
 
     /// Connects 40 times to a Service with one live and one dead backend, and returns the number of responses.
     async fn count_responses(retries: Retries) -> usize {
-        let alive = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let dead = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+        let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
+        let alive = TcpListener::bind(any_port).unwrap();
+        let dead = TcpListener::bind(any_port).unwrap().local_addr().unwrap();
         let backends = vec![dead, alive.local_addr().unwrap()];
         let table = Arc::new(ArcSwap::from_pointee(Table { backends, client_affinity: false }));
-        let frontend = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let frontend = TcpListener::bind(any_port).unwrap();
         let address = frontend.local_addr().unwrap();
         let dialer = Dialer { gateway: Gateway::default(), links: Arc::new(|_| None), losses: Default::default() };
-        tokio::spawn(accept(frontend, table, dialer, retries));
-        tokio::spawn(async move {
+        task::spawn(accept(frontend, table, dialer, retries));
+        task::spawn(async move {
             loop {
                 let (mut stream, _) = alive.accept().await.unwrap();
                 stream.write_all(b"hello").await.unwrap();

@@ -9,6 +9,8 @@
 //!
 //! The sandbox itself is implemented in [`squall_sandbox`].
 
+#![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "a simulation runs no real programs")]
+
 mod confinement;
 mod console;
 mod launch_plan;

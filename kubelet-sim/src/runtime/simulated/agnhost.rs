@@ -8,6 +8,7 @@ use http_body_util::{BodyExt, Limited};
 use hyper::Request;
 use hyper::body::Incoming;
 use serde_json::json;
+use squall_platform::net::TcpStream;
 use squall_server::tls;
 use squall_sim_shell::environment::Environment;
 use squall_sim_shell::files::Files;
@@ -15,7 +16,6 @@ use squall_sim_shell::network::{Connection, PodNetwork};
 use squall_sim_shell::tools::http::send_request;
 use squall_sim_shell::value::bytes_of;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 
 use super::program::TlsIdentity;
 use super::reviews;

@@ -10,20 +10,22 @@ use std::time::Duration;
 use bytes::Bytes;
 use http_body_util::Full;
 use hyper::body::Incoming;
-use hyper::header::{CONTENT_TYPE, HeaderValue, USER_AGENT};
+use hyper::header::{CONNECTION, CONTENT_TYPE, HeaderValue, USER_AGENT};
 use hyper::service::service_fn;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
 use squall_api::timing::later;
+use squall_platform::is_simulated;
+use squall_platform::net::{TcpListener, TcpStream};
+use squall_platform::task::JoinSet;
 use squall_server::faults::mutants::Mutant;
 use squall_sim_shell::environment::{Environment, cluster_time};
 use squall_sim_shell::shell::{self, RunResult};
 use squall_sim_shell::streams::Streams;
 use squall_sim_shell::value::Provenance;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, watch};
-use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::agnhost::{self, ClientProtocol};
@@ -64,7 +66,7 @@ struct App {
     started_at: Instant,
     requests: AtomicU64,
     /// The time of the last request that was not a probe.
-    last_request: watch::Sender<Instant>,
+    last_request: Mutex<Instant>,
     /// The exit code that a request has asked the server to exit with.
     requested_exit: watch::Sender<Option<i32>>,
 }
@@ -196,7 +198,7 @@ impl App {
             log,
             started_at: now,
             requests: AtomicU64::new(0),
-            last_request: watch::Sender::new(now),
+            last_request: Mutex::new(now),
             requested_exit: watch::Sender::new(None),
         }
     }
@@ -264,7 +266,9 @@ impl App {
             let response = self.respond(&request, from, *control.borrow());
             let app = self.clone();
             async move {
-                tokio::time::sleep(app.image.response_time).await;
+                if !app.image.response_time.is_zero() {
+                    tokio::time::sleep(app.image.response_time).await;
+                }
                 let body = agnhost::respond(app.site, request, &app.environment).await;
                 let Some(body) = body else { return Ok::<_, Infallible>(response) };
                 let mut response = response.map(|_| Full::new(Bytes::from(body)));
@@ -272,15 +276,18 @@ impl App {
                 Ok(response)
             }
         });
+        let mut server = hyper::server::conn::http1::Builder::new();
+        // hyper takes the date from the real clock.
+        server.auto_date_header(!is_simulated());
         // The application does not care about a client that disconnects.
-        drop(hyper::server::conn::http1::Builder::new().serve_connection(TokioIo::new(stream), service).await);
+        drop(server.serve_connection(TokioIo::new(stream), service).await);
     }
 
     fn respond(&self, request: &Request<Incoming>, from: SocketAddr, signal: Control) -> Response<Full<Bytes>> {
         let is_probe = is_probe(request);
         let now = Instant::now();
         if !is_probe {
-            self.last_request.send_replace(now);
+            *self.last_request.lock() = now;
         }
         self.meter.add(self.image.request_cost(), now);
         let client = from.ip().to_string();
@@ -305,10 +312,11 @@ impl App {
         if exit.is_some() {
             self.requested_exit.send_replace(exit);
         }
-        let mut builder = Response::builder().status(status).header("content-type", "text/plain");
+        let mut builder =
+            Response::builder().status(status).header(CONTENT_TYPE, HeaderValue::from_static("text/plain"));
         if signal == Control::Terminate {
             // A client that keeps this connection open should reconnect to another pod.
-            builder = builder.header("connection", "close");
+            builder = builder.header(CONNECTION, HeaderValue::from_static("close"));
         }
         builder.body(Full::new(Bytes::from(body))).unwrap_or_default()
     }
@@ -318,7 +326,7 @@ impl App {
     async fn drain(&self) {
         let drain_start = Instant::now();
         loop {
-            let idle_at = later(drain_start.max(*self.last_request.borrow()), DRAIN_IDLE_TIME);
+            let idle_at = later(drain_start.max(*self.last_request.lock()), DRAIN_IDLE_TIME);
             if Instant::now() >= idle_at {
                 return;
             }
@@ -368,7 +376,7 @@ mod tests {
         let requests = async {
             for _ in 0..5 {
                 tokio::time::sleep(DRAIN_IDLE_TIME / 2).await;
-                app.last_request.send_replace(Instant::now());
+                *app.last_request.lock() = Instant::now();
             }
         };
         tokio::join!(app.drain(), requests);
@@ -393,7 +401,7 @@ mod tests {
                 log: app.log.clone(),
                 listeners,
             };
-            let run = tokio::spawn(run(container, control.subscribe()));
+            let run = squall_platform::task::spawn(run(container, control.subscribe()));
             tokio::time::sleep(Duration::from_secs(4)).await;
             assert_eq!(app.log.lines_from(0).0.len(), 0, "the server is not listening yet");
             tokio::time::sleep(Duration::from_secs(2)).await;

@@ -11,9 +11,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use squall_platform::net::{TcpListener, TcpStream};
 use squall_sandbox::netlink::{self, Transport};
 use squall_server::privileged_ports::fallback;
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::net::TcpSocket;
 use tokio::sync::mpsc;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, timeout};
@@ -117,5 +118,5 @@ async fn connect(shared: &Shared, port: u16) -> io::Result<TcpStream> {
         let more = tokio::task::spawn_blocking(move || opener()).await??;
         shared.spare.lock().extend(more);
     };
-    TcpSocket::from_std_stream(socket.into()).connect((shared.address, port).into()).await
+    TcpSocket::from_std_stream(socket.into()).connect((shared.address, port).into()).await.map(TcpStream::from)
 }

@@ -22,10 +22,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 use rustix::net::SendFlags;
+use squall_platform::net::{TcpListener, TcpStream};
 use squall_sandbox::netlink::{self, Transport};
 use squall_server::privileged_ports::fallback;
 use tokio::io::copy_bidirectional;
-use tokio::net::{TcpListener, TcpStream, UdpSocket};
+use tokio::net::UdpSocket;
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
@@ -73,7 +74,7 @@ impl NetProxy {
         let (spare, aliases, poll_soon, programs) = Default::default();
         let shared = Arc::new(Shared { network, address, incoming, opener, spare, aliases, poll_soon, programs });
         let outgoing = CaptureSocket(Some(UdpSocket::from_std(outgoing.into())?));
-        let relay = TcpListener::from_std(relay.into())?;
+        let relay = tokio::net::TcpListener::from_std(relay.into())?.into();
         let datagrams = Arc::new(Datagrams::new(shared.clone()));
         let mut tasks = JoinSet::new();
         tasks.spawn(inbound::mirror(shared.clone(), sock_diag, datagrams.clone()));

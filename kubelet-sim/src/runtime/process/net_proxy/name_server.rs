@@ -5,9 +5,9 @@ use std::net::Ipv4Addr;
 
 use simple_dns::rdata::{A, CNAME, PTR, RData, SRV};
 use simple_dns::{CLASS, Name, Packet, PacketFlag, QTYPE, RCODE, ResourceRecord, TYPE};
+use squall_platform::net::TcpStream;
 use squall_proto::squall::cri::v1 as cri;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 
 use crate::runtime::network::Network;
 

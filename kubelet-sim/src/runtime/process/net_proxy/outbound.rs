@@ -11,9 +11,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use squall_platform::net::TcpStream;
 use squall_sandbox::namespaces::RELAY;
 use squall_sandbox::netlink::Transport;
-use tokio::net::TcpStream;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
