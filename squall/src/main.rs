@@ -2,7 +2,7 @@
 //!
 //! The binary runs a server when it is invoked under that server's name, for example through a symlink named
 //! `apiserver`. It also runs a server when the first argument is the server's name, as in `squall apiserver serve`.
-//! Otherwise it runs the CLI.
+//! Otherwise it runs the CLI. Under the internal name `simulator`, it hosts a simulation of all these programs.
 
 use std::ffi::OsStr;
 use std::io::Write;
@@ -12,6 +12,7 @@ use std::process::{Command, ExitCode};
 
 use mimalloc::MiMalloc;
 use squall_cluster::Programs;
+use squall_platform::sim;
 
 /// Use mimalloc, because with glibc's allocator a busy server spent more than a quarter of its time allocating.
 #[global_allocator]
@@ -40,6 +41,19 @@ fn entry_point(name: Option<&OsStr>) -> Option<Main> {
         "controller-manager" => Some(squall_controller_manager::program::main),
         "kubelet-sim" => Some(squall_kubelet_sim::program::main),
         "link-proxy" => Some(squall_cluster::link_proxy::main),
+        "simulator" => Some(|| squall_lab::simulator::main(simulated_program, squall_entropy::seed_this_thread)),
+        _ => None,
+    }
+}
+
+/// Returns the entry point of the simulated program with this name.
+fn simulated_program(name: &str) -> Option<sim::Main> {
+    match name {
+        "ctl" => Some(squall_ctl::simulated),
+        "apiserver" => Some(squall_apiserver::program::simulated),
+        "controller-manager" => Some(squall_controller_manager::program::simulated),
+        "kubelet-sim" => Some(squall_kubelet_sim::program::simulated),
+        "link-proxy" => Some(squall_cluster::link_proxy::simulated),
         _ => None,
     }
 }

@@ -37,6 +37,9 @@ const WIDE_DISTANCE: u8 = 32;
 pub struct Network(u8);
 
 impl Network {
+    /// The network of every simulated cluster. It is wide, so it fits any number of nodes.
+    pub const SIMULATED: Self = Self(NETWORKS.start);
+
     /// Returns the networks that clusters use.
     pub fn all() -> impl Iterator<Item = Self> {
         NETWORKS.map(Self)

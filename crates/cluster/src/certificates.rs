@@ -83,8 +83,9 @@ fn addresses_of_apiserver(dir: &ClusterDir, index: usize) -> Vec<String> {
 /// responds. Does nothing while an API server is running.
 pub fn enable_shared_address(dir: &mut ClusterDir, alive: &[MemberName]) -> anyhow::Result<()> {
     let is_running = alive.iter().any(|member| member.role == Role::Apiserver);
+    let is_up_to_date = dir.description.shared_address || dir.description.simulated;
     // Without the CA key, no certificates can be issued, so leave the cluster unchanged.
-    if dir.description.shared_address || is_running || !Authority::has_key(&dir.pki()) {
+    if is_up_to_date || is_running || !Authority::has_key(&dir.pki()) {
         return Ok(());
     }
     let authority = Authority::open(&dir.pki())?;

@@ -7,25 +7,23 @@
 use std::fmt;
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command};
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use rustix::process::Signal;
 use squall_client::{ClusterEntry, Kubeconfig};
+use squall_platform::sim::Process;
 
+use crate::backend::{ClientHandle, ClientSpec};
 use crate::cluster::Cluster;
-use crate::files::write_private;
+use crate::files::{open_log, write_private};
 use crate::links::End;
 use crate::pki::{Authority, Subject};
-use crate::process::{ProcessId, ProcessState};
-use crate::programs::empty_stdin;
+use crate::process::ProcessState;
 
 /// A running or exited client command. Dropping this kills the command.
 pub struct ClientProcess {
-    child: Child,
-    process: ProcessId,
+    handle: ClientHandle,
     /// The file that receives the command's output.
     output: PathBuf,
 }
@@ -33,7 +31,7 @@ pub struct ClientProcess {
 /// How to start a command.
 #[derive(Debug, Clone)]
 pub struct ClientCommand {
-    /// The program to run, or `None` for `ctl`.
+    /// The program to run, or `None` for `ctl`. A simulation can run only `ctl`.
     pub program: Option<PathBuf>,
     /// The arguments of the program.
     pub words: Vec<String>,
@@ -136,30 +134,15 @@ impl Cluster {
         environment: &[(String, String)],
     ) -> anyhow::Result<ClientProcess> {
         let output = self.dir().join("logs").join(&command.log);
-        let log = File::options().create(true).append(true).open(&output);
-        let log = log.with_context(|| format!("opening {}", output.display()))?;
-        let mut program = match &command.program {
-            Some(program) => Command::new(program),
-            None => self.launcher.programs.command("ctl")?,
-        };
-        let child = program
-            .args(command.arguments(kubeconfig))
-            .envs(environment.iter().map(|(name, value)| (name, expand_kubeconfig(value, kubeconfig))))
-            .current_dir(&command.folder)
-            .env("KUBECONFIG", kubeconfig)
-            // When Squall itself runs in a pod, some programs would otherwise use that pod's cluster.
-            .env_remove("KUBERNETES_SERVICE_HOST")
-            // Java clients assume RSA keys by default.
-            .env("KUBERNETES_CERTS_CLIENT_KEY_ALGO", "EC")
-            // Use a separate process group, which also contains the command's child processes.
-            .process_group(0)
-            .stdin(empty_stdin()?)
-            .stdout(log.try_clone()?)
-            .stderr(log)
-            .spawn()
-            .with_context(|| format!("starting {:?}", program.get_program()))?;
-        let process = ProcessId::of(child.id())?;
-        Ok(ClientProcess { child, process, output })
+        let env = environment.iter().map(|(name, value)| (name.clone(), expand_kubeconfig(value, kubeconfig).into()));
+        let handle = self.backend.start_client(ClientSpec {
+            program: command.program.as_deref(),
+            args: command.arguments(kubeconfig),
+            env: env.chain([("KUBECONFIG".to_owned(), kubeconfig.into())]).collect(),
+            dir: &command.folder,
+            log: open_log(&output)?,
+        })?;
+        Ok(ClientProcess { handle, output })
     }
 
     /// Returns the path of an admin kubeconfig. If the cluster has links, the kubeconfig connects through the client
@@ -202,38 +185,43 @@ impl ClientProcess {
     /// Returns the state of the process.
     #[must_use]
     pub fn state(&self) -> ProcessState {
-        self.process.state()
+        self.handle.state()
     }
 
     /// Kills the process group with SIGKILL.
     pub fn kill(&self) -> anyhow::Result<()> {
-        self.signal(Signal::KILL)
+        self.signal(Signal::KILL, Process::kill)
     }
 
     /// Asks the process group to terminate with SIGTERM.
     pub fn terminate(&self) -> anyhow::Result<()> {
-        self.signal(Signal::TERM)
+        self.signal(Signal::TERM, Process::terminate)
     }
 
     /// Pauses the process group with SIGSTOP.
     pub fn pause(&self) -> anyhow::Result<()> {
-        self.signal(Signal::STOP)
+        self.signal(Signal::STOP, Process::pause)
     }
 
     /// Resumes the process group with SIGCONT.
     pub fn resume(&self) -> anyhow::Result<()> {
-        self.signal(Signal::CONT)
+        self.signal(Signal::CONT, Process::resume)
     }
 
-    fn signal(&self, signal: Signal) -> anyhow::Result<()> {
+    fn signal(&self, signal: Signal, simulated: fn(&Process)) -> anyhow::Result<()> {
         ensure!(self.state() != ProcessState::Stopped, "the command has already exited");
-        self.process.signal_group(signal)
+        self.handle.signal(signal, simulated)
     }
 
     /// Returns the exit code of the command, or `None` if it is still running. The code is -1 if a signal killed the
     /// command.
     pub fn ended(&mut self) -> anyhow::Result<Option<i32>> {
-        Ok(self.child.try_wait()?.map(|status| status.code().unwrap_or(-1)))
+        self.handle.exit_code()
+    }
+
+    /// Waits until the command has exited. [`ClientProcess::ended`] then returns its exit code.
+    pub async fn exited(&mut self) {
+        self.handle.exited().await;
     }
 
     /// Returns at most the last `max_bytes` bytes of the output.
@@ -251,13 +239,5 @@ impl ClientProcess {
     pub fn last_line(&self) -> String {
         let text = std::fs::read_to_string(&self.output).unwrap_or_default();
         text.lines().rfind(|line| !line.trim().is_empty()).unwrap_or("it printed nothing").to_owned()
-    }
-}
-
-impl Drop for ClientProcess {
-    fn drop(&mut self) {
-        // Kill the command and its children. The error is ignored because the command may have exited already.
-        drop(self.process.signal_group(Signal::KILL));
-        drop(self.child.wait());
     }
 }

@@ -5,22 +5,21 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use squall_client::Client;
 use squall_server::privileged_ports::is_forbidden;
 
+use crate::backend::{self, Backend};
 use crate::certificates::{enable_shared_address, update_kubeconfig};
 use crate::cluster_dir::ClusterDir;
-use crate::creation::{create, prepare, remove_files};
-use crate::launcher::Launcher;
+use crate::creation::{create, create_simulated, prepare, remove_files};
+use crate::files::last_line;
 use crate::lock::LOCK;
 use crate::member::{MULTI_NODE, MemberName};
-use crate::multi_node;
 use crate::options::Options;
 use crate::process::Lifetime;
 use crate::process::ProcessState;
 use crate::reservation::{Registry, Reservation};
-use crate::signals::Signals;
 use crate::usage::Usage;
 
 /// A member that has exited unexpectedly.
@@ -36,16 +35,21 @@ pub struct Failed {
 #[derive(Debug)]
 pub struct Cluster {
     pub(super) dir: ClusterDir,
-    pub(super) launcher: Launcher,
-    /// Reserves the network of a newly created cluster.
-    reservation: Option<Reservation>,
+    pub(super) backend: Box<dyn Backend>,
 }
 
 impl Cluster {
     /// Creates a cluster in a directory without starting it. If another launcher has just created a cluster there,
     /// opens that cluster instead.
+    ///
+    /// In a simulation, this also makes the directory the working directory of the real process, because the members
+    /// use relative paths.
     pub fn create(path: &Path, options: Options, lifetime: Lifetime) -> anyhow::Result<Self> {
         let (path, _lock) = prepare(path, &options)?;
+        if squall_platform::is_simulated() {
+            std::env::set_current_dir(&path).with_context(|| format!("entering {}", path.display()))?;
+            return Self::from_dir(create_simulated(path, options)?, lifetime, None);
+        }
         if Self::exists(&path) {
             return Self::open(&path, lifetime);
         }
@@ -58,10 +62,10 @@ impl Cluster {
         lifetime: Lifetime,
         reservation: Option<Reservation>,
     ) -> anyhow::Result<Self> {
-        Ok(Self { dir, launcher: Launcher::new(lifetime)?, reservation })
+        Ok(Self { dir, backend: backend::new(lifetime, reservation)? })
     }
 
-    /// Opens the cluster in a directory.
+    /// Opens the cluster in a directory. The cluster of a simulation cannot be opened outside a simulation.
     pub fn open(path: &Path, lifetime: Lifetime) -> anyhow::Result<Self> {
         Self::from_dir(ClusterDir::open(path)?, lifetime, None)
     }
@@ -77,10 +81,12 @@ impl Cluster {
     pub fn delete(mut self) -> anyhow::Result<bool> {
         let lock = self.dir.lock()?;
         self.stop_members(&self.members())?;
-        self.signals().stop_strays()?;
+        self.backend.stop_strays(&self.dir)?;
         let path = self.dir();
         remove_files(path)?;
-        std::fs::remove_file(path.join(LOCK)).context("removing the lock")?;
+        if !self.dir.description.simulated {
+            std::fs::remove_file(path.join(LOCK)).context("removing the lock")?;
+        }
         drop(lock);
         match std::fs::remove_dir(path) {
             Ok(()) => Ok(true),
@@ -149,29 +155,25 @@ impl Cluster {
         self.dir.log(member)
     }
 
-    pub(super) fn signals(&self) -> Signals<'_> {
-        Signals(&self.dir)
-    }
-
     /// Returns the state of a member's process, and its PID if it has not exited.
     #[must_use]
     pub fn state(&self, member: MemberName) -> (ProcessState, Option<i32>) {
-        self.signals().state(member)
+        self.backend.state(&self.dir, member)
     }
 
-    /// Returns a member's CPU and memory usage, or `None` if it is not running.
+    /// Returns a member's CPU and memory usage, or `None` if it is not running or is simulated.
     #[must_use]
     pub fn usage(&self, member: MemberName) -> Option<Usage> {
-        Usage::of_process(self.state(member).1?)
+        self.backend.usage(self.state(member).1?)
     }
 
     /// Starts every member that is not running, and returns those members. If a member fails to start, stops the
     /// members that this call has started.
     pub fn start_all(&mut self) -> anyhow::Result<Vec<MemberName>> {
         let _lock = self.dir.lock()?;
-        self.reserve_network()?;
-        self.signals().stop_strays()?;
-        let alive = self.signals().alive();
+        self.backend.reserve_network(&self.dir)?;
+        self.backend.stop_strays(&self.dir)?;
+        let alive = self.backend.alive(&self.dir);
         enable_shared_address(&mut self.dir, &alive)?;
         // Adding or removing an apiserver may have been interrupted before the kubeconfig was updated.
         update_kubeconfig(&self.dir)?;
@@ -181,12 +183,11 @@ impl Cluster {
         }
         let mut absent: Vec<MemberName> = self.members().into_iter().filter(|member| !alive.contains(member)).collect();
         if alive.contains(&MULTI_NODE) {
-            // Also restart the killed kubelets and runtimes inside the multi-node kubelet. If that process does not
-            // respond, it is still starting, and all of its nodes start with it.
-            absent.extend(multi_node::killed_members(&self.dir).unwrap_or_default());
+            // Also restart the killed kubelets and runtimes inside the multi-node kubelet.
+            absent.extend(self.backend.killed_in_multi_node(&self.dir));
         }
         for (started, member) in absent.iter().enumerate() {
-            if let Err(error) = self.launcher.start_absent(&self.dir, *member) {
+            if let Err(error) = self.backend.start(&self.dir, *member) {
                 self.stop_members(&absent[..started])?;
                 return Err(error);
             }
@@ -194,17 +195,19 @@ impl Cluster {
         Ok(absent)
     }
 
-    /// Prevents other clusters from taking this cluster's address range while no API server listens there.
-    fn reserve_network(&self) -> anyhow::Result<()> {
-        if self.reservation.is_some() { Ok(()) } else { Registry::lock()?.renew(self.dir.network(), self.dir()) }
-    }
-
     /// Starts a member.
     pub fn start(&mut self, member: MemberName) -> anyhow::Result<()> {
         let _lock = self.dir.lock()?;
-        self.reserve_network()?;
-        self.signals().stop_strays()?;
-        self.launcher.start(&self.dir, member)
+        self.backend.reserve_network(&self.dir)?;
+        self.backend.stop_strays(&self.dir)?;
+        self.start_member(member)
+    }
+
+    /// Starts a member that must not be running. The caller must hold the lock.
+    pub(super) fn start_member(&mut self, member: MemberName) -> anyhow::Result<()> {
+        let (state, pid) = self.state(member);
+        ensure!(state == ProcessState::Stopped, "{member} is already running, as process {}", pid.unwrap_or_default());
+        self.backend.start(&self.dir, member)
     }
 
     /// Kills a member with SIGKILL.
@@ -215,49 +218,47 @@ impl Cluster {
     /// Kills the given members simultaneously with SIGKILL.
     pub fn kill_all(&mut self, members: &[MemberName]) -> anyhow::Result<()> {
         let _lock = self.dir.lock()?;
-        let killed = self.signals().kill(members);
-        self.launcher.reap();
-        killed
+        self.backend.kill(&self.dir, members)
     }
 
     /// Kills all running members at the same time, as a power cut does.
     pub fn power_cut(&mut self) -> anyhow::Result<()> {
-        self.kill_all(&self.signals().alive())
+        self.kill_all(&self.backend.alive(&self.dir))
     }
 
-    /// Sends SIGTERM to a member and waits for it to exit.
+    /// Sends SIGTERM to a member and waits for it to exit. In a simulation, this returns at once, and
+    /// [`Cluster::state`] shows when the member has exited.
     pub fn stop(&mut self, member: MemberName) -> anyhow::Result<()> {
         let _lock = self.dir.lock()?;
-        let stopped = self.signals().stop(member);
-        self.launcher.reap();
-        stopped
+        self.backend.stop(&self.dir, member)
     }
 
-    /// Restarts a member. If it is running, stops it first, as [`Cluster::stop`] does.
+    /// Restarts a member. If it is running, stops it first, as [`Cluster::stop`] does. In a simulation, this returns
+    /// at once, and [`Cluster::state`] shows a new PID when the old process has exited.
     pub fn restart(&mut self, member: MemberName) -> anyhow::Result<()> {
         let _lock = self.dir.lock()?;
-        self.reserve_network()?;
-        if self.state(member).0 != ProcessState::Stopped {
-            self.signals().stop(member)?;
+        self.backend.reserve_network(&self.dir)?;
+        match self.state(member).0 {
+            ProcessState::Stopped => self.backend.start(&self.dir, member),
+            ProcessState::Running | ProcessState::Paused => self.backend.restart(&self.dir, member),
         }
-        self.launcher.start(&self.dir, member)
     }
 
     /// Pauses a member with SIGSTOP.
     pub fn pause(&self, member: MemberName) -> anyhow::Result<()> {
-        self.signals().pause(member)
+        self.backend.pause(&self.dir, member)
     }
 
     /// Resumes a paused member with SIGCONT.
     pub fn resume(&self, member: MemberName) -> anyhow::Result<()> {
-        self.signals().resume(member)
+        self.backend.resume(&self.dir, member)
     }
 
-    /// Stops all members. Sends SIGTERM first, and kills those that do not exit in time.
+    /// Stops all members. Sends SIGTERM first, and kills those that do not exit in time. A simulation kills them at once.
     pub fn down(&mut self) -> anyhow::Result<()> {
         let _lock = self.dir.lock()?;
         self.stop_members(&self.members())?;
-        self.signals().stop_strays()
+        self.backend.stop_strays(&self.dir)
     }
 
     /// Stops the given members in the same way as [`Cluster::down`].
@@ -268,16 +269,23 @@ impl Cluster {
 
     /// Stops the given members. The caller must hold the lock.
     pub(super) fn stop_members(&mut self, members: &[MemberName]) -> anyhow::Result<()> {
-        let result = self.signals().stop_all(members);
-        self.launcher.reap();
-        result
+        self.backend.stop_all(&self.dir, members)
     }
 
     /// Returns the members that have exited unexpectedly.
     pub fn failures(&mut self) -> Vec<Failed> {
-        self.launcher.reap();
-        let failed = |member| Some(Failed { member, reason: self.signals().failure(member)? });
-        self.members().into_iter().filter_map(failed).collect()
+        self.members().into_iter().filter_map(|member| Some(Failed { member, reason: self.failure(member)? })).collect()
+    }
+
+    /// Describes a member that has exited unexpectedly, including the last line of its log.
+    pub(super) fn failure(&mut self, member: MemberName) -> Option<String> {
+        if !self.backend.has_exited(&self.dir, member) {
+            return None;
+        }
+        let path = self.log(member);
+        let last = last_line(&path).unwrap_or_default();
+        let last = if last.is_empty() { "its log is empty" } else { &last };
+        Some(format!("{member} ended: {last} (see its log {})", path.display()))
     }
 
     /// Describes the first member that has exited unexpectedly, including the last line of its log.
@@ -302,8 +310,8 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        if self.launcher.must_stop_members() && self.down().is_err() {
-            self.launcher.abandon();
+        if self.backend.must_stop_members() && self.down().is_err() {
+            self.backend.abandon();
         }
     }
 }

@@ -44,13 +44,24 @@ impl ClusterDir {
         let path = path.canonicalize().with_context(|| format!("finding {}", path.display()))?;
         check_owner(&path)?;
         let description = Description::read(&path)?;
-        Ok(Self { path, description })
+        match (description.simulated, squall_platform::is_simulated()) {
+            (true, false) => bail!(
+                "the cluster in {} was simulated, and its keys are not secret, so it cannot be used as a real cluster; \
+                 read its journal, or choose another directory",
+                path.display()
+            ),
+            (false, true) => bail!("{} contains a real cluster; simulate in another directory", path.display()),
+            (true, true) | (false, false) => Ok(Self { path, description }),
+        }
     }
 
     /// Takes the lock, so that no other process starts or stops members, and reloads the description. Fails if the
     /// cluster has been removed in the meantime.
     pub fn lock(&mut self) -> anyhow::Result<DirLock> {
         let lock = DirLock::acquire(&self.path);
+        if self.description.simulated {
+            return lock;
+        }
         ensure!(Self::exists(&self.path), "the cluster in {} was removed meanwhile", self.path.display());
         self.description = Description::read(&self.path)?;
         lock
@@ -206,6 +217,10 @@ pub fn data(member: MemberName) -> String {
 /// The socket over which API servers pass the listener of their shared address to each other. The path is relative to
 /// the cluster directory.
 pub const HANDOVER: &str = "run/apiservers.sock";
+
+/// The socket on which a simulated link proxy accepts a connection in place of SIGHUP. The path is relative to the
+/// cluster directory.
+pub const RELOAD_LINKS: &str = "run/links.reload";
 
 /// Returns a member's fault injection socket, relative to the cluster directory.
 pub fn faults_socket(member: MemberName) -> String {

@@ -33,14 +33,7 @@ pub fn command(
     member: MemberName,
     lifetime: Lifetime,
 ) -> anyhow::Result<Command> {
-    let (program, args) = match member.role {
-        Role::Links => ("link-proxy", links(member).to_args()),
-        Role::Apiserver => ("apiserver", ArgList::default().arg("serve").and(apiserver(dir, member)?.to_args())),
-        Role::ControllerManager => ("controller-manager", controller_manager(dir, member).to_args()),
-        Role::Runtime => ("kubelet-sim", ArgList::default().arg("runtime").and(runtime(dir, member).to_args())),
-        Role::Kubelet => ("kubelet-sim", ArgList::default().arg("agent").and(kubelet(dir, member)?.to_args())),
-        Role::Crowd => ("kubelet-sim", ArgList::default().arg("agent").and(multi_node(dir, member)?.to_args())),
-    };
+    let (program, args) = command_line(dir, member)?;
     let process = ProcessFlags { end_with_stdin: lifetime == Lifetime::Attached, ..ProcessFlags::default() };
     let mut command = programs.command(program)?;
     command.current_dir(dir.path()).args(args).args(process.to_args());
@@ -52,6 +45,18 @@ pub fn command(
         command.env("MIMALLOC_ALLOW_THP", "0");
     }
     Ok(command)
+}
+
+/// Returns the name of the program that a member runs, and its arguments.
+pub fn command_line(dir: &ClusterDir, member: MemberName) -> anyhow::Result<(&'static str, ArgList)> {
+    Ok(match member.role {
+        Role::Links => ("link-proxy", links(member).to_args()),
+        Role::Apiserver => ("apiserver", ArgList::default().arg("serve").and(apiserver(dir, member)?.to_args())),
+        Role::ControllerManager => ("controller-manager", controller_manager(dir, member).to_args()),
+        Role::Runtime => ("kubelet-sim", ArgList::default().arg("runtime").and(runtime(dir, member).to_args())),
+        Role::Kubelet => ("kubelet-sim", ArgList::default().arg("agent").and(kubelet(dir, member)?.to_args())),
+        Role::Crowd => ("kubelet-sim", ArgList::default().arg("agent").and(multi_node(dir, member)?.to_args())),
+    })
 }
 
 fn links(member: MemberName) -> LinkProxyFlags {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 
-use crate::addresses::{MAX_APISERVERS, MAX_MULTI_NODES, MAX_NODES};
+use crate::addresses::{MAX_APISERVERS, MAX_MULTI_NODES, MAX_NODES, Network};
 use crate::certificates::issue_certificates;
 use crate::cluster_dir::ClusterDir;
 use crate::description::{DESCRIPTION, Description};
@@ -50,9 +50,7 @@ pub fn create(
         // files can be removed.
         remove_files(&path)?;
     }
-    if let Some(taken) = SUBDIRS.iter().chain(&FILES).map(|name| path.join(name)).find(|path| path.exists()) {
-        bail!("{} already exists and belongs to no cluster; use another directory", taken.display());
-    }
+    check_unused(&path)?;
     let options =
         Options { program_folder: options.program_folder.or_else(|| std::env::current_dir().ok()), ..options };
     let dir = ClusterDir::new(path, Description::new(reservation.network, options));
@@ -62,6 +60,25 @@ pub fn create(
         return Err(error);
     }
     Ok(dir)
+}
+
+/// Creates a simulated cluster in a directory that [`prepare`] has returned.
+pub fn create_simulated(path: PathBuf, options: Options) -> anyhow::Result<ClusterDir> {
+    check_unused(&path)?;
+    let dir = ClusterDir::new(path, Description::new(Network::SIMULATED, options));
+    // Write the description first, so that the seeded keys never exist without the mark of a simulation.
+    dir.description.write(dir.path())?;
+    SUBDIRS.iter().try_for_each(|part| make_dir(&dir.path().join(part)))?;
+    issue_certificates(&dir)?;
+    Ok(dir)
+}
+
+/// Checks that creating a cluster would not overwrite the user's files.
+fn check_unused(path: &Path) -> anyhow::Result<()> {
+    match SUBDIRS.iter().chain(&FILES).map(|name| path.join(name)).find(|path| path.exists()) {
+        Some(taken) => bail!("{} already exists and belongs to no cluster; use another directory", taken.display()),
+        None => Ok(()),
+    }
 }
 
 fn write_files(dir: &ClusterDir, fill: impl FnOnce(&ClusterDir) -> anyhow::Result<()>) -> anyhow::Result<()> {
@@ -116,13 +133,52 @@ fn check(options: &Options) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Validates an image catalog with the binary that will read it.
+/// Validates an image catalog with the binary that will read it. In a simulation, this does nothing: an invalid catalog
+/// makes the runtimes exit when they start.
 ///
 /// # Errors
 /// Fails if the catalog is invalid or the binary cannot be started.
 pub fn check_images(file: &Path) -> anyhow::Result<()> {
+    if squall_platform::is_simulated() {
+        return Ok(());
+    }
     let output = Programs::find()?.command("kubelet-sim")?.arg("check-images").arg(file).output();
     let output = output.context("starting kubelet-sim")?;
     ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim_end());
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_platform::sim;
+
+    use super::*;
+    use crate::{Authority, Cluster, Lifetime};
+
+    #[test]
+    fn simulated_cluster_is_refused_outside_a_simulation() {
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path();
+        let simulation = async {
+            create_simulated(path.to_owned(), Options::default()).unwrap();
+            Cluster::open(path, Lifetime::Attached).unwrap();
+            Authority::open(&path.join("pki")).unwrap();
+        };
+        sim::run(1, |_| None, simulation).unwrap();
+        let errors = [
+            Cluster::open(path, Lifetime::Attached).err(),
+            Cluster::create(path, Options::default(), Lifetime::Attached).err(),
+            Authority::open(&path.join("pki")).err(),
+        ];
+        for error in errors {
+            let error = error.unwrap().to_string();
+            assert!(error.contains("not secret"), "{error}");
+        }
+    }
+
+    #[test]
+    fn description_of_a_real_cluster_does_not_mention_simulations() {
+        let description = Description::new(Network::SIMULATED, Options::default());
+        assert_eq!(serde_json::to_value(description).unwrap().get("simulated"), None);
+    }
 }

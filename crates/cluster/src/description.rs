@@ -34,6 +34,9 @@ pub struct Description {
     /// by an earlier release gets this address only when it is started with no API server running.
     #[serde(default)]
     pub shared_address: bool,
+    /// Whether the cluster belongs to a simulation. Anyone who knows the seed can then compute its keys.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub simulated: bool,
 }
 
 #[derive(Deserialize)]
@@ -46,6 +49,7 @@ impl Description {
     /// Describes a new cluster.
     pub fn new(network: Network, options: Options) -> Self {
         let founders = options.apiservers;
+        let simulated = squall_platform::is_simulated();
         let apiservers = (0..founders).collect();
         Self {
             format_version: FORMAT_VERSION,
@@ -55,7 +59,8 @@ impl Description {
             founded: false,
             apiservers,
             next_apiserver: founders,
-            shared_address: true,
+            shared_address: !simulated,
+            simulated,
         }
     }
 

@@ -2,6 +2,8 @@
 //! works even if the directory was moved, and does not match a copy of the directory. The files in which the directory
 //! records its processes are not used, because they may be outdated, damaged, or copied from another cluster.
 
+#![expect(clippy::disallowed_methods, reason = "only real processes are managed here")]
+
 use std::ffi::OsStr;
 use std::fs;
 use std::os::unix::ffi::OsStrExt;

@@ -6,18 +6,14 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, ensure};
-use rustix::process::Signal;
 use squall_client::{Client, ClusterEntry};
 use squall_server::faults::FaultClient;
 
 use crate::cluster::Cluster;
 use crate::cluster_dir::{ClusterDir, faults_socket};
 use crate::links::{Backend, CLIENTS, Direction, End, Proxy};
-use crate::member::{MULTI_NODE, MemberName, Role};
+use crate::member::{LINKS, MULTI_NODE, MemberName, Role};
 use crate::programs::own_name;
-
-/// The link proxy. A cluster has at most one.
-const LINKS: MemberName = MemberName { role: Role::Links, index: 0 };
 
 impl Cluster {
     /// Returns a client for injecting faults into a member.
@@ -59,18 +55,7 @@ impl Cluster {
 
     /// Appends an incomplete record to the Raft log of a stopped API server, as a power cut may do.
     pub fn tear_log(&self, member: MemberName) -> anyhow::Result<()> {
-        let mut command = self.launcher.programs.command("apiserver")?;
-        let output = command.arg("tear").arg(self.dir.data(member)).output().context("starting apiserver")?;
-        ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim_end());
-        Ok(())
-    }
-
-    /// Notifies the link proxy that an API server was added, if the cluster has links.
-    pub(super) fn reload_links(&self) -> anyhow::Result<()> {
-        match self.signals().process(LINKS) {
-            Some(process) => process.signal(Signal::HUP),
-            None => Ok(()),
-        }
+        self.backend.tear_log(&self.dir, member)
     }
 
     /// Sets up the proxy for all links of this cluster:

@@ -1,7 +1,7 @@
 //! The files of a cluster directory, which are written atomically and readable only by their owner.
 
 use std::fs;
-use std::io::Write;
+use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::Path;
 
@@ -20,13 +20,35 @@ pub fn make_dir(path: &Path) -> anyhow::Result<()> {
 
 /// Atomically writes a file that only its owner may read, by renaming a temporary file.
 pub fn write_private(path: &Path, bytes: &[u8]) -> anyhow::Result<()> {
-    let temporary = path.with_extension(format!("{}.tmp", std::process::id()));
-    let write = || -> std::io::Result<()> {
-        let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
-        file.write_all(bytes)?;
+    let create = |path: &Path| {
+        fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)?.write_all(bytes)
+    };
+    let write = || {
+        // Nothing else runs while a simulated process writes.
+        if squall_platform::is_simulated() {
+            return create(path);
+        }
+        let temporary = path.with_extension(format!("{}.tmp", std::process::id()));
+        create(&temporary)?;
         fs::rename(&temporary, path)
     };
     write().with_context(|| format!("writing {}", path.display()))
+}
+
+/// Opens a log file for appending, creating it if necessary.
+pub fn open_log(path: &Path) -> anyhow::Result<fs::File> {
+    fs::File::options().create(true).append(true).open(path).with_context(|| format!("opening {}", path.display()))
+}
+
+/// Returns the last line of a file that may be long.
+pub fn last_line(path: &Path) -> io::Result<String> {
+    const TAIL_BYTES: u64 = 64 << 10;
+    let mut file = fs::File::open(path)?;
+    let length = file.metadata()?.len();
+    file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES)))?;
+    let mut tail = Vec::new();
+    file.take(TAIL_BYTES).read_to_end(&mut tail)?;
+    Ok(String::from_utf8_lossy(&tail).lines().last().unwrap_or_default().to_owned())
 }
 
 /// Writes a value as JSON.

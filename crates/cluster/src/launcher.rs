@@ -1,20 +1,20 @@
 //! Starts the members of a cluster (API servers, kubelets and so on) as separate processes, and keeps track of those
 //! processes.
 
-use std::fs::File;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Stdio};
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
 use jiff::Timestamp;
 
 use crate::cluster_dir::ClusterDir;
 use crate::command::command;
+use crate::files::open_log;
 use crate::member::{MemberName, Role};
 use crate::multi_node;
 use crate::pki::ensure_service_account_key;
 use crate::process::Lifetime;
-use crate::process::{ProcessId, ProcessState};
+use crate::process::ProcessId;
 use crate::programs::{Programs, empty_stdin};
 use crate::signals::Signals;
 
@@ -42,26 +42,14 @@ impl Launcher {
         Ok(Self { programs: Programs::find()?, lifetime, children: Vec::new() })
     }
 
-    /// Starts a member and records its process. The caller must hold the directory lock.
+    /// Starts a member and records its process. The caller must hold the directory lock, and must have checked that the
+    /// member is not running.
     pub fn start(&mut self, dir: &ClusterDir, member: MemberName) -> anyhow::Result<()> {
-        let (state, pid) = Signals(dir).state(member);
-        ensure!(state == ProcessState::Stopped, "{member} is already running, as process {}", pid.unwrap_or_default());
-        self.start_absent(dir, member)
-    }
-
-    /// Starts a member without checking whether it is already running. The caller must have checked that while holding
-    /// the directory lock.
-    pub fn start_absent(&mut self, dir: &ClusterDir, member: MemberName) -> anyhow::Result<()> {
         if dir.is_in_multi_node(member) {
             return multi_node::start(dir, member);
         }
         self.reap();
-        let log_path = dir.log(member);
-        let log = File::options()
-            .create(true)
-            .append(true)
-            .open(&log_path)
-            .with_context(|| format!("opening {}", log_path.display()))?;
+        let log = open_log(&dir.log(member))?;
         if member.role == Role::Apiserver {
             ensure_service_account_key(&dir.pki())?;
         }
@@ -73,7 +61,7 @@ impl Launcher {
             Lifetime::Attached => Stdio::piped(),
             Lifetime::Detached => empty_stdin()?,
         });
-        let started_at = Timestamp::now();
+        let started_at = squall_platform::time::now();
         let mut process = command.spawn().with_context(|| format!("starting {:?}", command.get_program()))?;
         let written = ProcessId::of(process.id()).and_then(|process| Signals(dir).record(member, process));
         // Tolerate a failed write if an old record exists. That record is harmless: it names an exited process, and the

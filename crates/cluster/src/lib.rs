@@ -2,8 +2,12 @@
 //! kubelet, is called a member. No other crate starts or stops these processes.
 //!
 //! `cluster_dir` handles the cluster's description and files. `signals` finds and signals the member processes, and
-//! `launcher` starts them. `cluster` combines these three modules. `multi_node` controls nodes that share one process.
-//! The servers' command-line flags are defined as structs, which both the servers and this crate use.
+//! `launcher` starts them. `backend` chooses between them and a simulation, and `cluster` is the interface to both.
+//! `multi_node` controls nodes that share one process. The servers' command-line flags are defined as structs, which
+//! both the servers and this crate use.
+//!
+//! On a thread that runs a simulation, the members are simulated processes. The keys of such a cluster follow from the
+//! seed, so its directory cannot be opened outside a simulation.
 //!
 //! # Example
 //!
@@ -32,6 +36,7 @@
 #![warn(missing_docs)]
 
 mod addresses;
+mod backend;
 mod certificates;
 mod clients;
 mod cluster;
@@ -78,7 +83,7 @@ pub use options::{Options, Suite};
 pub use pki::{Authority, Subject};
 pub use process::Lifetime;
 pub use process::{ProcessState, ended};
-pub use programs::{Programs, own_name};
+pub use programs::{Programs, own_name, simulator_command};
 pub use ready::{wait_until_ready, wait_until_usable};
 pub use snapshots::snapshot_summary;
 pub use squall_server::flags::{Part, ProcessImages, SnapshotSummary, TimingProfile};

@@ -1,5 +1,7 @@
 //! The lock of a cluster directory. A process holds it while it starts or stops the cluster's processes.
 
+#![expect(clippy::disallowed_methods, reason = "a simulation never waits for the lock")]
+
 use std::fs::File;
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
@@ -22,12 +24,16 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(20);
 /// The lock, which is held until this value is dropped.
 #[derive(Debug)]
 pub struct DirLock {
-    _file: File,
+    /// `None` in a simulation, whose directory no other process uses.
+    _file: Option<File>,
 }
 
 impl DirLock {
     /// Waits until the lock is free, and takes it.
     pub fn acquire(dir: &Path) -> anyhow::Result<Self> {
+        if squall_platform::is_simulated() {
+            return Ok(Self { _file: None });
+        }
         let path = dir.join(LOCK);
         let start = Instant::now();
         while start.elapsed() < LOCK_TIMEOUT {
@@ -35,7 +41,7 @@ impl DirLock {
             match flock(&file, FlockOperation::NonBlockingLockExclusive) {
                 // The previous holder may have removed the cluster, including this file. A lock on a deleted file is
                 // meaningless.
-                Ok(()) if file.metadata().is_ok_and(|data| data.nlink() > 0) => return Ok(Self { _file: file }),
+                Ok(()) if file.metadata().is_ok_and(|data| data.nlink() > 0) => return Ok(Self { _file: Some(file) }),
                 Ok(()) | Err(rustix::io::Errno::WOULDBLOCK) => poll_sleep(),
                 Err(error) => return Err(error).with_context(|| format!("locking {}", path.display())),
             }

@@ -46,6 +46,9 @@ impl Role {
 /// The multi-node kubelet, `crowd-0`, which is the only member with its role.
 pub const MULTI_NODE: MemberName = MemberName { role: Role::Crowd, index: 0 };
 
+/// The link proxy. A cluster has at most one.
+pub const LINKS: MemberName = MemberName { role: Role::Links, index: 0 };
+
 /// The name of a member, such as `apiserver-0`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]

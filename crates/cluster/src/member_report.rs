@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use squall_client::{Client, MemberStatus};
-use tokio::task::JoinSet;
+use squall_platform::task::JoinSet;
 
 use crate::cluster::Cluster;
 use crate::leaders::elected;
@@ -51,7 +51,10 @@ impl Cluster {
         }
         // Without a quorum, the elected controller-manager is unknown.
         let leading = elected(&client).await.ok().map(|(holder, _)| holder);
-        let responses: Vec<_> = requests.join_all().await.into_iter().flatten().collect();
+        let mut responses = Vec::new();
+        while let Some(response) = requests.join_next().await {
+            responses.extend(response.ok().flatten());
+        }
         let furthest = responses.iter().map(|(_, status)| status.applied_index).max().unwrap_or(0);
         let report = |(member, (state, pid)): (MemberName, (ProcessState, Option<i32>))| {
             let status = responses.iter().find(|(name, _)| *name == member).map(|(_, status)| status.clone());
@@ -59,7 +62,7 @@ impl Cluster {
                 member,
                 state,
                 pid,
-                usage: pid.and_then(Usage::of_process),
+                usage: pid.and_then(|pid| self.backend.usage(pid)),
                 role: role(member, state, status.as_ref(), leading),
                 lag: status.as_ref().map_or(0, |status| furthest.saturating_sub(status.applied_index)),
                 status,

@@ -36,10 +36,14 @@ pub fn member_of(fault: &NodeFault) -> Option<MemberName> {
 
 /// Kills a kubelet or a runtime.
 pub fn kill(dir: &ClusterDir, member: MemberName) -> anyhow::Result<()> {
+    send_request(dir, async move |fault_client| fault_client.inject(kill_fault(member)).await)
+}
+
+/// Returns the fault that kills a kubelet or a runtime. It is named after the member.
+pub fn kill_fault(member: MemberName) -> Fault {
     let part = if member.role == Role::Runtime { NodePart::Runtime } else { NodePart::Kubelet };
     let what = What::Node(NodeFault { node: format!("node-{}", member.index), part: part.into() });
-    let fault = Fault { name: member.to_string(), what: Some(what) };
-    send_request(dir, async move |fault_client| fault_client.inject(fault).await)
+    Fault { name: member.to_string(), what: Some(what) }
 }
 
 /// Restarts a kubelet or a runtime that was killed.

@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
-    SanType,
+    SanType, date_time_ymd,
 };
+use squall_platform::is_simulated;
 use time::{Duration, OffsetDateTime};
 
 use crate::files::write_private;
@@ -23,6 +24,10 @@ const VALIDITY_YEARS: i64 = 10;
 /// The DNS names under which pods reach the API servers.
 const IN_CLUSTER_NAMES: [&str; 4] =
     ["kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc.cluster.local"];
+/// The first line of a CA key that was generated in a simulation.
+const SEEDED_KEY_WARNING: &str = "This key was derived from the seed of a simulation. It is not secret.\n";
+/// The bytes before the 32 bytes of an Ed25519 private key in PKCS#8 (RFC 8410).
+const ED25519_PKCS8_PREFIX: &[u8] = b"\x30\x2e\x02\x01\x00\x30\x05\x06\x03\x2b\x65\x70\x04\x22\x04\x20";
 
 /// The CA of a cluster.
 pub struct Authority {
@@ -46,10 +51,11 @@ impl Authority {
     /// Creates a CA and writes it to a directory.
     pub fn create(dir: &Path) -> anyhow::Result<Self> {
         let params = ca_params()?;
-        let key = KeyPair::generate()?;
+        let key = generate_key()?;
         let certificate = params.self_signed(&key)?.pem();
         write_private(&dir.join(CERTIFICATE), certificate.as_bytes())?;
-        write_private(&dir.join(KEY), key.serialize_pem().as_bytes())?;
+        let warning = if is_simulated() { SEEDED_KEY_WARNING } else { "" };
+        write_private(&dir.join(KEY), format!("{warning}{}", key.serialize_pem()).as_bytes())?;
         Ok(Self { issuer: Issuer::new(params, key), certificate })
     }
 
@@ -64,7 +70,15 @@ impl Authority {
             let path = dir.join(name);
             std::fs::read_to_string(&path).with_context(|| format!("reading {}", path.display()))
         };
-        let key = KeyPair::from_pem(&read(KEY)?).with_context(|| format!("{} is damaged", dir.join(KEY).display()))?;
+        let text = read(KEY)?;
+        let seeded = text.strip_prefix(SEEDED_KEY_WARNING);
+        ensure!(
+            seeded.is_none() || is_simulated(),
+            "{} belongs to a simulation and is not secret; choose another directory",
+            dir.join(KEY).display()
+        );
+        let key = KeyPair::from_pem(seeded.unwrap_or(&text))
+            .with_context(|| format!("{} is damaged", dir.join(KEY).display()))?;
         Ok(Self { issuer: Issuer::new(ca_params()?, key), certificate: read(CERTIFICATE)? })
     }
 
@@ -103,7 +117,7 @@ impl Authority {
                     .push(SanType::IpAddress(address.parse().with_context(|| format!("parsing address {address}"))?));
             }
         }
-        let key = KeyPair::generate()?;
+        let key = generate_key()?;
         let certificate = params.signed_by(&key, &self.issuer)?;
         Ok((certificate.pem(), key.serialize_pem()))
     }
@@ -123,6 +137,17 @@ pub fn ensure_service_account_key(dir: &Path) -> anyhow::Result<()> {
     if path.exists() { Ok(()) } else { write_private(&path, KeyPair::generate()?.serialize_pem().as_bytes()) }
 }
 
+/// Generates the key of a certificate. In a simulation, it is an Ed25519 key that follows from the seed. Its signatures
+/// are deterministic and of fixed length, so the CA certificate and the sizes of handshakes are the same in every run.
+fn generate_key() -> anyhow::Result<KeyPair> {
+    if !is_simulated() {
+        return Ok(KeyPair::generate()?);
+    }
+    let mut secret = [0; 32];
+    fastrand::fill(&mut secret);
+    Ok(KeyPair::try_from([ED25519_PKCS8_PREFIX, &secret].concat())?)
+}
+
 /// Returns the CA parameters. They must be the same every time the CA is opened, because an issuer is identified by its
 /// name and its key.
 fn ca_params() -> anyhow::Result<CertificateParams> {
@@ -136,6 +161,13 @@ fn params(user: &str, group: &str) -> anyhow::Result<CertificateParams> {
     let mut params = CertificateParams::new(Vec::new())?;
     params.distinguished_name.push(DnType::CommonName, user);
     params.distinguished_name.push(DnType::OrganizationName, group);
+    if is_simulated() {
+        // The validity includes both the simulated date and the real one, which rustls checks.
+        params.not_before = date_time_ymd(2000, 1, 1);
+        params.not_after = date_time_ymd(4000, 1, 1);
+        params.serial_number = Some(1_u64.into());
+        return Ok(params);
+    }
     let now = OffsetDateTime::now_utc();
     params.not_before = now - Duration::hours(1);
     params.not_after = now + Duration::days(365 * VALIDITY_YEARS);
@@ -178,5 +210,31 @@ mod tests {
         let mut anonymous = CertificateParams::default();
         anonymous.distinguished_name = rcgen::DistinguishedName::new();
         assert_eq!(owner(anonymous), None);
+    }
+
+    #[test]
+    fn real_keys_do_not_come_from_fastrand() {
+        let keys = [(); 2].map(|()| {
+            let dir = tempfile::tempdir().unwrap();
+            fastrand::seed(1);
+            let subject = Subject { user: "admin", group: "admins", addresses: &[], server_name: None };
+            let (_, key) = Authority::create(dir.path()).unwrap().issue(&subject).unwrap();
+            assert_eq!(fastrand::u64(..), fastrand::Rng::with_seed(1).u64(..), "fastrand was used");
+            (std::fs::read(dir.path().join(KEY)).unwrap(), key)
+        });
+        assert_ne!(keys[0].0, keys[1].0);
+        assert_ne!(keys[0].1, keys[1].1);
+    }
+
+    #[test]
+    fn simulated_ca_follows_from_the_seed() {
+        let certificate = |seed| {
+            let dir = tempfile::tempdir().unwrap();
+            squall_platform::sim::run(seed, |_| None, async { Authority::create(dir.path()).unwrap().certificate })
+                .unwrap()
+        };
+        assert_eq!(certificate(1), certificate(1));
+        assert_ne!(certificate(1), certificate(2));
+        assert_eq!(certificate(1).len(), certificate(2).len());
     }
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use serde::{Deserialize, Serialize};
+use squall_platform::sim;
 
 /// The identity of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,6 +27,16 @@ pub enum ProcessState {
     Paused,
     /// The process has exited. (A process that received SIGSTOP is `Paused`.)
     Stopped,
+}
+
+impl ProcessState {
+    pub(crate) fn of_simulated(process: &sim::Process) -> Self {
+        match process.state() {
+            sim::State::Running => Self::Running,
+            sim::State::Paused => Self::Paused,
+            sim::State::Exited(_) => Self::Stopped,
+        }
+    }
 }
 
 /// How often to check whether a process has exited.

@@ -14,6 +14,8 @@ use anyhow::{Context, bail};
 const REQUIRED_BINARIES: [&str; 3] = ["apiserver", "kubelet-sim", "controller-manager"];
 /// The name of the multi-call binary.
 const MULTI_CALL_NAME: &str = "squall";
+/// The name under which the multi-call binary hosts a simulation.
+const SIMULATOR: &str = "simulator";
 
 /// Set if the current binary is the multi-call binary.
 static IS_MULTI_CALL: OnceLock<()> = OnceLock::new();
@@ -70,6 +72,27 @@ impl Programs {
         command.stdin(empty_stdin()?);
         Ok(command)
     }
+}
+
+/// Returns the command that hosts a simulation: the `squall` binary under the name `simulator`. This is the current
+/// binary if it is the multi-call binary, or else the one in the current binary's directory or its parent.
+///
+/// # Errors
+/// Fails if the `squall` binary is missing.
+pub fn simulator_command() -> anyhow::Result<Command> {
+    let current = std::env::current_exe().context("finding the current binary")?;
+    if IS_MULTI_CALL.get().is_some() {
+        return Programs::One(current).command(SIMULATOR);
+    }
+    let found = current.ancestors().skip(1).take(2).map(|dir| dir.join(MULTI_CALL_NAME)).find(|file| file.is_file());
+    let file = found.with_context(|| {
+        format!(
+            "a simulation needs the binary {MULTI_CALL_NAME}, which is not next to {}; build it with \"cargo build \
+             --release\"",
+            current.display()
+        )
+    })?;
+    Programs::One(file).command(SIMULATOR)
 }
 
 /// Returns an empty standard input. This uses a closed pipe, because `/dev/null` does not exist everywhere.

@@ -3,9 +3,6 @@
 //! servers form a quorum.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::os::fd::AsRawFd;
-use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
@@ -13,7 +10,8 @@ use squall_api::coordination::v1::Lease;
 use squall_api::core::v1::Node;
 use squall_api::timing::later;
 use squall_client::{Api, Client};
-use tokio::time::Instant;
+use squall_platform::net::UnixStream;
+use squall_platform::time::Instant;
 
 use crate::cluster::{Cluster, Failed};
 use crate::cluster_dir::runtime_socket;
@@ -23,6 +21,8 @@ use crate::programs::own_name;
 
 /// Interval between checks of the members.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// Interval between checks in a simulation, where a check costs CPU time and waiting does not.
+const SIMULATED_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The additional interval per node, because reading the nodes takes time.
 const POLL_INTERVAL_PER_NODE: Duration = Duration::from_micros(100);
 /// Deadline for each request to a member.
@@ -64,6 +64,8 @@ async fn wait(
     let deadline = later(Instant::now(), timeout);
     let client = client.with_deadline(REQUEST_TIMEOUT);
     let nodes = u32::try_from(cluster.options().nodes).unwrap_or(u32::MAX);
+    let interval = if squall_platform::is_simulated() { SIMULATED_POLL_INTERVAL } else { POLL_INTERVAL };
+    let interval = interval.saturating_add(POLL_INTERVAL_PER_NODE.saturating_mul(nodes));
     let mut failed = Vec::new();
     loop {
         let readiness = check_members(cluster, &client, &failed).await;
@@ -87,9 +89,7 @@ async fn wait(
             }
             Ok(()) => {}
             Err(readiness) if Instant::now() >= deadline => bail!("not ready after {timeout:?}: {readiness}"),
-            Err(_) => {
-                tokio::time::sleep(POLL_INTERVAL.saturating_add(POLL_INTERVAL_PER_NODE.saturating_mul(nodes))).await;
-            }
+            Err(_) => tokio::time::sleep(interval).await,
         }
     }
 }
@@ -129,18 +129,13 @@ async fn check_members(cluster: &Cluster, client: &Client, failed: &[Failed]) ->
         }
     }
     for member in members.iter().filter(|member| member.role == Role::Runtime) {
-        reach_runtime(cluster, member.index).map_err(|error| format!("{member}: {error}"))?;
+        let socket = runtime_socket(member.index);
+        UnixStream::connect_in(cluster.dir(), &socket).await.map_err(|error| format!("{member}: {error}"))?;
     }
     let multi_node = if members.contains(&MULTI_NODE) { cluster.options().nodes } else { 0 };
     let multi_node = (0..multi_node).map(|index| MemberName { role: Role::Kubelet, index });
     let kubelets = members.into_iter().filter(|member| member.role == Role::Kubelet);
     check_nodes(cluster, client, kubelets.chain(multi_node)).await
-}
-
-/// Connects to a runtime through the directory's descriptor, because socket paths must be short.
-fn reach_runtime(cluster: &Cluster, node: usize) -> std::io::Result<()> {
-    let dir = File::open(cluster.dir())?;
-    UnixStream::connect(format!("/proc/self/fd/{}/{}", dir.as_raw_fd(), runtime_socket(node))).map(drop)
 }
 
 /// Checks that every node is ready. A Node may still show the state from before a restart, so also checks that each
@@ -160,7 +155,7 @@ async fn check_nodes(
             return Err(format!("{name} is not ready"));
         }
         let process = if cluster.options().crowd { MULTI_NODE } else { kubelet };
-        let Some(started) = cluster.launcher.started_at(process) else { continue };
+        let Some(started) = cluster.backend.started_at(process) else { continue };
         let lease = leases.iter().find(|lease| lease.metadata.name == name);
         let renewed = lease.and_then(|lease| lease.spec.renew_time).map(|time| time.timestamp());
         if renewed.is_none_or(|renewed| renewed < started) {

@@ -10,6 +10,8 @@
 //! file for as long as it has a [`Reservation`]. A launcher that finds a network locked therefore knows that the
 //! network is reserved, and not just being inspected.
 
+#![expect(clippy::disallowed_types, reason = "only real clusters reserve a network")]
+
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom, Write};

@@ -63,15 +63,14 @@ impl Cluster {
         client: &Client,
     ) -> anyhow::Result<()> {
         issue_certificate(&self.dir, authority, member)?;
-        self.reload_links()?;
-        self.launcher.start(&self.dir, member)?;
+        self.backend.reload_links(&self.dir)?;
+        self.start_member(member)?;
         let id = raft_id(member.index);
         let url = self.apiserver_url(member.index);
         let client = client.with_deadline(CATCH_UP_TIMEOUT);
         let exited = async {
             loop {
-                self.launcher.reap();
-                match self.signals().failure(member) {
+                match self.failure(member) {
                     Some(failure) => return failure,
                     None => tokio::time::sleep(POLL_INTERVAL).await,
                 }

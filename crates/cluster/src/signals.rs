@@ -1,8 +1,7 @@
 //! Finds the processes of a cluster (its members), reads their state, and signals or stops them.
 
-use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom};
-use std::path::Path;
+#![expect(clippy::disallowed_methods, reason = "only real processes are managed here")]
+
 use std::time::Instant;
 
 use anyhow::{Context, bail, ensure};
@@ -155,26 +154,4 @@ impl Signals<'_> {
         let found = found.into_iter().map(|found| found.process);
         discovery::stop(&found.filter(|process| !known.contains(process)).collect::<Vec<_>>())
     }
-
-    /// Describes a member that has exited unexpectedly, including the last line of its log.
-    pub fn failure(self, member: MemberName) -> Option<String> {
-        if !self.0.record(member).exists() || self.state(member).0 != ProcessState::Stopped {
-            return None;
-        }
-        let path = self.0.log(member);
-        let last = last_line(&path).unwrap_or_default();
-        let last = if last.is_empty() { "its log is empty" } else { &last };
-        Some(format!("{member} ended: {last} (see its log {})", path.display()))
-    }
-}
-
-/// Returns the last line of a file that may be long.
-fn last_line(path: &Path) -> io::Result<String> {
-    const TAIL_BYTES: u64 = 64 << 10;
-    let mut file = File::open(path)?;
-    let length = file.metadata()?.len();
-    file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES)))?;
-    let mut tail = Vec::new();
-    file.take(TAIL_BYTES).read_to_end(&mut tail)?;
-    Ok(String::from_utf8_lossy(&tail).lines().last().unwrap_or_default().to_owned())
 }

@@ -1,5 +1,7 @@
 //! Runs the cluster processes (members) of this host, and restarts any member that exits.
 
+#![expect(clippy::disallowed_methods, reason = "only real processes are managed here")]
+
 use std::fs::File;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use squall_client::Client;
-use tokio::net::TcpStream;
-use tokio::task::JoinSet;
+use squall_platform::net::TcpStream;
+use squall_platform::task::JoinSet;
 
 use super::direction::{Direction, End};
 use super::proxy::{Proxy, accept_loop, relay};

@@ -6,8 +6,8 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use squall_platform::net::TcpStream;
 use squall_server::{confirm_connected, destination};
-use tokio::net::TcpStream;
 
 use super::direction::{Direction, End};
 use super::lane::Lane;
@@ -88,21 +88,21 @@ async fn connect(target: SocketAddr, Lanes { forward, back }: &Lanes) -> io::Res
 
 #[cfg(test)]
 mod tests {
+    use squall_platform::net::TcpListener;
     use squall_server::Gateway;
     use squall_server::faults::{Fault, LinkFault, Passage, Target, What};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    use tokio::net::TcpListener;
 
     use super::*;
 
     /// Starts a proxy through which node 0 reaches an echo server that belongs to node 1.
     async fn nodes() -> (Arc<Proxy>, Gateway, SocketAddr) {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let target = listener.local_addr().unwrap();
-        tokio::spawn(async move {
-            while let Ok((mut stream, _)) = listener.accept().await {
-                tokio::spawn(async move {
-                    let (mut read, mut write) = stream.split();
+        squall_platform::task::spawn(async move {
+            while let Ok((stream, _)) = listener.accept().await {
+                squall_platform::task::spawn(async move {
+                    let (mut read, mut write) = stream.into_split();
                     // Respond only after the end of the input, to check that half-closed connections work.
                     let mut all = Vec::new();
                     read.read_to_end(&mut all).await.unwrap();
@@ -144,7 +144,7 @@ mod tests {
         assert_eq!((receipt.count, receipt.text.as_str()), (1, "1 connections broken off"));
         // Only the reverse direction is held, which is enough to block the handshake.
         proxy.inject(fault("kubelet-1", "kubelet-0", Passage::Held)).unwrap();
-        let request = tokio::spawn(request_echo(gateway, target));
+        let request = squall_platform::task::spawn(request_echo(gateway, target));
         let waited = tokio::time::timeout(Duration::from_secs(30), async {
             while proxy.list()[0].receipt.as_ref().unwrap().count == 0 {
                 tokio::task::yield_now().await;

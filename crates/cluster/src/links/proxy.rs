@@ -11,8 +11,9 @@ use std::time::Duration;
 
 use anyhow::Context;
 use parking_lot::{Mutex, MutexGuard};
+use squall_platform::net::{TcpListener, TcpStream};
+use squall_platform::task;
 use squall_server::faults::{Fault, InForce, LinkFault, Passage, Receipt, Target, What};
-use tokio::net::{TcpListener, TcpStream};
 
 use super::condition::{Condition, FaultEnds, affects, ends, is_link};
 use super::direction::{Direction, End};
@@ -240,11 +241,8 @@ pub(super) fn accept_loop<F>(
 where
     F: Future<Output = io::Result<()>> + Send + 'static,
 {
-    let listener =
-        std::net::TcpListener::bind(listen_address).with_context(|| format!("listening on {listen_address}"))?;
-    listener.set_nonblocking(true)?;
-    let listener = TcpListener::from_std(listener)?;
-    tokio::spawn(async move {
+    let listener = TcpListener::bind(listen_address).with_context(|| format!("listening on {listen_address}"))?;
+    task::spawn(async move {
         loop {
             let Ok((stream, _)) = listener.accept().await else {
                 // Either the connection is already gone, or the process is out of file descriptors. The latter may last
@@ -254,7 +252,7 @@ where
             };
             let serving = serve(stream);
             // Ignore errors, because both ends notice a broken connection themselves.
-            tokio::spawn(async move { drop(serving.await) });
+            task::spawn(async move { drop(serving.await) });
         }
     });
     Ok(())
@@ -289,13 +287,13 @@ mod tests {
     use super::*;
 
     async fn echo() -> SocketAddr {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let address = listener.local_addr().unwrap();
-        tokio::spawn(async move {
+        task::spawn(async move {
             loop {
-                let (mut stream, _) = listener.accept().await.unwrap();
-                tokio::spawn(async move {
-                    let (mut read, mut write) = stream.split();
+                let (stream, _) = listener.accept().await.unwrap();
+                task::spawn(async move {
+                    let (mut read, mut write) = stream.into_split();
                     tokio::io::copy(&mut read, &mut write).await
                 });
             }
@@ -320,7 +318,7 @@ mod tests {
         let target = echo().await;
         let direction = Direction { from: "client-0".parse().unwrap(), to: "apiserver-0".parse().unwrap() };
         // Find a free address.
-        let listen_address = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+        let listen_address = TcpListener::bind("127.0.0.1:0".parse().unwrap()).unwrap().local_addr().unwrap();
         proxy.connect(direction, listen_address, target).unwrap();
         let mut stream = TcpStream::connect(listen_address).await.unwrap();
         let mut response = [0];
@@ -348,7 +346,7 @@ mod tests {
         let proxy = Proxy::default();
         let target = echo().await;
         let direction = Direction { from: "kubelet-0".parse().unwrap(), to: "apiserver-0".parse().unwrap() };
-        let listen_address = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+        let listen_address = TcpListener::bind("127.0.0.1:0".parse().unwrap()).unwrap().local_addr().unwrap();
         proxy.connect(direction, listen_address, target).unwrap();
         let mut stream = TcpStream::connect(listen_address).await.unwrap();
         let mut response = [0; 10];
@@ -361,7 +359,7 @@ mod tests {
                 ..LinkFault::default()
             };
             proxy.inject(Fault { name: "slow".to_owned(), what: Some(What::Link(link)) }).unwrap();
-            let start = std::time::Instant::now();
+            let start = tokio::time::Instant::now();
             stream.write_all(b"0123456789").await.unwrap();
             stream.read_exact(&mut response).await.unwrap();
             assert!(start.elapsed() >= Duration::from_millis(40), "only {:?} late", start.elapsed());

@@ -1,0 +1,89 @@
+//! The process of a client command, on either backend.
+
+use std::ffi::OsString;
+use std::fs::File;
+use std::path::Path;
+use std::process::Child;
+use std::time::Duration;
+
+use rustix::process::Signal;
+use squall_platform::sim::{self, Exit, State};
+
+use crate::process::{ProcessId, ProcessState};
+
+/// How often to check whether a real process has exited.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// What a client process runs.
+pub struct ClientSpec<'a> {
+    /// The program, or `None` for the CLI.
+    pub program: Option<&'a Path>,
+    pub args: Vec<String>,
+    pub env: Vec<(String, OsString)>,
+    /// The working directory.
+    pub dir: &'a Path,
+    /// The file for standard output and standard error.
+    pub log: File,
+}
+
+/// A running or exited client process. Dropping this kills the process.
+pub enum ClientHandle {
+    /// The leader of a process group. Signals go to the whole group.
+    System {
+        child: Child,
+        id: ProcessId,
+    },
+    Simulated(sim::Process),
+}
+
+impl ClientHandle {
+    pub fn state(&self) -> ProcessState {
+        match self {
+            Self::System { id, .. } => id.state(),
+            Self::Simulated(process) => ProcessState::of_simulated(process),
+        }
+    }
+
+    /// Sends `signal` to a real process, or calls its counterpart `simulated` on a simulated one.
+    pub fn signal(&self, signal: Signal, simulated: fn(&sim::Process)) -> anyhow::Result<()> {
+        match self {
+            Self::System { id, .. } => id.signal_group(signal)?,
+            Self::Simulated(process) => simulated(process),
+        }
+        Ok(())
+    }
+
+    /// Returns the exit code, which is -1 if a signal killed the process, or `None` if the process has not exited.
+    pub fn exit_code(&mut self) -> anyhow::Result<Option<i32>> {
+        Ok(match self {
+            Self::System { child, .. } => child.try_wait()?.map(|status| status.code().unwrap_or(-1)),
+            Self::Simulated(process) => match process.state() {
+                State::Running | State::Paused => None,
+                State::Exited(Exit::Code(code)) => Some(code.into()),
+                State::Exited(Exit::Killed) => Some(-1),
+            },
+        })
+    }
+
+    /// Waits until the process has exited.
+    pub async fn exited(&mut self) {
+        match self {
+            Self::System { child, .. } => {
+                while matches!(child.try_wait(), Ok(None)) {
+                    tokio::time::sleep(POLL_INTERVAL).await;
+                }
+            }
+            Self::Simulated(process) => process.exited().await,
+        }
+    }
+}
+
+impl Drop for ClientHandle {
+    fn drop(&mut self) {
+        // The error is ignored because the process may have exited already.
+        drop(self.signal(Signal::KILL, sim::Process::kill));
+        if let Self::System { child, .. } = self {
+            drop(child.wait());
+        }
+    }
+}

@@ -1,0 +1,150 @@
+//! The backend whose members are processes of the operating system.
+
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+
+use anyhow::{Context, ensure};
+use jiff::Timestamp;
+use rustix::process::Signal;
+
+use super::{Backend, ClientHandle, ClientSpec};
+use crate::cluster_dir::ClusterDir;
+use crate::launcher::Launcher;
+use crate::member::{LINKS, MemberName};
+use crate::multi_node;
+use crate::process::{Lifetime, ProcessId, ProcessState};
+use crate::programs::empty_stdin;
+use crate::reservation::{Registry, Reservation};
+use crate::signals::Signals;
+use crate::usage::Usage;
+
+/// Starts real processes, and signals them regardless of who started them.
+#[derive(Debug)]
+pub struct Processes {
+    launcher: Launcher,
+    /// Reserves the network of a newly created cluster.
+    reservation: Option<Reservation>,
+}
+
+impl Processes {
+    pub fn new(lifetime: Lifetime, reservation: Option<Reservation>) -> anyhow::Result<Self> {
+        Ok(Self { launcher: Launcher::new(lifetime)?, reservation })
+    }
+}
+
+impl Backend for Processes {
+    fn state(&self, dir: &ClusterDir, member: MemberName) -> (ProcessState, Option<i32>) {
+        Signals(dir).state(member)
+    }
+
+    fn alive(&self, dir: &ClusterDir) -> Vec<MemberName> {
+        Signals(dir).alive()
+    }
+
+    fn killed_in_multi_node(&self, dir: &ClusterDir) -> Vec<MemberName> {
+        // If the multi-node kubelet does not respond, it is still starting, and all of its nodes start with it.
+        multi_node::killed_members(dir).unwrap_or_default()
+    }
+
+    fn started_at(&self, member: MemberName) -> Option<Timestamp> {
+        self.launcher.started_at(member)
+    }
+
+    fn usage(&self, pid: i32) -> Option<Usage> {
+        Usage::of_process(pid)
+    }
+
+    fn has_exited(&mut self, dir: &ClusterDir, member: MemberName) -> bool {
+        let has_exited = dir.record(member).exists() && self.state(dir, member).0 == ProcessState::Stopped;
+        if has_exited {
+            self.launcher.reap();
+        }
+        has_exited
+    }
+
+    fn reserve_network(&self, dir: &ClusterDir) -> anyhow::Result<()> {
+        if self.reservation.is_some() { Ok(()) } else { Registry::lock()?.renew(dir.network(), dir.path()) }
+    }
+
+    fn start(&mut self, dir: &ClusterDir, member: MemberName) -> anyhow::Result<()> {
+        self.launcher.start(dir, member)
+    }
+
+    fn restart(&mut self, dir: &ClusterDir, member: MemberName) -> anyhow::Result<()> {
+        self.stop(dir, member)?;
+        self.start(dir, member)
+    }
+
+    fn stop(&mut self, dir: &ClusterDir, member: MemberName) -> anyhow::Result<()> {
+        let stopped = Signals(dir).stop(member);
+        self.launcher.reap();
+        stopped
+    }
+
+    fn stop_all(&mut self, dir: &ClusterDir, members: &[MemberName]) -> anyhow::Result<()> {
+        let stopped = Signals(dir).stop_all(members);
+        self.launcher.reap();
+        stopped
+    }
+
+    fn stop_strays(&self, dir: &ClusterDir) -> anyhow::Result<()> {
+        Signals(dir).stop_strays()
+    }
+
+    fn kill(&mut self, dir: &ClusterDir, members: &[MemberName]) -> anyhow::Result<()> {
+        let killed = Signals(dir).kill(members);
+        self.launcher.reap();
+        killed
+    }
+
+    fn pause(&self, dir: &ClusterDir, member: MemberName) -> anyhow::Result<()> {
+        Signals(dir).pause(member)
+    }
+
+    fn resume(&self, dir: &ClusterDir, member: MemberName) -> anyhow::Result<()> {
+        Signals(dir).resume(member)
+    }
+
+    fn tear_log(&self, dir: &ClusterDir, member: MemberName) -> anyhow::Result<()> {
+        let mut command = self.launcher.programs.command("apiserver")?;
+        let output = command.arg("tear").arg(dir.data(member)).output().context("starting apiserver")?;
+        ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim_end());
+        Ok(())
+    }
+
+    fn reload_links(&self, dir: &ClusterDir) -> anyhow::Result<()> {
+        Signals(dir).process(LINKS).map_or(Ok(()), |process| process.signal(Signal::HUP))
+    }
+
+    fn start_client(&self, spec: ClientSpec<'_>) -> anyhow::Result<ClientHandle> {
+        let mut program = match spec.program {
+            Some(program) => Command::new(program),
+            None => self.launcher.programs.command("ctl")?,
+        };
+        let child = program
+            .args(spec.args)
+            .envs(spec.env)
+            .current_dir(spec.dir)
+            // When Squall itself runs in a pod, some programs would otherwise use that pod's cluster.
+            .env_remove("KUBERNETES_SERVICE_HOST")
+            // Java clients assume RSA keys by default.
+            .env("KUBERNETES_CERTS_CLIENT_KEY_ALGO", "EC")
+            // Use a separate process group, which also contains the command's child processes.
+            .process_group(0)
+            .stdin(empty_stdin()?)
+            .stdout(spec.log.try_clone()?)
+            .stderr(spec.log)
+            .spawn()
+            .with_context(|| format!("starting {:?}", program.get_program()))?;
+        let id = ProcessId::of(child.id())?;
+        Ok(ClientHandle::System { child, id })
+    }
+
+    fn must_stop_members(&self) -> bool {
+        self.launcher.must_stop_members()
+    }
+
+    fn abandon(&mut self) {
+        self.launcher.abandon();
+    }
+}
