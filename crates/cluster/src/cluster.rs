@@ -254,7 +254,8 @@ impl Cluster {
         self.backend.resume(&self.dir, member)
     }
 
-    /// Stops all members. Sends SIGTERM first, and kills those that do not exit in time. A simulation kills them at once.
+    /// Stops all members. Sends SIGTERM first, and kills those that do not exit in time.
+    /// A simulation kills them at once.
     pub fn down(&mut self) -> anyhow::Result<()> {
         let _lock = self.dir.lock()?;
         self.stop_members(&self.members())?;
