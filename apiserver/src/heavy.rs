@@ -20,6 +20,7 @@ pub struct HeavyThread {
 
 impl HeavyThread {
     /// Starts the thread.
+    #[expect(clippy::disallowed_methods, reason = "a simulation does not start this thread")]
     pub fn start() -> anyhow::Result<Self> {
         let runtime =
             Builder::new_current_thread().enable_all().build().context("starting the thread for heavy writes")?;

@@ -6,17 +6,18 @@
 //! member installed a snapshot from a peer. The journal then records the gap and continues from the current state. The
 //! other members' journals have the missing revisions.
 
+use std::fs::File;
 use std::io;
+use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use futures_util::stream::{self, BoxStream, StreamExt};
 use squall_journal::{Files, NewChange, Player, Position, Value, list};
-use tokio::fs::File;
-use tokio::io::AsyncReadExt;
+use squall_platform::{is_simulated, task};
 use tokio::runtime::Handle;
 use tokio::sync::{Mutex, watch};
 
@@ -42,19 +43,24 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// Starts a thread that writes the store's journal to `dir`, keeping about `max_bytes`. The thread runs until the
-    /// process exits.
+    /// Starts writing the store's journal to `dir`, keeping about `max_bytes`. The writer runs until the process exits.
+    /// It has its own thread, except in a simulation.
     pub fn start(view: Arc<View>, dir: PathBuf, max_bytes: u64) -> io::Result<Self> {
         let (position_tx, written) = watch::channel(Position::default());
-        let runtime = Handle::current();
-        let thread_dir = dir.clone();
-        let write = move || {
-            while let Err(error) = write_changes(&view, &thread_dir, max_bytes, &position_tx, &runtime) {
+        let writer_dir = dir.clone();
+        let write = async move {
+            while let Err(error) = write_changes(&view, &writer_dir, max_bytes, &position_tx).await {
                 tracing::error!(%error, "failed to write the journal; retrying");
-                thread::park_timeout(RETRY_DELAY);
+                tokio::time::sleep(RETRY_DELAY).await;
             }
         };
-        thread::Builder::new().name("journal".to_owned()).spawn(write)?;
+        if is_simulated() {
+            task::spawn(write);
+        } else {
+            let runtime = Handle::current();
+            #[expect(clippy::disallowed_methods, reason = "only a real process starts threads")]
+            thread::Builder::new().name("journal".to_owned()).spawn(move || runtime.block_on(write))?;
+        }
         Ok(Self { dir, written, cached_state: Arc::default() })
     }
 
@@ -76,8 +82,15 @@ impl Journal {
         let (before, after): (Vec<_>, Vec<_>) = files.partition(|(revision, _)| *revision <= from);
         let first = before.into_iter().next_back().or_else(|| after.into_iter().next());
         let (revision, path) = first.ok_or_else(|| io::Error::other("the journal's files are gone"))?;
-        let reader =
-            Reader { dir: self.dir.clone(), written, end, follows, revision, offset: 0, file: File::open(path).await? };
+        let reader = Reader {
+            dir: self.dir.clone(),
+            written,
+            end,
+            follows,
+            revision,
+            offset: 0,
+            file: Arc::new(File::open(path)?),
+        };
         Ok(stream::try_unfold(
             reader,
             |mut reader| async move { Ok(reader.next().await?.map(|chunk| (chunk, reader))) },
@@ -92,7 +105,7 @@ impl Journal {
     pub async fn state_at(&self, revision: Revision) -> io::Result<Option<Arc<State>>> {
         let dir = self.dir.clone();
         let cached_state = self.cached_state.clone();
-        let found = tokio::spawn(async move {
+        let found = task::spawn(async move {
             let mut cached = cached_state.clone().lock_owned().await;
             if let Some(state) = cached.as_ref().filter(|state| state.revision() == revision) {
                 return Ok(Some(state.clone()));
@@ -100,7 +113,7 @@ impl Journal {
             let state =
                 run_blocking(&LocalDisk, Work::Foreground, move || replay(&list(&dir)?, Some(revision))).await?;
             *cached = state.map(Arc::new);
-            tokio::spawn(expire_cached_state(cached_state, revision));
+            task::spawn(expire_cached_state(cached_state, revision));
             io::Result::Ok(cached.clone())
         });
         found.await.map_err(io::Error::other)?
@@ -119,7 +132,7 @@ pub fn replay(files: &[(u64, PathBuf)], revision: Option<Revision>) -> io::Resul
     let first = files.partition_point(|(first, _)| *first <= target).saturating_sub(1);
     let mut player = Player::default();
     for (_, path) in files.iter().skip(first) {
-        let mut input = std::fs::File::open(path)?;
+        let mut input = File::open(path)?;
         let mut chunk = vec![0; CHUNK_BYTES];
         loop {
             let len = io::Read::read(&mut input, &mut chunk)?;
@@ -150,12 +163,11 @@ fn state_of(player: &Player, revision: Revision) -> State {
 }
 
 /// Writes each change as it is applied. Returns only on error.
-fn write_changes(
+async fn write_changes(
     view: &View,
     dir: &std::path::Path,
     max_bytes: u64,
     position_tx: &watch::Sender<Position>,
-    runtime: &Handle,
 ) -> io::Result<()> {
     let mut files = Files::open(dir, max_bytes)?;
     let mut revisions = view.watch_revision();
@@ -169,10 +181,11 @@ fn write_changes(
         let limit = Limit { bytes: CHUNK_BYTES, ..Limit::NONE };
         match files.position().map(|position| view.changes_after(position.revision, limit)) {
             Some(Ok(changes)) if changes.is_empty() => {
-                // This thread holds a reference to the store, so the channel stays open.
-                runtime.block_on(revisions.changed()).map_err(io::Error::other)?;
+                // The writer holds a reference to the store, so the channel stays open.
+                revisions.changed().await.map_err(io::Error::other)?;
                 // The journal itself holds one receiver, so a count of 1 means that no client follows the journal.
-                if position_tx.receiver_count() <= 1 {
+                // A simulation does not batch, so that the journal is complete whenever the simulation ends.
+                if position_tx.receiver_count() <= 1 && !is_simulated() {
                     thread::park_timeout(BATCH_DELAY);
                     revisions.borrow_and_update();
                 }
@@ -225,7 +238,7 @@ struct Reader {
     revision: Revision,
     /// The read offset in the open file.
     offset: u64,
-    file: File,
+    file: Arc<File>,
 }
 
 impl Reader {
@@ -233,14 +246,13 @@ impl Reader {
         loop {
             let is_newest = self.revision == self.end.file;
             let remaining = if is_newest { self.end.len.saturating_sub(self.offset) } else { u64::MAX };
-            let mut chunk = BytesMut::with_capacity(CHUNK_BYTES.min(usize::try_from(remaining).unwrap_or(CHUNK_BYTES)));
-            if remaining > 0 && (&mut self.file).take(remaining.min(CHUNK_BYTES as u64)).read_buf(&mut chunk).await? > 0
-            {
+            let chunk = self.read_chunk(remaining).await?;
+            if !chunk.is_empty() {
                 self.offset = self.offset.saturating_add(chunk.len() as u64);
-                return Ok(Some(chunk.freeze()));
+                return Ok(Some(chunk));
             }
             if !is_newest {
-                self.open_next().await?;
+                self.open_next()?;
             } else if !self.follows || self.written.changed().await.is_err() {
                 return Ok(None);
             } else {
@@ -249,10 +261,26 @@ impl Reader {
         }
     }
 
-    async fn open_next(&mut self) -> io::Result<()> {
+    /// Reads at most `limit` bytes at the offset. The result is empty at the end of the file.
+    async fn read_chunk(&self, limit: u64) -> io::Result<Bytes> {
+        if limit == 0 {
+            return Ok(Bytes::new());
+        }
+        let file = self.file.clone();
+        let offset = self.offset;
+        let read = task::spawn_blocking(move || {
+            let mut chunk = vec![0; CHUNK_BYTES.min(usize::try_from(limit).unwrap_or(CHUNK_BYTES))];
+            let len = file.read_at(&mut chunk, offset)?;
+            chunk.truncate(len);
+            Ok(Bytes::from(chunk))
+        });
+        read.await.map_err(io::Error::other)?
+    }
+
+    fn open_next(&mut self) -> io::Result<()> {
         let next = list(&self.dir)?.into_iter().find(|(revision, _)| *revision > self.revision);
         let (revision, path) = next.ok_or_else(|| io::Error::other("the journal's next file is gone"))?;
-        (self.revision, self.offset, self.file) = (revision, 0, File::open(path).await?);
+        (self.revision, self.offset, self.file) = (revision, 0, Arc::new(File::open(path)?));
         Ok(())
     }
 }

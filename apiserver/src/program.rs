@@ -1,10 +1,15 @@
 //! The command line of the `apiserver` binary.
 
+use std::path::Path;
 use std::process::ExitCode;
 
+use anyhow::anyhow;
 use clap::{Parser, Subcommand};
+use futures_util::future::{LocalBoxFuture, ready};
 use squall_server::flags::{ApiserverFlags, ProcessFlags, RestoreFlags};
 
+use crate::platform::LocalDisk;
+use crate::raft::{self, DataDirectory};
 use crate::restore::{self, ExtractArgs, SummaryArgs, TearArgs};
 use crate::server::serve;
 
@@ -44,6 +49,26 @@ pub fn main() -> ExitCode {
         Command::Summary(args) => restore::report(restore::summary(&args)),
         Command::Restore(flags) => restore::report(restore::restore(&flags)),
         Command::Extract(args) => restore::report(restore::extract(&args)),
-        Command::Tear(args) => restore::exit_code(restore::tear(&args)),
+        Command::Tear(args) => restore::exit_code(tear_log(&args.data_dir)),
     }
+}
+
+/// Runs `serve` or `tear` as a simulated process, and returns its exit code.
+#[must_use]
+pub fn simulated() -> LocalBoxFuture<'static, u8> {
+    squall_server::simulate(|arguments: Arguments, stopping| match arguments.command {
+        Command::Serve { server, .. } => serve(*server, stopping),
+        Command::Tear(args) => Box::pin(ready(tear_log(&args.data_dir))),
+        Command::Summary(_) | Command::Restore(_) | Command::Extract(_) => {
+            Box::pin(ready(Err(anyhow!("only `serve` and `tear` can run in a simulation"))))
+        }
+    })
+}
+
+/// Injects a torn write into the log of a stopped member, as a power loss during a write would.
+///
+/// # Errors
+/// If the data directory has no log, or the log cannot be written.
+pub fn tear_log(data_dir: &Path) -> anyhow::Result<()> {
+    Ok(raft::tear(&LocalDisk, &DataDirectory::log_path(data_dir))?)
 }

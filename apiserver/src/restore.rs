@@ -1,5 +1,5 @@
 //! The subcommands that work on files, without a running apiserver. `summary` and `restore` read a snapshot. `extract`
-//! creates a snapshot from a journal, the on-disk record of all changes. `tear` injects a torn write into a Raft log.
+//! creates a snapshot from a journal, the on-disk record of all changes. `tear` has only its arguments here.
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -60,12 +60,7 @@ pub fn extract(args: &ExtractArgs) -> anyhow::Result<SnapshotSummary> {
 #[derive(Debug, Args)]
 pub struct TearArgs {
     /// Data directory of a member that is not running
-    data_dir: PathBuf,
-}
-
-/// Injects a torn write into a member's log, as a power loss during a write would.
-pub fn tear(args: &TearArgs) -> anyhow::Result<()> {
-    Ok(raft::tear(&LocalDisk, &DataDirectory::log_path(&args.data_dir))?)
+    pub(crate) data_dir: PathBuf,
 }
 
 /// Prints the result as JSON on standard output, or the error on standard error.

@@ -7,12 +7,13 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use futures_util::{Stream, StreamExt, stream};
+use squall_platform::is_simulated;
+use squall_platform::net::TcpListener;
 use squall_server::flags::{ApiserverFlags, TlsFlags};
 use squall_server::identity::{self, Caller};
 use squall_server::tls::{self, ServerConfig};
 use squall_server::{Gateway, Work, accept_shared};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
@@ -109,9 +110,9 @@ async fn serve_locally(flags: ApiserverFlags, stopping: CancellationToken) -> an
             stream::iter(suite).flat_map(|(listener, tls)| identity::incoming(identity::accepted(listener), tls));
         Box::pin(stream::select(identity::incoming(stream::select(identity::accepted(listener), shared), tls), suite))
     };
-    let heavy = HeavyThread::start()?;
+    let heavy = (!is_simulated()).then(HeavyThread::start).transpose()?;
     let setup = ServerSetup {
-        heavy: Some(heavy.handle()),
+        heavy: heavy.as_ref().map(HeavyThread::handle),
         name: flags.name,
         member,
         service_range: Range::from_cidr(flags.service_cidr).map_err(anyhow::Error::msg)?,
@@ -135,7 +136,7 @@ fn bind_suite_listener(address: SocketAddr, certificates: &Path) -> anyhow::Resu
 }
 
 fn listen(address: SocketAddr) -> anyhow::Result<TcpListener> {
-    squall_server::listen(address).and_then(TcpListener::from_std).with_context(|| format!("listening on {address}"))
+    TcpListener::bind(address).with_context(|| format!("listening on {address}"))
 }
 
 fn read_key(path: &Path) -> anyhow::Result<Tokens> {

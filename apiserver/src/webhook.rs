@@ -115,11 +115,18 @@ async fn resolve_url(url: &str) -> Result<Target, String> {
     let uri: Uri = url.parse().map_err(|error| format!("{url}: {error}"))?;
     let host = uri.host().unwrap_or_default().trim_matches(['[', ']']).to_owned();
     let port = uri.port_u16().unwrap_or(443);
-    let found: io::Result<Option<SocketAddr>> =
-        tokio::net::lookup_host((host.as_str(), port)).await.map(|mut found| found.next());
+    let found = lookup_host(&host, port).await;
     let address = found.map_err(|error| format!("{url}: {error}"))?.ok_or_else(|| format!("{url}: no such host"))?;
     let path = uri.path_and_query().map_or("/", |path| path.as_str()).to_owned();
     Ok(Target { name: host, address, path })
+}
+
+/// Returns the first address of a host. A simulation resolves no names.
+async fn lookup_host(host: &str, port: u16) -> io::Result<Option<SocketAddr>> {
+    if squall_platform::is_simulated() {
+        return Ok(host.parse().ok().map(|ip| SocketAddr::new(ip, port)));
+    }
+    Ok(tokio::net::lookup_host((host, port)).await?.next())
 }
 
 fn resolve_service(registry: &Registry, service: &ServiceReference) -> Result<Target, String> {

@@ -2,14 +2,15 @@
 //! cache.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, LazyLock};
 
 use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use squall_api::cel::{Failure, PER_CALL_COST_LIMIT, Program, Value};
 use squall_api::policy_expressions::{NAMESPACE, OBJECT, OLD_OBJECT, REQUEST, ResultType, Scope, compile};
+use squall_platform::process::ProcessLocal;
 
 /// The maximum number of cached expressions.
 const MAX_CACHED_EXPRESSIONS: usize = 4_096;
@@ -26,7 +27,7 @@ pub struct Condition {
 type Compiled = Result<Arc<Program>, String>;
 type ProgramCache = HashMap<(String, Scope, ResultType), Compiled>;
 
-static PROGRAM_CACHE: LazyLock<Mutex<ProgramCache>> = LazyLock::new(Mutex::default);
+static PROGRAM_CACHE: ProcessLocal<Mutex<ProgramCache>> = ProcessLocal::new(Mutex::default);
 
 /// Compiles an expression, or returns the cached result.
 fn compile_cached(expression: &str, scope: Scope, result_type: ResultType) -> Compiled {

@@ -7,11 +7,12 @@ use futures_util::{Stream, StreamExt};
 use http::{Request, Response};
 use hyper::body::Incoming;
 use hyper::service::service_fn;
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
+use squall_platform::is_simulated;
+use squall_platform::task::{Executor, JoinSet};
 use squall_server::identity::Caller;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::task::JoinSet;
 use tonic::body::Body;
 use tonic::transport::server::Connected;
 use tower::Service;
@@ -104,16 +105,20 @@ where
         let context = context.clone();
         async move { Ok::<_, Infallible>(handle_request(context, &peer, request).await) }
     });
-    let mut server = Builder::new(TokioExecutor::new());
+    let mut server = Builder::new(Executor);
+    // hyper takes the `Date` header from the real clock.
+    let sends_date = !is_simulated();
     server
         .http1()
         .timer(TokioTimer::new())
+        .auto_date_header(sends_date)
         .header_read_timeout(HEADER_READ_TIMEOUT)
         .max_buf_size(HTTP1_BUFFER_BYTES)
         .max_headers(MAX_PARSED_HEADERS);
     server
         .http2()
         .timer(TokioTimer::new())
+        .auto_date_header(sends_date)
         .keep_alive_interval(KEEPALIVE)
         .keep_alive_timeout(KEEPALIVE)
         .max_concurrent_streams(MAX_CONCURRENT_STREAMS)

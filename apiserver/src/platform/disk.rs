@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use futures_util::future::BoxFuture;
 use tokio::sync::oneshot;
 
+use super::disk_delay::DiskDelay;
+
 /// Storage for the Raft log and the snapshots. File data is durable once the file is synced. The creation, renaming or
 /// removal of a file is durable once its directory is synced.
 pub trait Disk: Send + Sync + 'static {
@@ -80,6 +82,8 @@ pub async fn run_blocking<T: Send + 'static>(
 ) -> io::Result<T> {
     let (done, result) = oneshot::channel();
     // The caller may have stopped waiting.
-    disk.run(kind(Box::new(move || drop(done.send(work())))))?;
-    result.await.map_err(io::Error::other)?
+    disk.run(kind(Box::new(move || drop(done.send((work(), DiskDelay::take()))))))?;
+    let (result, delay) = result.await.map_err(io::Error::other)?;
+    delay.wait().await;
+    result
 }

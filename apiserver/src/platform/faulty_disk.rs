@@ -5,13 +5,15 @@
 
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
-use std::thread;
 use std::time::Duration;
 
+use squall_platform::sim::{self, Exit, State};
+use squall_platform::time::Instant;
 use squall_server::faults::mutants::Mutant;
 use squall_server::faults::{FaultMatch, What, process};
 
 use super::disk::{Disk, InPlaceFile, Work, WritableFile};
+use super::disk_delay::DiskDelay;
 use super::local_disk::LocalDisk;
 
 /// How long the `no-sync` mutant delays the actual write.
@@ -25,7 +27,7 @@ struct FaultyFile {
     file: Box<dyn WritableFile>,
     /// Bytes that the mutant `no-sync` has not written yet.
     unwritten: Vec<u8>,
-    last_sync: std::time::Instant,
+    last_sync: Instant,
 }
 
 /// Returns the active disk-full fault, if any.
@@ -43,7 +45,7 @@ fn sync_delay() -> Option<FaultMatch<Duration>> {
 
 impl FaultyFile {
     fn wrap(file: Box<dyn WritableFile>) -> Box<dyn WritableFile> {
-        Box::new(Self { file, unwritten: Vec::new(), last_sync: std::time::Instant::now() })
+        Box::new(Self { file, unwritten: Vec::new(), last_sync: Instant::now() })
     }
 }
 
@@ -69,14 +71,13 @@ impl WritableFile for FaultyFile {
     fn sync(&mut self) -> io::Result<()> {
         if let Some(slow) = sync_delay() {
             slow.count();
-            #[expect(clippy::disallowed_methods, reason = "this blocks only the disk thread, as a slow disk would")]
-            thread::sleep(slow.value);
+            DiskDelay::add(slow.value);
         }
         if Mutant::NoSync.is_on() {
             if self.last_sync.elapsed() < NO_SYNC_DELAY {
                 return Ok(());
             }
-            self.last_sync = std::time::Instant::now();
+            self.last_sync = Instant::now();
             let delayed = std::mem::take(&mut self.unwritten);
             self.file.write_all(&delayed)?;
         }
@@ -92,8 +93,10 @@ impl WritableFile for FaultyFile {
 
 impl Drop for FaultyFile {
     fn drop(&mut self) {
-        // A clean shutdown loses nothing, even with a mutant.
-        drop(self.file.write_all(&self.unwritten));
+        // A clean shutdown loses nothing, even with a mutant. Destructors also run when a simulated process is killed.
+        if sim::current().is_none_or(|process| process.state() != State::Exited(Exit::Killed)) {
+            drop(self.file.write_all(&self.unwritten));
+        }
     }
 }
 

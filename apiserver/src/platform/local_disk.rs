@@ -1,4 +1,6 @@
 //! The [`Disk`] implementation for the local file system.
+//!
+//! A simulation has no power loss and only one thread. It syncs and preallocates nothing, and runs work in tasks.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -7,7 +9,9 @@ use std::path::{Path, PathBuf};
 use std::thread;
 
 use rustix::fs::{FlockOperation, OFlags, flock};
+use squall_platform::{is_simulated, task};
 use tokio::runtime::Handle;
+use tokio::sync::oneshot;
 
 use super::disk::{Disk, InPlaceFile, Work, WritableFile};
 
@@ -35,10 +39,13 @@ impl Write for LocalFile {
 
 impl WritableFile for LocalFile {
     fn sync(&mut self) -> io::Result<()> {
-        self.0.sync_data()
+        if is_simulated() { Ok(()) } else { self.0.sync_data() }
     }
 
     fn reserve(&mut self, len: usize) -> io::Result<()> {
+        if is_simulated() {
+            return Ok(());
+        }
         let end = self.0.stream_position()?;
         self.0.write_all_at(&vec![0; len], end)
     }
@@ -105,7 +112,7 @@ impl Disk for LocalDisk {
     fn truncate(&self, path: &Path, len: u64) -> io::Result<()> {
         let file = OpenOptions::new().write(true).open(path)?;
         file.set_len(len)?;
-        file.sync_all()
+        if is_simulated() { Ok(()) } else { file.sync_all() }
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
@@ -117,7 +124,7 @@ impl Disk for LocalDisk {
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        File::open(path)?.sync_all()
+        if is_simulated() { Ok(()) } else { File::open(path)?.sync_all() }
     }
 
     fn lock(&self, dir: &Path) -> io::Result<Option<Box<dyn Send + Sync>>> {
@@ -132,19 +139,23 @@ impl Disk for LocalDisk {
             .custom_flags(flags)
             .open(lock)?;
         match flock(&file, FlockOperation::NonBlockingLockExclusive) {
+            Ok(()) if is_simulated() => Ok(Some(Box::new(hold_in_task(file)))),
             Ok(()) => Ok(Some(Box::new(file))),
             Err(rustix::io::Errno::WOULDBLOCK) => Ok(None),
             Err(error) => Err(error.into()),
         }
     }
 
+    #[expect(clippy::disallowed_methods, reason = "only a real process starts threads")]
     fn run(&self, work: Work) -> io::Result<()> {
         match work {
+            Work::Log(writer) if is_simulated() => drop(task::spawn(writer)),
+            Work::Background(work) if is_simulated() => drop(task::spawn_blocking(work)),
             Work::Log(writer) => {
                 let runtime = Handle::current();
                 thread::Builder::new().name("raft-log".to_owned()).spawn(move || runtime.block_on(writer))?;
             }
-            Work::Foreground(work) => drop(tokio::task::spawn_blocking(work)),
+            Work::Foreground(work) => drop(task::spawn_blocking(work)),
             Work::Background(work) => {
                 thread::Builder::new().name("background".to_owned()).spawn(move || {
                     if let Err(error) = rustix::process::setpriority_process(None, LOWEST_PRIORITY) {
@@ -156,4 +167,15 @@ impl Disk for LocalDisk {
         }
         Ok(())
     }
+}
+
+/// Keeps a file open until the returned value is dropped or the simulated process exits. Like the kernel, this closes
+/// the file even if the process has leaked the value.
+fn hold_in_task(file: File) -> oneshot::Sender<()> {
+    let (guard, dropped) = oneshot::channel();
+    task::spawn(async move {
+        dropped.await.ok();
+        drop(file);
+    });
+    guard
 }

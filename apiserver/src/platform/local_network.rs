@@ -4,9 +4,8 @@ use std::io;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use hyper_util::rt::TokioIo;
-use squall_server::Gateway;
-use tokio::net::TcpStream;
+use squall_platform::net::TcpStream;
+use squall_server::{Gateway, grpc};
 use tonic::codegen::http::Uri;
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint, Error};
 
@@ -25,17 +24,17 @@ pub struct LocalNetwork {
 
 impl Network for LocalNetwork {
     fn channel(&self, endpoint: Endpoint) -> Result<Channel, Error> {
-        Ok(endpoint.tls_config(self.members.clone())?.tcp_nodelay(true).connect_lazy())
+        Ok(grpc::channel(endpoint.tls_config(self.members.clone())?, grpc::connect_tcp))
     }
 
     fn kubelet(&self, endpoint: Endpoint) -> Result<Channel, Error> {
         let gateway = self.gateway;
-        let connector = tower::service_fn(move |address: Uri| async move {
+        let connect = move |address: Uri| async move {
             let target = address.authority().map(|authority| authority.as_str().parse());
             let target = target.ok_or(io::ErrorKind::AddrNotAvailable)?.map_err(io::Error::other)?;
-            Ok::<_, io::Error>(TokioIo::new(gateway.dial(target).await?))
-        });
-        Ok(endpoint.tls_config(self.kubelets.clone())?.connect_with_connector_lazy(connector))
+            gateway.dial(target).await
+        };
+        Ok(grpc::channel(endpoint.tls_config(self.kubelets.clone())?, connect))
     }
 
     fn gateway(&self) -> Gateway {
@@ -43,6 +42,10 @@ impl Network for LocalNetwork {
     }
 
     fn probe(&self, address: String) -> BoxFuture<'static, io::Result<()>> {
-        async move { TcpStream::connect(address).await.map(drop) }.boxed()
+        async move {
+            let (host, port) = address.rsplit_once(':').ok_or(io::ErrorKind::InvalidInput)?;
+            TcpStream::connect_to_host(host, port.parse().map_err(io::Error::other)?).await.map(drop)
+        }
+        .boxed()
     }
 }

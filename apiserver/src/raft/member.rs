@@ -11,6 +11,7 @@ use anyhow::{Context, anyhow};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::impls::BasicNode;
 use squall_api::timing::later;
+use squall_platform::task;
 use tokio::time::Instant;
 
 use super::config::Config;
@@ -119,12 +120,12 @@ impl Member {
         {
             let is_first = initial_members.keys().next() == Some(&config.id);
             let delay = if is_first { Duration::ZERO } else { config.election.1 };
-            tokio::spawn(tasks::initialize_group(raft.clone(), initial_members, delay));
+            task::spawn(tasks::initialize_group(raft.clone(), initial_members, delay));
         }
-        tokio::spawn(tasks::compact(raft.clone(), compaction, log, config.log.retained_bytes));
+        task::spawn(tasks::compact(raft.clone(), compaction, log, config.log.retained_bytes));
         let ticker = Ticker { heartbeat: config.heartbeat, election: config.election };
-        tokio::spawn(ticker.run(raft.clone()));
-        tokio::spawn(tasks::count_leader_changes(raft.clone(), metrics.leader_changes.clone()));
+        task::spawn(ticker.run(raft.clone()));
+        task::spawn(tasks::count_leader_changes(raft.clone(), metrics.leader_changes.clone()));
         let in_flight = InFlight::new();
         let proposals = propose::new_proposals();
         let dir = config.dir;

@@ -34,6 +34,7 @@ mod propose;
 mod reads;
 mod rounds;
 mod rpc_error;
+mod runtime;
 mod service;
 mod snapshot;
 mod takeover;

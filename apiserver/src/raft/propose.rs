@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::error::{ClientWriteError, RaftError};
+use squall_platform::task;
 use squall_server::batch::{Batcher, Bounds, Pending};
 use squall_server::traces::Hop;
 use tokio::time::Instant;
@@ -139,7 +140,7 @@ impl Member {
         let raft = self.raft().clone();
         // Run the write in a separate task that holds the permit. If the caller is cancelled, the write stays in the
         // queues, so the permit must not be released yet.
-        let write = tokio::spawn(async move {
+        let write = task::spawn(async move {
             let result = raft.client_write(command).await;
             drop((permit, spans));
             result

@@ -49,8 +49,10 @@ impl AppendStreamGuard {
 impl Drop for AppendStreamGuard {
     fn drop(&mut self) {
         // Without a runtime, this process is about to exit.
-        if let (Some(vote), Ok(runtime)) = (self.leader.take(), tokio::runtime::Handle::try_current()) {
-            runtime.spawn(take_over_from(self.member.clone(), vote));
+        if let Some(vote) = self.leader.take()
+            && tokio::runtime::Handle::try_current().is_ok()
+        {
+            squall_platform::task::spawn(take_over_from(self.member.clone(), vote));
         }
     }
 }

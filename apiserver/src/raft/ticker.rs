@@ -7,6 +7,7 @@ use openraft::ServerState;
 use openraft::async_runtime::Instant;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::error::Fatal;
+use tokio::time::timeout;
 
 use super::types::{Raft, TypeConfig};
 
@@ -25,6 +26,8 @@ pub struct Ticker {
 /// The part of a member's state that determines what is due.
 #[derive(Debug, Clone, Copy)]
 enum ObservedRole {
+    /// The member is the leader, and the group has no other voter or learner.
+    OnlyMember,
     /// The member is the leader. The value is the time since the last response of the follower that has been silent the
     /// longest.
     Leader(Duration),
@@ -37,6 +40,8 @@ enum ObservedRole {
 /// What the member does until it checks its state again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum NextAction {
+    /// Wait for the leader or the membership to change.
+    Idle,
     /// Sleep for this long.
     Sleep(Duration),
     /// Send a heartbeat.
@@ -51,14 +56,16 @@ impl Ticker {
         let mut leadership = raft.server_metrics();
         loop {
             // Mark the current leadership as seen, so that any later change ends the wait below.
-            let (is_leader, has_leader) = {
+            let (is_leader, has_leader, is_alone) = {
                 let current = leadership.borrow_and_update();
                 (
                     current.state == ServerState::Leader,
                     current.current_leader.is_some_and(|leader| leader != current.id),
+                    current.membership_config.nodes().all(|(id, _)| *id == current.id),
                 )
             };
             let observed = match (is_leader, has_leader) {
+                (true, _) if is_alone => ObservedRole::OnlyMember,
                 (true, _) => ObservedRole::Leader(longest_silence(&raft)),
                 (false, true) => {
                     let last_contact = raft.with_raft_state(|state| state.vote_last_modified()).await?;
@@ -71,8 +78,12 @@ impl Ticker {
             if due == NextAction::Heartbeat {
                 raft.trigger().heartbeat().await?;
             }
-            let delay = if let NextAction::Sleep(delay) = due { delay } else { self.heartbeat };
-            if let Ok(Err(_)) = tokio::time::timeout(delay, leadership.changed()).await {
+            let changed = match due {
+                NextAction::Idle => Ok(leadership.changed().await),
+                NextAction::Sleep(delay) => timeout(delay, leadership.changed()).await,
+                NextAction::Heartbeat | NextAction::Ticks => timeout(self.heartbeat, leadership.changed()).await,
+            };
+            if let Ok(Err(_)) = changed {
                 return Ok(());
             }
         }
@@ -84,6 +95,7 @@ impl Ticker {
         // to decide which members are alive.
         let min = min.min(MAX_IDLE.max(self.heartbeat));
         match observed {
+            ObservedRole::OnlyMember => NextAction::Idle,
             // An acknowledged entry also counts as a heartbeat. Waiting for `min` is safe, because a follower waits at
             // least three times as long before it starts an election.
             ObservedRole::Leader(silence) if silence < min => NextAction::Sleep(min.saturating_sub(silence)),
@@ -111,6 +123,7 @@ mod tests {
         let ms = Duration::from_millis;
         let ticker = Ticker { heartbeat: ms(100), election: (ms(250), ms(500)) };
         for (observed, due) in [
+            (ObservedRole::OnlyMember, NextAction::Idle),
             (ObservedRole::Leader(ms(50)), NextAction::Sleep(ms(200))),
             (ObservedRole::Leader(ms(250)), NextAction::Heartbeat),
             (ObservedRole::Follower(ms(100)), NextAction::Sleep(ms(400))),

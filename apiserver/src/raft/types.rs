@@ -15,7 +15,7 @@ openraft::declare_raft_types!(
         R = Outcomes,
         NodeId = u64,
         Node = BasicNode,
-        AsyncRuntime = openraft_rt_tokio::TokioRuntime,
+        AsyncRuntime = super::runtime::Runtime,
 );
 
 pub type Raft = openraft::Raft<TypeConfig, super::machine::StateMachine>;

@@ -1,6 +1,7 @@
 //! Creates the initial objects of every cluster: the system namespaces and their contents, the default roles, and the
 //! `kubernetes` service.
 
+use std::sync::LazyLock;
 use std::sync::atomic::Ordering;
 
 use futures_util::future::try_join_all;
@@ -27,6 +28,10 @@ use crate::request::{ResourceRef, WriteOptions};
 use crate::store::Revision;
 
 const NAMESPACES: [&str; 4] = ["default", "kube-system", "kube-node-lease", "kube-public"];
+
+/// The default roles and priority classes. They are built once, because an active cluster checks for them every second.
+static DEFAULTS: LazyLock<Vec<Object>> =
+    LazyLock::new(|| default_roles().into_iter().chain(default_priority_classes()).collect());
 
 impl Registry {
     /// Returns whether all initial objects have been created. Stays true if one is deleted later.
@@ -59,15 +64,14 @@ impl Registry {
     pub async fn bootstrap(&self) -> Result<(), Error> {
         self.create_absent(NAMESPACES.map(|name| Object::from(namespace(name)))).await?;
         let storage = self.missing_storage_class().await?;
-        let defaults = [token_tracking_map(self.now()).into()]
-            .into_iter()
-            .chain(default_roles())
-            .chain(default_priority_classes());
-        tokio::try_join!(
-            self.populate_namespaces(),
-            self.ensure_kubernetes_service(),
-            self.create_absent(defaults.chain(storage))
-        )?;
+        let mut defaults = vec![token_tracking_map(self.now()).into()];
+        for object in DEFAULTS.iter() {
+            if !self.exists(object)? {
+                defaults.push(object.clone());
+            }
+        }
+        defaults.extend(storage);
+        tokio::try_join!(self.populate_namespaces(), self.ensure_kubernetes_service(), self.create_absent(defaults))?;
         self.inner.has_storage.store(true, Ordering::Relaxed);
         self.create_if_absent(cluster_admin_binding().into()).await
     }
@@ -157,12 +161,17 @@ impl Registry {
         Ok(())
     }
 
+    /// Returns whether this member's state has an object with the kind and name of `object`.
+    fn exists(&self, object: &Object) -> Result<bool, Error> {
+        let resource = ResourceRef::object(object.kind(), &object.meta().namespace, &object.meta().name);
+        Ok(self.member().view().state().get(&resource.key()?).is_some())
+    }
+
     async fn create_if_absent(&self, object: Object) -> Result<(), Error> {
-        let mut resource = ResourceRef::object(object.kind(), &object.meta().namespace, &object.meta().name);
-        if self.member().view().state().get(&resource.key()?).is_some() {
+        if self.exists(&object)? {
             return Ok(());
         }
-        resource.name.clear();
+        let resource = ResourceRef::object(object.kind(), &object.meta().namespace, "");
         match Box::pin(self.create(&resource, Decoded { object, warnings: Vec::new() }, &server_options())).await {
             Err(error) if error.is(Reason::AlreadyExists) => Ok(()),
             // An existing service fails with `Invalid`, because its cluster IP is already allocated.

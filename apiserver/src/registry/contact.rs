@@ -42,6 +42,13 @@ impl Registry {
         let mut failures = 0_u32;
         let mut applied = self.member().view().watch_applied();
         loop {
+            let group_changed = self.member().group_changed();
+            // A leader that is the only voter is a quorum by itself.
+            if failures == 0 && self.is_leader() && self.member().status().voters.len() == 1 {
+                group_changed.await;
+                continue;
+            }
+            drop(group_changed);
             for _ in 0..if failures == 0 { PERIODS_PER_CHECK } else { 0 } {
                 applied.mark_unchanged();
                 tokio::time::sleep(IDLE_PERIOD).await;

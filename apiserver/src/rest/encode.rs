@@ -102,7 +102,7 @@ impl ResponseWriter {
             Shape::Table => {
                 object.attach_version(self.version.as_ref());
                 let served = ServedKind { kind: object.kind(), version: self.version.clone() };
-                let table = table::from_objects(&served, &[object], self.include, jiff::Timestamp::now());
+                let table = table::from_objects(&served, &[object], self.include, squall_platform::time::now());
                 self.value(&table, code)
             }
             Shape::Metadata => {

@@ -7,8 +7,8 @@ use axum::response::Response;
 use bytes::Bytes;
 use futures_util::StreamExt;
 use squall_api::Error;
+use squall_platform::task::JoinSet;
 use tokio::sync::mpsc;
-use tokio::task::JoinSet;
 
 use super::query::Query;
 use crate::handlers::{Handlers, Ports};

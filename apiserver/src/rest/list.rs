@@ -7,13 +7,13 @@ use axum::response::Response;
 use bytes::Bytes;
 use futures_util::stream;
 use http::StatusCode;
-use jiff::Timestamp;
 use prost::Message;
 use prost::encoding::{encode_varint, encoded_len_varint};
 use serde_json::json;
 use squall_api::kinds::Typed;
 use squall_api::metav1::v1::ListMeta;
 use squall_api::{Error, Kind, Object};
+use squall_platform::task;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
@@ -66,7 +66,7 @@ fn encode_list(listing: Listing, writer: &ResponseWriter, heavy: Option<&Handle>
         (shape, _) => {
             let (head, tail) = json_frame(&served, &meta, shape)?;
             let include = writer.include;
-            let now = Timestamp::now();
+            let now = squall_platform::time::now();
             // Kubernetes only includes `kind` in the items of custom kinds.
             let typed = if served.version.is_some() { Typed::Yes } else { Typed::No };
             let item = move |entry: &Entry| -> Result<Vec<u8>, Error> {
@@ -145,8 +145,9 @@ fn stream_batches(
         }
     };
     match heavy {
+        #[expect(clippy::disallowed_methods, reason = "only a real process has a heavy thread")]
         Some(heavy) => drop(heavy.spawn(work)),
-        None => drop(tokio::spawn(work)),
+        None => drop(task::spawn(work)),
     }
     Body::from_stream(stream::unfold(receiver, |mut receiver| async move { Some((receiver.recv().await?, receiver)) }))
 }

@@ -10,11 +10,12 @@ use http::header::{
     AUTHORIZATION, CONNECTION, COOKIE, HOST, PROXY_AUTHORIZATION, TE, TRAILER, TRANSFER_ENCODING, UPGRADE,
 };
 use http::{HeaderMap, HeaderName, Method, Uri};
-use hyper_util::client::legacy::{Client, Error as LegacyError};
-use hyper_util::rt::{TokioExecutor, TokioIo};
+use hyper::client::conn::http1;
+use hyper_util::rt::TokioIo;
 use squall_api::core::v1::{Pod, Service};
 use squall_api::discovery::v1::EndpointSlice;
 use squall_api::{Error, Kind, Object};
+use squall_platform::task;
 use squall_server::Gateway;
 
 use crate::authorization::Verb;
@@ -64,7 +65,7 @@ pub async fn serve(handlers: &Handlers, resource: &ResourceRef, request: Request
         _ => return Err(Error::no_such_path()),
     };
     let query = request.uri().query().map(|query| format!("?{query}")).unwrap_or_default();
-    let target = format!("http://{address}:{port}/{}{query}", proxied_path(request.uri().path()));
+    let target = format!("/{}{query}", proxied_path(request.uri().path()));
     let uri: Uri = target.parse().map_err(|error| Error::bad_request(format!("{target}: {error}")))?;
     let pod: Ipv4Addr = address.parse().map_err(|error| Error::unavailable(format!("{address}: {error}")))?;
     if !handlers.registry().may_be_pod(pod) {
@@ -77,10 +78,7 @@ pub async fn serve(handlers: &Handlers, resource: &ResourceRef, request: Request
     let forwarded = Request::from_parts(parts, body);
     let mut response = send_request(handlers.registry().network().gateway(), (pod, port).into(), forwarded)
         .await
-        .map_err(|error| {
-            let reason = std::error::Error::source(&error).map_or_else(|| error.to_string(), ToString::to_string);
-            Error::unavailable(format!("error trying to reach service: {reason}"))
-        })?;
+        .map_err(|error| Error::unavailable(format!("error trying to reach service: {error}")))?;
     for name in [CONNECTION, TRANSFER_ENCODING] {
         response.headers_mut().remove(name);
     }
@@ -104,14 +102,16 @@ fn strip_private_headers(headers: &mut HeaderMap) {
     }
 }
 
-/// Sends a request over a new connection.
-async fn send_request(gateway: Gateway, pod: SocketAddr, request: Request) -> Result<Response, LegacyError> {
-    let connector = tower::service_fn(move |_: Uri| {
-        let dialling = tokio::time::timeout(CONNECT_TIMEOUT, gateway.dial(pod));
-        Box::pin(async move { Ok::<_, io::Error>(TokioIo::new(dialling.await??)) })
-    });
-    let client = Client::builder(TokioExecutor::new()).pool_max_idle_per_host(0).build(connector);
-    Ok(client.request(request).await?.map(axum::body::Body::new))
+/// Sends a request over a new connection. The URI of the request has only a path and a query.
+async fn send_request(gateway: Gateway, pod: SocketAddr, mut request: Request) -> anyhow::Result<Response> {
+    let host = if pod.port() == 80 { pod.ip().to_string() } else { pod.to_string() };
+    request.headers_mut().insert(HOST, host.parse()?);
+    let dialing = tokio::time::timeout(CONNECT_TIMEOUT, gateway.dial(pod));
+    let stream = dialing.await.map_err(io::Error::from)??;
+    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
+    // The connection reports its errors through the response, and ends with it.
+    task::spawn(connection);
+    Ok(sender.send_request(request).await?.map(axum::body::Body::new))
 }
 
 fn verb_of(method: &Method) -> Verb {

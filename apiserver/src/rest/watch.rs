@@ -7,7 +7,6 @@ use futures_util::StreamExt;
 use futures_util::stream;
 use http::header::CONTENT_TYPE;
 use http::{HeaderValue, StatusCode};
-use jiff::Timestamp;
 use prost::Message;
 use serde_json::json;
 use squall_api::kinds::Typed;
@@ -107,7 +106,7 @@ impl EventEncoder {
             Shape::Metadata => table::partial(object),
             Shape::Table => {
                 let headings = std::mem::replace(&mut self.headings, Headings::Hidden);
-                let rows = vec![table::row(object, self.writer.include, Timestamp::now())];
+                let rows = vec![table::row(object, self.writer.include, squall_platform::time::now())];
                 let version = &object.meta().resource_version;
                 table::table(&self.served, &json!({"resourceVersion": version}), rows, headings)
             }

@@ -185,7 +185,7 @@ mod tests {
         let (mut client, server) = tokio::io::duplex(1 << 20);
         let (receiving, _events) = mpsc::channel(64);
         let (_sending, sent) = mpsc::channel(4);
-        tokio::spawn(relay(server, receiving, sent));
+        squall_platform::task::spawn(relay(server, receiving, sent));
         let started = tokio::time::Instant::now();
         for rounds in 1..4 {
             let mut ping = [0; frame::HEADER_LEN + 4];
@@ -203,7 +203,7 @@ mod tests {
         let (mut client, server) = tokio::io::duplex(1 << 20);
         let (receiving, _events) = mpsc::channel(64);
         let (sending, sent) = mpsc::channel(4);
-        let relay_task = tokio::spawn(relay(server, receiving, sent));
+        let relay_task = squall_platform::task::spawn(relay(server, receiving, sent));
         let ping = frame::control(frame::PING, &[0, 0, 0, 1]);
         client.write_all(&ping).await.unwrap();
         let mut response = vec![0; ping.len()];

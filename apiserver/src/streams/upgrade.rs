@@ -13,6 +13,7 @@ use http::{HeaderMap, HeaderValue, StatusCode};
 use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::TokioIo;
 use squall_api::Error;
+use squall_platform::task;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc;
 
@@ -109,7 +110,7 @@ impl Upgrade {
                 }
             }),
             Transport::Spdy(upgrade) => {
-                tokio::spawn(async move {
+                task::spawn(async move {
                     let _share = share;
                     match upgrade.await {
                         Ok(connection) => {

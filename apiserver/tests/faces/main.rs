@@ -9,7 +9,6 @@ mod wire;
 use axum::body::Body;
 use bytes::Bytes;
 use futures_util::StreamExt;
-use jiff::Timestamp;
 use proptest::prelude::*;
 use prost::Message;
 use serde_json::{Value, json};
@@ -284,7 +283,7 @@ async fn event_expires_one_hour_after_last_seen() {
     });
     let (code, response) = server.http("POST", path, "application/json", event.to_string()).await;
     assert_eq!(code, 201, "{response}");
-    let after = |minutes| Timestamp::now() + jiff::SignedDuration::from_mins(minutes);
+    let after = |minutes| squall_platform::time::now() + jiff::SignedDuration::from_mins(minutes);
     assert_eq!(server.registry.expire_events(after(59)).await.unwrap(), 0);
     assert_eq!(server.http("GET", &format!("{path}/old"), "", Body::empty()).await.0, 200);
     assert_eq!(server.registry.expire_events(after(61)).await.unwrap(), 1);

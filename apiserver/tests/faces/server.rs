@@ -10,7 +10,6 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http::{Request, Response};
 use http_body_util::BodyExt;
-use jiff::Timestamp;
 use serde_json::{Value, json};
 use squall_apiserver::admission::Range;
 use squall_apiserver::grpc::ObjectsService;
@@ -18,6 +17,7 @@ use squall_apiserver::platform::{LocalDisk, Network};
 use squall_apiserver::raft::{Config, DataDirectory, LogLimits, Member, Origin};
 use squall_apiserver::registry::Registry;
 use squall_apiserver::rest;
+use squall_server::grpc;
 use squall_server::identity::Caller;
 use tempfile::TempDir;
 use tonic::transport::{Channel, Endpoint, Error};
@@ -28,11 +28,11 @@ struct EmptyNetwork;
 
 impl Network for EmptyNetwork {
     fn channel(&self, endpoint: Endpoint) -> Result<Channel, Error> {
-        Ok(endpoint.connect_lazy())
+        Ok(grpc::channel(endpoint, grpc::connect_tcp))
     }
 
     fn kubelet(&self, endpoint: Endpoint) -> Result<Channel, Error> {
-        Ok(endpoint.connect_lazy())
+        Ok(grpc::channel(endpoint, grpc::connect_tcp))
     }
 
     fn probe(&self, _: String) -> BoxFuture<'static, io::Result<()>> {
@@ -64,7 +64,7 @@ impl Server {
         };
         let member = Member::start(config).await.unwrap();
         let range = Range::parse("127.64.0.0/20").unwrap();
-        let registry = Registry::new(member, network, range, Timestamp::now, None);
+        let registry = Registry::new(member, network, range, squall_platform::time::now, None);
         while registry.bootstrap().await.is_err() {
             tokio::task::yield_now().await;
         }

@@ -93,7 +93,7 @@ async fn watch_marks_end_of_initial_events() {
 async fn crd_lifecycle_needs_no_controller_manager() {
     let server = Server::start().await;
     let registry = server.registry.clone();
-    let reconciler = tokio::spawn(async move { registry.run_definition_reconciler().await });
+    let reconciler = squall_platform::task::spawn(async move { registry.run_definition_reconciler().await });
     let definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
     let version =
         json!({"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": {"type": "object"}}});

@@ -5,10 +5,11 @@ use std::io::{self, BufWriter, Read, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::thread;
-use std::time::Instant;
 
 use bytes::BytesMut;
 use prost::Message;
+use squall_platform::is_simulated;
+use squall_platform::time::Instant;
 
 use crate::frame::{self, Damage};
 use crate::packing::Packed;
@@ -146,7 +147,7 @@ impl Files {
         entries: impl Iterator<Item = (&'a str, Value)>,
     ) -> io::Result<()> {
         if let Some(newest) = &mut self.newest {
-            newest.file.sync_data()?;
+            sync(&newest.file)?;
         }
         let path = self.dir.join(format!("{revision:020}.{EXTENSION}"));
         let temporary = path.with_extension(UNFINISHED);
@@ -179,7 +180,7 @@ impl Files {
         newest.position.len = newest.position.len.saturating_add(bytes.len() as u64);
         newest.unsynced = newest.unsynced.saturating_add(bytes.len() as u64);
         if newest.unsynced >= SYNC_INTERVAL_BYTES {
-            newest.file.sync_data()?;
+            sync(&newest.file)?;
             newest.unsynced = 0;
         }
         Ok(())
@@ -198,6 +199,11 @@ impl Files {
         }
         Ok(())
     }
+}
+
+/// Makes a file's data durable. A simulation has no power loss, so it skips this.
+fn sync(file: &File) -> io::Result<()> {
+    if is_simulated() { Ok(()) } else { file.sync_data() }
 }
 
 /// Writes a full state to a new file, and returns its length.
@@ -221,7 +227,7 @@ fn write_state<'a>(
             unsynced = 0;
             out.flush()?;
             let start = Instant::now();
-            out.get_ref().sync_data()?;
+            sync(out.get_ref())?;
             thread::park_timeout(start.elapsed().saturating_mul(SYNC_SLEEP_FACTOR));
         }
         io::Result::Ok(())
@@ -233,7 +239,7 @@ fn write_state<'a>(
         write(RecordKind::Entry(Entry { key: key.to_owned(), value, create_revision, mod_revision }))?;
     }
     out.flush()?;
-    out.get_ref().sync_data()?;
+    sync(out.get_ref())?;
     Ok(len)
 }
 

@@ -2,14 +2,12 @@
 //! so every failure is reproducible. The apiservers run the production code. The clients are the same as in `ctl soak`:
 //! they record every request and response in a ledger, which is checked for lost writes and stale reads.
 //!
-//! - `entropy` is the source of all randomness.
 //! - `disk` and `network` simulate the machines, and `cluster` starts the apiservers on them.
 //! - `faults` injects faults.
 //! - `run` runs one seed, and `many` runs many seeds.
 
 mod cluster;
 mod disk;
-mod entropy;
 mod faults;
 mod many;
 mod network;
@@ -30,6 +28,8 @@ use faults::Fault;
 
 /// The real-time limit for one seed: a hundred times its usual duration.
 const WALL_CLOCK_TIMEOUT: Duration = Duration::from_secs(200);
+/// The stack size of the thread that runs a seed. It equals the usual size of a main thread.
+const STACK_BYTES: usize = 8 << 20;
 
 /// Simulate three apiservers under faults
 ///
@@ -83,8 +83,19 @@ fn main() -> ExitCode {
     }
 }
 
+/// Runs one seed on a new thread, because a thread picks its hash keys only once.
 fn run_one_seed(arguments: &Arguments) -> (String, u8) {
-    entropy::seed(arguments.seed);
+    thread::scope(|scope| {
+        match thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, || run_on_this_thread(arguments)) {
+            Ok(running) => running.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+            Err(error) => (format!("starting the thread of the simulation: {error}"), 2),
+        }
+    })
+}
+
+fn run_on_this_thread(arguments: &Arguments) -> (String, u8) {
+    squall_entropy::seed_this_thread(arguments.seed);
+    fastrand::seed(arguments.seed);
     let _watchdog = start_watchdog(arguments.seed);
     let lines = tracing_subscriber::fmt::layer().with_writer(stderr).with_ansi(false).with_timer(run::VirtualTime);
     tracing_subscriber::registry().with(lines.with_filter(arguments.log.clone())).init();

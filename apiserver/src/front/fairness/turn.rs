@@ -1,12 +1,13 @@
 //! Limits how many long responses write a chunk at the same time, so that other work runs in between. One thread serves
 //! all requests. Without this limit, a thousand list responses could each write a chunk before any other task runs.
 
+use squall_platform::process::ProcessLocal;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// The number of responses that may write at the same time.
 const MAX_CONCURRENT_TURNS: usize = 2;
 
-static FREE_TURNS: Semaphore = Semaphore::const_new(MAX_CONCURRENT_TURNS);
+static FREE_TURNS: ProcessLocal<Semaphore> = ProcessLocal::new(|| Semaphore::new(MAX_CONCURRENT_TURNS));
 
 /// Permission to write one chunk, released on drop.
 pub struct Turn {
@@ -38,7 +39,7 @@ mod tests {
         let tasks: Vec<_> = (0..CHUNKS)
             .map(|_| {
                 let written = written.clone();
-                tokio::spawn(async move {
+                squall_platform::task::spawn(async move {
                     let _turn = acquire_turn().await;
                     written.fetch_add(1, Ordering::Relaxed);
                     tokio::task::yield_now().await;

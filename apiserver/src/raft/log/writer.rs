@@ -3,10 +3,10 @@
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::Instant;
 
 use openraft::storage::IOFlushed;
 use parking_lot::Mutex;
+use squall_platform::time::Instant;
 use squall_server::traces::{Hop, Span};
 use tokio::sync::{mpsc, oneshot};
 
@@ -18,7 +18,7 @@ use super::recover::Recovered;
 use super::segment::{Segment, header, segment_path};
 use super::window::{Location, Window};
 use crate::metrics::Timer;
-use crate::platform::{Work, WritableFile};
+use crate::platform::{DiskDelay, Work, WritableFile};
 use crate::raft::traced::start_entry_spans;
 use crate::raft::types::{LogId, TypeConfig, Vote};
 
@@ -140,6 +140,7 @@ impl Writer {
                     completions.push(job.done);
                 }
                 let result = result.and_then(|()| self.write_frame(&body));
+                DiskDelay::take().wait().await;
                 body.spans.clear();
                 let failed = result.is_err();
                 for done in completions {

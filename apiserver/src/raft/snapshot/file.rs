@@ -2,10 +2,10 @@
 
 use std::io::{self, BufReader, BufWriter, Read};
 use std::path::Path;
-use std::time::Instant;
 
 use bytes::Bytes;
 use prost::Message;
+use squall_platform::time::Instant;
 
 use super::blocks::{BlockWriter, read_items};
 use crate::keys;
