@@ -1,13 +1,14 @@
 //! A closed-loop load generator: each client sends its next request as soon as it receives the previous response.
 
 use std::cell::RefCell;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use hdrhistogram::Histogram;
 use serde::Serialize;
 use squall_api::timing::later;
 use squall_checkers::closed_loop::closed_loop;
+use tokio::time::Instant;
 
 /// The size and duration of the load.
 #[derive(Debug, Clone, Copy)]
@@ -117,7 +118,7 @@ pub async fn run<C: Client>(load: &Load, clients: Vec<C>, on_warmed_up: impl Asy
         .into_iter()
         .map(|client| closed_loop(client, Duration::ZERO, move || Instant::now() < measure_end, send, record));
     let warm_up_timer = async {
-        tokio::time::sleep_until(measure_start.into()).await;
+        tokio::time::sleep_until(measure_start).await;
         on_warmed_up().await;
     };
     tokio::join!(join_all(work), warm_up_timer);

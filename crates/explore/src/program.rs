@@ -5,9 +5,10 @@
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use squall_cluster::{ClientCommand, ClientProcess, Cluster, Guest, MemberName, Role};
+use squall_platform::time::Instant;
 
 use super::project::Project;
 use super::trace::INSTANCE_GROUP_PREFIX;

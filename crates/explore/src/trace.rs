@@ -109,8 +109,8 @@ pub fn instance(call: &Call) -> &str {
 
 #[cfg(test)]
 pub mod fixtures {
+    use squall_platform::time::Instant;
     use std::sync::Arc;
-    use std::time::Instant;
 
     use serde_json::Value;
     use squall_api::Kind;

@@ -1,9 +1,9 @@
 //! Detects writes from a process (instance) of the controller that has lost its leadership.
 
 use std::collections::HashMap;
-use std::time::Instant;
 
 use squall_lab::tap::{Position, TapEntry};
+use squall_platform::time::Instant;
 
 use super::violation::Violation;
 use crate::trace;

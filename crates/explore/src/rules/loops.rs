@@ -1,10 +1,11 @@
 //! Detects a controller that never becomes idle.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use squall_lab::objects::Change;
 use squall_lab::tap::{Position, TapEntry, is_write};
+use squall_platform::time::Instant;
 use squall_server::faults::taps::Stage;
 
 use super::violation::Violation;

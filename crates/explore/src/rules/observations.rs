@@ -1,10 +1,11 @@
 //! Detects writes that contradict the responses and watch events that the controller had received.
 
 use std::collections::{BTreeSet, HashMap};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
 use squall_lab::tap::{Position, TapEntry, is_bookkeeping, is_write};
+use squall_platform::time::Instant;
 use squall_server::faults::taps::{Call, Stage};
 
 use super::violation::Violation;

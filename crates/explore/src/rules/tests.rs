@@ -1,9 +1,10 @@
 //! Checks each rule against small traces.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
+use squall_platform::time::Instant;
 use squall_server::faults::taps::Stage;
 
 use super::loops::hot_loop;

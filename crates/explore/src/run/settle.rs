@@ -1,11 +1,12 @@
 //! Polls a run and waits until the cluster has settled, which means that objects have stopped changing. The *baseline*
 //! holds the expected states, which were recorded in runs without faults.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::bail;
 use squall_api::Kind;
 use squall_lab::objects::Change;
+use squall_platform::time::Instant;
 
 use super::{Clock, MAX_PHASE_IDLE_TIMEOUTS, POLL_INTERVAL, Run, SHORT_SETTLE_TIME};
 use crate::baseline::watched;

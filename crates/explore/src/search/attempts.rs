@@ -1,10 +1,9 @@
 //! Performs the baseline runs, which have no faults. Also runs a fault plan, and retries it until its fault takes
 //! effect.
 
-use std::time::Instant;
-
 use anyhow::Context;
 use futures_util::stream::{self, StreamExt};
+use squall_platform::time::Instant;
 
 use super::failure::Failure;
 use super::options::Options;

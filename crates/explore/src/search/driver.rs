@@ -1,9 +1,8 @@
 //! Runs the stages of an exploration in order, within its budget, and assembles the [`Report`].
 
-use std::time::Instant;
-
 use futures_util::future::{self, LocalBoxFuture};
 use futures_util::stream::{self, StreamExt};
+use squall_platform::time::Instant;
 
 use super::attempts::{attempt, record_baseline};
 use super::failure::Failure;
