@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::ledger::{Ledger, Segment};
 use crate::marker::mark;
+use crate::pace::pace;
 
 /// The number of keys of each writer.
 pub const KEYS_PER_WRITER: usize = 4;
@@ -96,6 +97,7 @@ impl Writer {
         while !done.is_cancelled() {
             for (key, last) in self.keys().zip(&mut states) {
                 *last = self.write(key, *last, ledger).await;
+                done.run_until_cancelled(pace(Duration::ZERO)).await;
             }
         }
     }
@@ -212,7 +214,7 @@ async fn read(client: &Client, ledger: &RefCell<Ledger>, done: CancellationToken
         {
             ledger.borrow_mut().record_read(key, floor, revision, &format!("sent to apiserver-{index} first"));
         }
-        tokio::time::sleep(READ_PAUSE).await;
+        pace(READ_PAUSE).await;
     }
 }
 

@@ -1,6 +1,9 @@
 //! A closed-loop load: a client sends its next request only after it has received the previous response.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use squall_platform::is_simulated;
+use squall_platform::time::Instant;
 
 /// Sends requests one at a time while `should_continue` returns `true`, with `pause` after each.
 ///
@@ -20,6 +23,9 @@ pub async fn closed_loop<C, A, F: Future<Output = (C, A)>>(
         record(start, response);
         if !pause.is_zero() {
             tokio::time::sleep(pause).await;
+        } else if is_simulated() && start.elapsed().is_zero() {
+            // The request failed without reaching the network. Repeating it at once would stop the virtual clock.
+            tokio::time::sleep(Duration::from_millis(1)).await;
         }
     }
 }

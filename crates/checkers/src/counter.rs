@@ -7,12 +7,15 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use squall_api::core::v1::ConfigMap;
 use squall_client::{Api, Client, Error, Reason};
+use squall_platform::time::Instant;
 use tokio_util::sync::CancellationToken;
+
+use crate::pace::pace;
 
 const NAME: &str = "counter";
 const VALUE_KEY: &str = "value";
@@ -87,7 +90,7 @@ impl Counter {
                     Err(_) => self.unknown.set(self.unknown.get() + 1),
                 }
             }
-            tokio::time::sleep(PAUSE).await;
+            pace(PAUSE).await;
         }
     }
 

@@ -1,19 +1,18 @@
 //! The destination of client requests: an address, a host name and a path.
 
-use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
-use std::os::fd::AsFd;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::Context;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Empty};
+use hyper::header::{CONNECTION, HOST, HeaderValue};
 use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
+use squall_platform::net::TcpStream;
 use squall_referee::evidence::FailureMode;
 use squall_server::privileged_ports;
-use tokio::net::{TcpSocket, TcpStream};
 
 /// The timeout of a request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -73,15 +72,28 @@ impl Destination {
         let on_local_address = |local| {
             connection.get_or_init(|| (local, address));
         };
-        let stream = privileged_ports::connect_with(address, |address| connect(address, on_local_address)).await?;
+        // Nodes record failed connections by the local address, so it later identifies the pod that received this one.
+        let connect = |address| TcpStream::connect_and_report(address, on_local_address);
+        let stream = privileged_ports::connect_with(address, connect).await?;
         let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-        let driver = tokio::spawn(connection);
-        let request = Request::get(&self.path).header("host", &self.host).header("connection", "close");
-        let response = sender.send_request(request.body(Empty::<Bytes>::new())?).await?;
-        let status = response.status();
-        let body = response.into_body().collect().await?.to_bytes();
-        driver.abort();
-        Ok((status, String::from_utf8_lossy(&body).trim_end().to_owned()))
+        let request =
+            Request::get(&self.path).header(HOST, &self.host).header(CONNECTION, HeaderValue::from_static("close"));
+        let receive = async {
+            let response = sender.send_request(request.body(Empty::<Bytes>::new())?).await?;
+            let status = response.status();
+            let body = response.into_body().collect().await?.to_bytes();
+            Ok((status, String::from_utf8_lossy(&body).trim_end().to_owned()))
+        };
+        let drive = async {
+            // An error of the connection also fails the request.
+            drop(connection.await);
+            std::future::pending().await
+        };
+        tokio::select! {
+            biased;
+            response = receive => response,
+            never = drive => never,
+        }
     }
 }
 
@@ -92,33 +104,18 @@ fn pod_name(line: &str) -> Option<String> {
     rest.split_whitespace().next().map(str::to_owned)
 }
 
-/// Connects and reports the local address. Nodes record failed connections by this address, so it later identifies the
-/// pod that received the connection.
-///
-/// A node may reset the connection before `connect` returns, and a failed `connect` consumes the socket. A duplicate
-/// handle keeps the local address readable.
-async fn connect(address: SocketAddr, on_local_address: impl FnOnce(SocketAddr)) -> io::Result<TcpStream> {
-    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-    let duplicate = std::net::TcpStream::from(socket.as_fd().try_clone_to_owned()?);
-    let connected = socket.connect(address).await;
-    if connected.as_ref().err().is_none_or(|error| error.kind() == ErrorKind::ConnectionReset) {
-        on_local_address(duplicate.local_addr()?);
-    }
-    connected
-}
-
 #[cfg(test)]
 mod tests {
+    use squall_platform::net::TcpListener;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    use tokio::net::TcpListener;
 
     use super::*;
 
     #[tokio::test]
     async fn request_uses_host_and_path() {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let listener = TcpListener::bind(([127, 0, 0, 1], 0).into()).unwrap();
         let address = listener.local_addr().unwrap();
-        let serving = tokio::spawn(async move {
+        let serving = squall_platform::task::spawn(async move {
             let (mut stream, _) = listener.accept().await.unwrap();
             let mut request = vec![0; 1_000];
             let read = stream.read(&mut request).await.unwrap();
@@ -138,7 +135,7 @@ mod tests {
     #[tokio::test]
     async fn error_response_names_its_pod_if_possible() {
         for (body, pod) in [("Failed! This is pod kubia-x", Some("kubia-x")), ("no", None)] {
-            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let listener = TcpListener::bind(([127, 0, 0, 1], 0).into()).unwrap();
             let destination = Destination::from(listener.local_addr().unwrap());
             let serve = async {
                 let (mut stream, _) = listener.accept().await.unwrap();
@@ -155,9 +152,11 @@ mod tests {
 
     #[tokio::test]
     async fn connect_reports_local_address_after_immediate_reset() {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let listener = TcpListener::bind(([127, 0, 0, 1], 0).into()).unwrap();
         let mut local_address = None;
-        let mut connecting = Box::pin(connect(listener.local_addr().unwrap(), |local| local_address = Some(local)));
+        let mut connecting = Box::pin(TcpStream::connect_and_report(listener.local_addr().unwrap(), |local| {
+            local_address = Some(local);
+        }));
         assert!(futures_util::poll!(&mut connecting).is_pending());
         let (stream, from) = listener.accept().await.unwrap();
         stream.set_zero_linger().unwrap();

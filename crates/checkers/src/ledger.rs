@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use squall_platform::time::Instant;
 
 /// The maximum number of recorded violations.
 const MAX_VIOLATIONS: usize = 50;

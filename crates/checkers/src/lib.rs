@@ -3,9 +3,11 @@
 //!
 //! - The [`clients`] write, read and watch keys. The [`ledger`] records their responses, and finds inconsistencies.
 //! - `counter` has clients that increment a shared counter. [`Checkers`] runs all these clients together.
-//! - [`traffic`] sends requests in a [`closed_loop`] to a [`Destination`], such as the address of a [`service`].
+//! - [`traffic`] sends requests to a [`Destination`], such as the address of a [`service`], at a fixed rate or in a
+//!   [`closed_loop`].
 //! - [`Recorder`] records the history of the store, and [`agreement`] compares the apiservers.
-//! - `marker` makes watches report their progress.
+//! - A [`Subscription`] waits for selected changes of the recorded state.
+//! - `marker` makes watches report their progress, and `pace` slows the clients down in a simulation.
 
 pub mod agreement;
 mod checkers;
@@ -16,10 +18,13 @@ pub mod definitions;
 mod destination;
 pub mod ledger;
 mod marker;
+mod pace;
 mod recorder;
 pub mod service;
+mod subscription;
 pub mod traffic;
 
 pub use checkers::Checkers;
 pub use destination::{Destination, RequestError};
 pub use recorder::{Recorder, StateReader};
+pub use subscription::{Subscription, Update};

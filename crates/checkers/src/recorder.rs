@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::{Arc, LazyLock};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use parking_lot::{Mutex, MutexGuard};
@@ -12,11 +12,13 @@ use squall_api::author::{Author, election};
 use squall_api::{Kind, Object};
 use squall_client::{Client, Error, Journal};
 use squall_journal::{Change as JournalChange, Player, Step, Value};
+use squall_platform::task::JoinSet;
+use squall_platform::time::Instant;
 use squall_referee::history::{Change, ChangeType, History, Subject, World};
 use tokio::sync::watch;
-use tokio::task::JoinSet;
 
 use crate::marker::mark;
+use crate::subscription::{Subscribers, Subscription, Update};
 
 /// The recorded kinds, by the first segment of their store keys, such as `pods`.
 static KINDS: LazyLock<BTreeMap<String, Kind>> =
@@ -61,10 +63,17 @@ impl StateReader {
         read(&self.shared.recorded().latest)
     }
 
-    /// Returns a receiver that is notified after each journal entry.
-    #[must_use]
-    pub fn updates(&self) -> watch::Receiver<u64> {
-        self.shared.updates.subscribe()
+    /// Subscribes to the changes for which `filter` accepts the old or the new object. Renewals of Leases are not
+    /// changes.
+    pub fn subscribe(&self, filter: impl Fn(Update<'_>) -> bool + Send + 'static) -> Subscription {
+        self.shared.recorded().subscribers.add(Box::new(filter))
+    }
+
+    /// Waits until the latest state includes `revision`.
+    pub async fn reach(&self, revision: u64) {
+        let mut updates = self.shared.updates.subscribe();
+        let is_behind = || self.shared.recorded().revision < Some(revision);
+        while is_behind() && updates.changed().await.is_ok() {}
     }
 }
 
@@ -83,6 +92,7 @@ struct Recorded {
     /// to kinds that are not recorded.
     authors: BTreeMap<u64, Author>,
     latest: World,
+    subscribers: Subscribers,
     /// The last revision of the journal, or `None` until its initial state has been read.
     revision: Option<u64>,
     /// The revisions that are missing from every apiserver's journal.
@@ -99,7 +109,7 @@ impl Recorded {
                         let change =
                             Change { revision: value.mod_revision, object, change_type: ChangeType::Stored, at };
                         self.start.apply(&change);
-                        self.latest.apply(&change);
+                        self.update_latest(&change);
                     }
                 }
             }
@@ -120,10 +130,17 @@ impl Recorded {
         }
         if let Some(object) = found {
             let change = Change { revision, object, change_type, at };
-            self.latest.apply(&change);
+            self.update_latest(&change);
             self.changes.insert(revision, change);
         }
         Ok(())
+    }
+
+    fn update_latest(&mut self, change: &Change) {
+        let previous = self.latest.apply(change);
+        for object in previous.iter().chain([&change.object]) {
+            self.subscribers.notify(&self.latest, object);
+        }
     }
 
     /// Returns whether `object` is a Lease of which only the renewal time changed.

@@ -1,13 +1,15 @@
-//! Load clients for a Service. Each client sends requests one at a time, each on a new connection, and all results are
-//! counted.
+//! Load clients for a Service. Each request uses a new connection, and all results are counted.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use parking_lot::Mutex;
-use tokio::task::JoinSet;
+use squall_platform::task::JoinSet;
+use squall_platform::time::Instant;
 
 use crate::closed_loop::closed_loop;
 use crate::destination::{Destination, RequestError};
@@ -37,10 +39,10 @@ impl Tally {
         self.by_version.values().sum()
     }
 
-    fn count(&mut self, response: Result<String, RequestError>, duration: Duration) {
+    fn count(&mut self, response: &Result<String, RequestError>, duration: Duration) {
         match response {
             Ok(body) => {
-                *self.by_version.entry(version_of(&body).to_owned()).or_default() += 1;
+                *self.by_version.entry(version_of(body).to_owned()).or_default() += 1;
                 self.slowest = self.slowest.max(duration);
             }
             Err(error) => {
@@ -98,6 +100,15 @@ impl Traffic {
         Self::spawn(&to.into(), clients, pause, RequestLog { requests: Some(Vec::new()), ..RequestLog::default() })
     }
 
+    /// Sends `rate` evenly spaced requests per second, without waiting for responses. Records every request.
+    #[must_use]
+    pub fn at_rate(to: Destination, rate: u32) -> Self {
+        let log = Arc::new(Mutex::new(RequestLog { requests: Some(Vec::new()), ..RequestLog::default() }));
+        let mut clients = JoinSet::new();
+        clients.spawn(open_loop(to, Duration::from_secs(1) / rate.max(1), log.clone()));
+        Self { log, clients }
+    }
+
     fn spawn(to: &Destination, clients: usize, pause: Duration, log: RequestLog) -> Self {
         let log = Arc::new(Mutex::new(log));
         let mut tasks = JoinSet::new();
@@ -143,14 +154,71 @@ impl Traffic {
 impl RequestLog {
     fn record(&mut self, at: Instant, response: Result<String, RequestError>) {
         let duration = at.elapsed();
+        self.tally.count(&response, duration);
         if let Some(requests) = &mut self.requests {
-            requests.push(Request { at, duration, response: response.clone() });
+            requests.push(Request { at, duration, response });
         }
-        self.tally.count(response, duration);
     }
+}
+
+/// Starts a request every `period` until the traffic is stopped, and then waits for the requests in flight.
+async fn open_loop(to: Destination, period: Duration, log: Arc<Mutex<RequestLog>>) {
+    let send = || async {
+        let at = Instant::now();
+        let response = to.get().await;
+        log.lock().record(at, response);
+    };
+    let mut ticks = tokio::time::interval(period);
+    let mut in_flight = FuturesUnordered::new();
+    loop {
+        tokio::select! {
+            biased;
+            Some(()) = in_flight.next() => {}
+            _ = ticks.tick() => {
+                if log.lock().is_stopped {
+                    break;
+                }
+                in_flight.push(send());
+            }
+        }
+    }
+    while in_flight.next().await.is_some() {}
 }
 
 /// Sends one request to `address`. Any status other than 2xx is an error.
 pub async fn get(address: SocketAddr) -> anyhow::Result<String> {
     Ok(Destination::from(address).get().await?)
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_platform::net::TcpListener;
+    use squall_platform::sim;
+
+    use super::*;
+
+    /// Runs the traffic for 1.05 virtual seconds.
+    fn requests_of(start: impl FnOnce(SocketAddr) -> Traffic) -> Vec<Request> {
+        let run = async {
+            // The listener never accepts, so each request times out.
+            let silent = TcpListener::bind(([127, 0, 0, 1], 0).into()).unwrap();
+            let traffic = start(silent.local_addr().unwrap());
+            tokio::time::sleep(Duration::from_millis(1_050)).await;
+            traffic.stop_with_requests().await.1
+        };
+        sim::run(1, |_| None, run).unwrap()
+    }
+
+    #[test]
+    fn rate_does_not_depend_on_responses() {
+        let requests = requests_of(|address| Traffic::at_rate(address.into(), 10));
+        let gaps: Vec<Duration> = requests.windows(2).map(|pair| pair[1].at - pair[0].at).collect();
+        assert_eq!(gaps, [Duration::from_millis(100); 10]);
+    }
+
+    #[test]
+    fn client_without_pause_lets_the_virtual_clock_advance() {
+        let requests = requests_of(|_| Traffic::recorded(Destination::new(|| None, "web", "/"), 1, Duration::ZERO));
+        assert!((500..=1_051).contains(&requests.len()), "{} requests", requests.len());
+    }
 }

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Instant;
 
 use anyhow::{Context, bail};
 use parking_lot::{Mutex, MutexGuard};
@@ -12,7 +11,9 @@ use squall_api::kinds::CustomName;
 use squall_api::{Kind, Object};
 use squall_client::Client;
 use squall_journal::{self as journal, Step};
-use tokio::task::JoinSet;
+use squall_platform::task::JoinSet;
+use squall_platform::time::Instant;
+use tokio::sync::watch;
 
 use crate::tap::LEADER_ANNOTATION;
 
@@ -77,6 +78,7 @@ pub struct ObjectLog {
 /// Follows the journal until dropped.
 pub struct Objects {
     read: Arc<Mutex<ObjectLog>>,
+    updates: watch::Sender<()>,
     _task: JoinSet<()>,
 }
 
@@ -88,11 +90,20 @@ impl Objects {
         let mut task = JoinSet::new();
         let client = client.clone();
         let shared = read.clone();
+        let updates = watch::Sender::new(());
+        let updated = updates.clone();
         task.spawn(async move {
-            let Err(error) = follow(&client, &shared).await;
+            let Err(error) = follow(&client, &shared, &updated).await;
             shared.lock().failure = Some(format!("reading the journal: {error:#}"));
+            updated.send_replace(());
         });
-        Self { read, _task: task }
+        Self { read, updates, _task: task }
+    }
+
+    /// Returns a receiver that is notified when an object has changed, or the reading has failed.
+    #[must_use]
+    pub fn updates(&self) -> watch::Receiver<()> {
+        self.updates.subscribe()
     }
 
     /// Returns what has been read so far. The background task cannot add changes while the guard is held.
@@ -101,11 +112,16 @@ impl Objects {
     }
 }
 
-async fn follow(client: &Client, read: &Mutex<ObjectLog>) -> anyhow::Result<std::convert::Infallible> {
+async fn follow(
+    client: &Client,
+    read: &Mutex<ObjectLog>,
+    updates: &watch::Sender<()>,
+) -> anyhow::Result<std::convert::Infallible> {
     let mut journal = client.journal(0, true);
     loop {
         let step = journal.next().await?.context("the stream ended")?;
         let mut read = read.lock();
+        let (known, is_first) = (read.changes.len(), read.revision == 0);
         match step {
             Step::Missing(revisions) if read.revision > 0 => bail!("revisions {revisions:?} are missing"),
             Step::Missing(_) => {}
@@ -120,6 +136,7 @@ async fn follow(client: &Client, read: &Mutex<ObjectLog>) -> anyhow::Result<std:
             Step::Changed(change) => read.record(*change)?,
         }
         read.revision = journal.player().revision().unwrap_or(0);
+        updates.send_if_modified(|()| is_first || read.changes.len() > known);
     }
 }
 

@@ -5,10 +5,10 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use schemars::JsonSchema;
-use serde::{Serialize, Serializer};
+use serde::Serialize;
 
 use crate::history::{Author, History, World};
-use crate::invariants::{ALL, Invariant, Scope, Violation};
+use crate::invariants::{ALL, Invariant, Scope};
 
 /// The result of judging a history.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -37,20 +37,14 @@ pub struct ViolationRecord {
     pub at: Duration,
     /// The name of the violated invariant.
     pub invariant: &'static str,
-    /// The details, serialized as a message.
-    #[serde(rename = "message", serialize_with = "serialize_message")]
-    #[schemars(with = "String")]
-    pub violation: Violation,
-}
-
-fn serialize_message<S: Serializer>(violation: &Violation, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_str(violation)
+    /// The details.
+    pub message: String,
 }
 
 impl Display for ViolationRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { revision, writer, invariant, violation, at } = self;
-        write!(f, "revision {revision}, written by {writer} after {:.1} s: {violation} ({invariant})", at.as_secs_f64())
+        let Self { revision, writer, invariant, message, at } = self;
+        write!(f, "revision {revision}, written by {writer} after {:.1} s: {message} ({invariant})", at.as_secs_f64())
     }
 }
 
@@ -65,7 +59,7 @@ pub fn judge(revisions: RangeInclusive<u64>, history: &History) -> Judgement {
             writer: writer(invariant, history, finding.revision),
             at: history.time_of(finding.revision),
             invariant: invariant.rule.name,
-            violation: finding.violation,
+            message: finding.violation.to_string(),
         }));
     }
     violations.sort_by_key(|violation| violation.revision);

@@ -3,10 +3,11 @@
 //!
 //! When a fault is healed, the process returns a *receipt*, which counts the operations that the fault affected.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::ensure;
 use squall_cluster::{MemberName, ProcessState, Role};
+use squall_platform::time::Instant;
 use squall_referee::evidence::{Harm, Receipt};
 use squall_server::faults::{FaultClient, FaultClientError, What};
 

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use squall_referee::evidence::Harm;
 
 use super::kind::{FaultKind, Injector, Track};
-use super::processes::{CommandHealing, CommandSignal, Signal, has_exited, start_if_exited};
+use super::processes::{CommandHealing, CommandSignal, Delivery, Signal, has_exited, start_if_exited};
 use super::{Commands, Target, Victim};
 
 /// Kills all victims at the same time.
@@ -24,6 +24,7 @@ pub struct Kill {
 const SIGNAL: Signal = Signal {
     effect: "ended by SIGKILL",
     harm: Harm::Stops,
+    delivery: Delivery::Together,
     send: |cluster, members| cluster.kill_all(members).err().into_iter().collect(),
     has_taken_effect: has_exited,
     heal: start_if_exited,

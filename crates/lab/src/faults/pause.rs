@@ -10,7 +10,7 @@ use squall_cluster::ProcessState;
 use squall_referee::evidence::Harm;
 
 use super::kind::{FaultKind, Injector, Track};
-use super::processes::{CommandHealing, CommandSignal, Signal, for_each_member};
+use super::processes::{CommandHealing, CommandSignal, Delivery, Signal, for_each_member};
 use super::{Commands, Target, Victim};
 
 /// Freezes the victims. They stop responding, but their connections stay open.
@@ -25,6 +25,7 @@ pub struct Pause {
 const SIGNAL: Signal = Signal {
     effect: "frozen",
     harm: Harm::Stalls,
+    delivery: Delivery::Together,
     send: |cluster, members| for_each_member(members, |member| cluster.pause(member)),
     has_taken_effect: |cluster, member, _| cluster.state(member).0 == ProcessState::Paused,
     // A member that was killed in the meantime cannot be resumed.

@@ -3,17 +3,21 @@
 //! Healing a fault returns a *receipt*, which records whether the signal took effect.
 
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::ensure;
 use squall_cluster::{Cluster, MemberName, ProcessState};
+use squall_platform::is_simulated;
+use squall_platform::time::Instant;
 use squall_referee::evidence::{Harm, Receipt};
 
 use super::harm::process_harm;
 use super::{Commands, FaultContext, NotRunning, Victim};
 
-/// A signal takes a moment to take effect, so the process state is polled up to this many times.
-const MAX_POLLS: usize = 100;
+/// How long a signal may take to have its effect.
+const EFFECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// The same in a simulation, where sending SIGTERM does not wait for the member to shut down.
+const SIMULATED_EFFECT_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// A signal for members: how to send it, how to confirm its effect, and how to heal it.
@@ -22,6 +26,8 @@ pub struct Signal {
     pub effect: &'static str,
     /// Describes how the signal affects Service requests to pods on the given nodes.
     pub harm: fn(BTreeSet<String>) -> Harm,
+    /// Whether the members get the signal together or in turn.
+    pub delivery: Delivery,
     /// Signals all members. If signalling one member fails, the others are still signalled and the error goes into the
     /// receipt.
     pub send: fn(&mut Cluster, &[MemberName]) -> Vec<anyhow::Error>,
@@ -30,6 +36,15 @@ pub struct Signal {
     pub has_taken_effect: fn(&Cluster, MemberName, Option<i32>) -> bool,
     /// Heals one member.
     pub heal: fn(&mut Cluster, MemberName) -> anyhow::Result<()>,
+}
+
+/// How a signal is sent to several members.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Delivery {
+    /// All members get it at the same time.
+    Together,
+    /// Each member gets it after it has taken effect on the previous one.
+    InTurn,
 }
 
 /// A signal for a command.
@@ -102,23 +117,32 @@ pub async fn signal(
     // Skip the members that another fault has stopped. They are restarted when that fault is healed.
     members.retain(|member| cluster.state(*member).0 != ProcessState::Stopped);
     ensure!(!members.is_empty(), NotRunning(victim.to_string()));
-    let pids_before: Vec<Option<i32>> = members.iter().map(|member| cluster.state(*member).1).collect();
     let since = Instant::now();
-    let errors = (signal.send)(&mut cluster, &members);
-    let error_texts = errors.iter().map(|error| format!("{error:#}")).collect();
-    let harm = process_harm(signal.harm, &members, &cluster.members());
-    let mut signalled = SignalFault { signal, members, harm, since, confirmed: Vec::new(), error_texts };
-    for _ in 0..MAX_POLLS {
-        let pairs = signalled.members.iter().zip(&pids_before);
-        let confirmed =
-            pairs.filter(|(member, pids_before)| (signal.has_taken_effect)(&cluster, **member, **pids_before));
-        signalled.confirmed = confirmed.map(|(member, _)| member.to_string()).collect();
-        if signalled.confirmed.len() == signalled.members.len() {
-            break;
+    let group_size = match signal.delivery {
+        Delivery::Together => members.len(),
+        Delivery::InTurn => 1,
+    };
+    let mut confirmed = Vec::new();
+    let mut error_texts = Vec::new();
+    // The cluster stays locked, so that no other fault can start a member that is still shutting down.
+    for group in members.chunks(group_size) {
+        let pids_before: Vec<Option<i32>> = group.iter().map(|member| cluster.state(*member).1).collect();
+        error_texts.extend((signal.send)(&mut cluster, group).iter().map(|error| format!("{error:#}")));
+        let deadline = Instant::now() + if is_simulated() { SIMULATED_EFFECT_TIMEOUT } else { EFFECT_TIMEOUT };
+        loop {
+            let pairs = group.iter().zip(&pids_before);
+            let affected =
+                pairs.filter(|(member, pid_before)| (signal.has_taken_effect)(&cluster, **member, **pid_before));
+            let affected: Vec<String> = affected.map(|(member, _)| member.to_string()).collect();
+            if affected.len() == group.len() || Instant::now() >= deadline {
+                confirmed.extend(affected);
+                break;
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
-        tokio::time::sleep(POLL_INTERVAL).await;
     }
-    Ok(signalled)
+    let harm = process_harm(signal.harm, &members, &cluster.members());
+    Ok(SignalFault { signal, members, harm, since, confirmed, error_texts })
 }
 
 impl SignalFault {

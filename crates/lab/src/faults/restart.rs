@@ -10,7 +10,7 @@ use squall_referee::evidence::Harm;
 
 use super::Victim;
 use super::kind::{FaultKind, Injector, Track};
-use super::processes::{Signal, for_each_member};
+use super::processes::{Delivery, Signal, for_each_member};
 
 /// Restarts the victims one at a time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
@@ -24,8 +24,9 @@ pub struct Restart {
 const SIGNAL: Signal = Signal {
     effect: "ended by SIGTERM and restarted",
     harm: Harm::Restarts,
+    delivery: Delivery::InTurn,
     send: |cluster, members| for_each_member(members, |member| cluster.restart(member)),
-    has_taken_effect: |cluster, member, pid_before| cluster.state(member).1 != pid_before,
+    has_taken_effect: |cluster, member, pid_before| cluster.state(member).1.is_some_and(|pid| Some(pid) != pid_before),
     heal: |_, _| Ok(()),
 };
 

@@ -11,7 +11,7 @@ use squall_referee::evidence::Harm;
 
 use super::Victim;
 use super::kind::{FaultKind, Injector, Track};
-use super::processes::{Signal, for_each_member, has_exited, start_if_exited};
+use super::processes::{Delivery, Signal, for_each_member, has_exited, start_if_exited};
 use super::victim::apiservers;
 
 /// Kills apiservers and leaves a partially written record at the end of their logs.
@@ -27,6 +27,7 @@ pub struct Tear {
 const SIGNAL: Signal = Signal {
     effect: "ended by SIGKILL, its log torn",
     harm: Harm::Stops,
+    delivery: Delivery::Together,
     send: |cluster, members| {
         let killed = cluster.kill_all(members).err();
         killed.into_iter().chain(for_each_member(members, |member| cluster.tear_log(member))).collect()

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use squall_referee::evidence::Harm;
 
 use super::kind::{FaultKind, Injector, Track};
-use super::processes::{CommandHealing, CommandSignal, Signal, for_each_member, has_exited, start_if_exited};
+use super::processes::{CommandHealing, CommandSignal, Delivery, Signal, for_each_member, has_exited, start_if_exited};
 use super::{Commands, Target, Victim};
 
 /// Terminates the victims gracefully, one at a time.
@@ -24,6 +24,7 @@ pub struct Terminate {
 const SIGNAL: Signal = Signal {
     effect: "ended by SIGTERM",
     harm: Harm::Stops,
+    delivery: Delivery::InTurn,
     send: |cluster, members| for_each_member(members, |member| cluster.stop(member)),
     has_taken_effect: has_exited,
     heal: start_if_exited,

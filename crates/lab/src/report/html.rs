@@ -99,7 +99,8 @@ fn overview(runs: &[Summary]) -> Markup {
 }
 
 /// Formats the section for one run.
-pub(super) fn section(record: &Record) -> String {
+#[must_use]
+pub fn section(record: &Record) -> String {
     let verdict = &record.verdict;
     let section = html! {
         section id=(record.scenario) {
@@ -254,7 +255,7 @@ fn finding(judgement: &Judgement, rule: &str, journal: Option<&Path>) -> Markup 
             }
         }
         td { (first.writer) }
-        td { (first.violation) }
+        td { (first.message) }
     }
 }
 

@@ -8,13 +8,13 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, bail};
 use futures_util::future::join_all;
 use serde_json::{Value, json};
-use squall_checkers::traffic::Traffic;
+use squall_checkers::traffic::{Request, Tally, Traffic};
 use squall_client::{TimedOut, WAIT_TIMEOUT};
-use squall_cluster::{Account, ClientCommand, LOSSES};
-use squall_referee::evidence::{ArmRecord, ExpectationResult, LoadRecord, Obstacle, Problem, Requests, StepRecord};
+use squall_cluster::{Account, ClientCommand};
+use squall_platform::task::JoinSet;
+use squall_referee::evidence::{ArmRecord, ExpectationResult, LoadRecord, Obstacle, Problem, StepRecord};
 use squall_referee::history::World;
 use tokio::sync::{oneshot, watch};
-use tokio::task::JoinSet;
 
 use super::arm_state::{ArmState, TimeLimitExceeded, ToleratedFailure, Unmet, UserActivity};
 use super::blocked::{self, Blocked};
@@ -53,6 +53,13 @@ pub struct ArmRunner {
     obstacle: Option<Obstacle>,
 }
 
+/// The results of an arm's load. They are empty if the arm had no load.
+pub struct StoppedLoad {
+    tally: Tally,
+    requests: Vec<Request>,
+    to: Duration,
+}
+
 impl ArmRunner {
     /// Creates the runner for an arm. The arm's namespace must exist. `slot` selects the link proxy addresses through
     /// which the arm's commands connect.
@@ -68,6 +75,7 @@ impl ArmRunner {
             slot,
             healed: watch::Sender::default(),
             expected_exits: arm.commands_expected_to_exit(),
+            has_programs: arm.steps.iter().any(|step| matches!(step, Step::Run(_))),
         });
         Self {
             state,
@@ -94,6 +102,9 @@ impl ArmRunner {
                 result = self.run_step(step) => result,
                 failure = state.wait_for_program_failure() => Err(anyhow!(failure)),
             };
+            if step.is_mutating() {
+                state.runner.catch_up().await;
+            }
             let gave_up = |error: &anyhow::Error| error.is::<TimeLimitExceeded>() || error.is::<Blocked>();
             let (missed, error) = match result {
                 Err(error) if error.is::<ToleratedFailure>() || (step.is_optional() && gave_up(&error)) => {
@@ -214,16 +225,21 @@ impl ArmRunner {
     /// Writes the objects to a file and applies it, as a user would.
     async fn apply(&mut self, step: &Apply) -> anyhow::Result<()> {
         self.command_count += 1;
-        let file = tempfile::Builder::new().suffix(".json").tempfile().context("creating a manifest file")?;
         let list = json!({"apiVersion": "v1", "kind": "List", "items": step.objects});
         let list = match &step.objects {
             Objects::Many(_) => list,
             Objects::One(object) => Value::Object(object.clone()),
         };
-        serde_json::to_writer(file.as_file(), &list).context("writing a manifest")?;
-        let path = file.path().display().to_string();
-        let args = ["apply", "-f", &path, "--namespace", &self.state.namespace].map(str::to_owned).to_vec();
-        let process = self.state.runner.cluster.lock().await.start_client(&self.client_command(None, args))?;
+        // The command gets a relative path, so that neither its output nor the journal depends on the run's directory.
+        let file = format!("{}-{}.json", self.state.name, self.command_count);
+        let args = ["apply", "-f", &file, "--namespace", &self.state.namespace].map(str::to_owned).to_vec();
+        let process = {
+            let cluster = self.state.runner.cluster.lock().await;
+            let folder = cluster.dir().join("applied");
+            std::fs::create_dir_all(&folder).context("creating a directory for manifests")?;
+            std::fs::write(folder.join(&file), list.to_string()).context("writing a manifest")?;
+            cluster.start_client(&ClientCommand { folder, ..self.client_command(None, args) })?
+        };
         let line = format!("$ {}", Step::Apply(step.clone()));
         self.state.note(line.clone());
         wait_for_exit(process, &line, Exit::Success).await
@@ -234,7 +250,7 @@ impl ArmRunner {
         self.drained.push(step.clone());
         let client = &self.state.runner.client;
         let node = &step.node;
-        match tokio::time::timeout(step.within, drain::drain(client, node, &self.state.namespace)).await {
+        match tokio::time::timeout(step.within, drain::drain(&self.state.runner, node, &self.state.namespace)).await {
             Ok(evicted) => {
                 let evicted = evicted.with_context(|| format!("draining {node}"))?;
                 self.state.note(format!("drained: {node}, {evicted} pods evicted"));
@@ -293,9 +309,14 @@ impl ArmRunner {
             return Err(timeout_error(format!("{load} did not respond within {within:?}"), *within));
         };
         let ResolvedService { service, to } = found?;
-        let text = format!("{} clients send requests to {load}", load.clients);
+        let (text, traffic) = match load.rate {
+            Some(rate) => (format!("{rate} requests per second go to {load}"), Traffic::at_rate(to, rate)),
+            None => {
+                let text = format!("{} clients send requests to {load}", load.clients);
+                (text, Traffic::recorded(to, load.clients, load.pause))
+            }
+        };
         self.state.note_event(NoteKind::LoadStarted, text);
-        let traffic = Traffic::recorded(to, load.clients, load.pause);
         self.active_load = Some((service, self.state.runner.now()));
         self.state.runner.start_load(&self.state.name, traffic);
         Ok(())
@@ -347,16 +368,14 @@ impl ArmRunner {
     /// Waits until no pod of the arm is terminating, because requests may still be routed to a terminating pod.
     pub async fn wait_for_terminating_pods(&self, limit: Duration) {
         let reader = &self.state.runner.state_reader;
-        let mut updates = reader.updates();
+        let changes = reader.subscribe(|update| update.object.meta().deletion_timestamp.is_some());
         let none_terminating = |world: &World| {
             let mut pods = world.pods().filter(|pod| pod.metadata.namespace == self.state.namespace);
             !pods.any(|pod| pod.metadata.deletion_timestamp.is_some())
         };
         let all_gone = async {
             while self.stopped.is_none() && !reader.with_state(none_terminating) {
-                if updates.changed().await.is_err() {
-                    return;
-                }
+                changes.changed().await;
             }
         };
         if tokio::time::timeout(limit, all_gone).await.is_err() {
@@ -375,21 +394,23 @@ impl ArmRunner {
         join_all(expect.iter().map(|expected| expectation::check(&self.state, expected, user_activity))).await
     }
 
-    /// Stops the background commands and the load, and returns the arm's record.
-    pub async fn finish(self, expected: Vec<ExpectationResult>) -> ArmRecord {
+    /// Stops the load, and returns its requests and the time at which the last one ended.
+    pub async fn stop_load(&self) -> StoppedLoad {
+        let (tally, requests) = match self.state.runner.take_load(&self.state.name) {
+            Some(traffic) => traffic.stop_with_requests().await,
+            None => Default::default(),
+        };
+        StoppedLoad { tally, requests, to: self.state.runner.now() }
+    }
+
+    /// Stops the background commands, and returns the arm's record.
+    pub fn finish(self, expected: Vec<ExpectationResult>, load: StoppedLoad, losses: &LostConnections) -> ArmRecord {
         for (name, end) in self.state.commands.exited() {
             self.state.note(format!("{name} {end}"));
         }
         let clients_may_fail = self.arm.clients_may_fail;
-        let requests = match self.state.runner.take_load(&self.state.name) {
-            Some(traffic) => {
-                let (tally, all) = traffic.stop_with_requests().await;
-                let dir = self.state.runner.cluster.lock().await.dir().to_owned();
-                summarize_requests(tally, all, self.state.runner.start, &LostConnections::read(&dir.join(LOSSES)))
-            }
-            None => Requests::default(),
-        };
-        let to = self.state.runner.now();
+        let StoppedLoad { tally, requests, to } = load;
+        let requests = summarize_requests(tally, requests, self.state.runner.start, losses);
         ArmRecord {
             name: self.state.name.clone(),
             namespace: self.arm.namespace.clone(),

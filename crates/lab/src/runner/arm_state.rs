@@ -3,19 +3,19 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use squall_checkers::traffic::Tally;
+use squall_platform::time::Instant;
 use tokio::sync::watch;
 
 use super::record::NoteKind;
 use super::state::Runner;
+use super::wakeups::{POLL_INTERVAL, Wakeups};
 use crate::faults::{Commands, FaultContext};
 use crate::objects::Objects;
 use crate::scenario::{Condition, Observation, Prospect};
 
-/// How often to recheck a condition. Some changes, such as a command's exit, produce no event to wait for.
-pub const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How far the recorded state may lag behind a user's last change.
 pub const MAX_RECORDING_LAG: Duration = Duration::from_secs(3);
 
@@ -65,6 +65,8 @@ pub struct ArmState {
     pub healed: watch::Sender<BTreeSet<String>>,
     /// The commands whose exit the arm waits for. Their exit is not a failure.
     pub expected_exits: BTreeSet<String>,
+    /// Whether the arm has a `run` step.
+    pub has_programs: bool,
 }
 
 impl ArmState {
@@ -100,6 +102,9 @@ impl ArmState {
 
     /// Waits until one of the arm's programs has failed, and describes the failure.
     pub async fn wait_for_program_failure(&self) -> String {
+        if !self.has_programs {
+            return std::future::pending().await;
+        }
         loop {
             if let Some(failure) = self.commands.failure(&self.expected_exits) {
                 return failure;
@@ -138,10 +143,9 @@ impl ArmState {
         user_activity: UserActivity,
     ) -> Result<(), Unmet> {
         let start = Instant::now();
-        let mut updates = self.runner.state_reader.updates();
-        let mut stuck_since = None;
+        let mut wakeups = Wakeups::new(&self.runner, &self.namespace, condition);
+        let mut stuck_since: Option<Instant> = None;
         loop {
-            updates.borrow_and_update();
             let Err(unmet) = self.check(condition) else { return Ok(()) };
             match (unmet.prospect, user_activity) {
                 (Prospect::Impossible, _) => return Err(unmet),
@@ -155,19 +159,17 @@ impl ArmState {
             if start.elapsed() >= limit {
                 return Err(Unmet { prospect: Prospect::Open, ..unmet });
             }
-            tokio::select! {
-                _ = updates.changed() => {}
-                () = tokio::time::sleep(POLL_INTERVAL) => {}
-            }
+            let until_stuck =
+                stuck_since.map_or(Duration::MAX, |since| MAX_RECORDING_LAG.saturating_sub(since.elapsed()));
+            wakeups.next(limit.saturating_sub(start.elapsed()).min(until_stuck)).await;
         }
     }
 
     /// Checks that a condition keeps holding for `time`. The error says when it became false.
     pub async fn check_stays_true(&self, condition: &Condition, time: Duration) -> Result<(), String> {
         let start = Instant::now();
-        let mut updates = self.runner.state_reader.updates();
+        let mut wakeups = Wakeups::new(&self.runner, &self.namespace, condition);
         while start.elapsed() < time {
-            updates.borrow_and_update();
             self.check(condition).map_err(|unmet| {
                 format!(
                     "held at first, but became false after {:.1} s: {}",
@@ -175,10 +177,7 @@ impl ArmState {
                     unmet.actual
                 )
             })?;
-            tokio::select! {
-                _ = updates.changed() => {}
-                () = tokio::time::sleep(POLL_INTERVAL) => {}
-            }
+            wakeups.next(time.saturating_sub(start.elapsed())).await;
         }
         Ok(())
     }

@@ -1,11 +1,12 @@
 //! Detects a rollout that cannot finish, so that a step can give up early.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use squall_api::core::v1::{ContainerStatus, Pod};
 use squall_api::kinds::{is_pod_active, is_pod_ready};
 use squall_api::meta;
 use squall_api::metav1::v1::ObjectMeta;
+use squall_platform::time::Instant;
 use squall_referee::evidence::Blocker;
 use squall_referee::history::World;
 
@@ -13,9 +14,8 @@ use super::arm_state::ArmState;
 use crate::scenario::{Rollout, WorkloadKind};
 
 /// How long a rollout must stay blocked before the step gives up. A rollout often looks blocked for a moment while
-/// objects are being created.
+/// objects are being created, or while old pods terminate. This is the time with `fast` timing.
 const CONFIRMATION_TIME: Duration = Duration::from_secs(3);
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The number of restarts at which a container counts as crash-looping.
 const CRASH_LOOP_RESTARTS: i32 = 2;
 /// The waiting reasons of a container that the kubelet could not start.
@@ -35,14 +35,25 @@ pub struct Blocked(pub String);
 
 /// Waits until the rollout has been blocked for [`CONFIRMATION_TIME`], and returns the cause.
 pub async fn wait_until_blocked(state: &ArmState, rollout: &Rollout) -> Blocker {
+    let reader = &state.runner.state_reader;
+    let name = rollout.name.clone();
+    let changes = reader.subscribe(move |update| update.root_name == name);
+    let confirmation_time = state.runner.scaled(CONFIRMATION_TIME);
     let mut since = None;
     loop {
-        match state.runner.state_reader.with_state(|world| blocker(world, &state.namespace, rollout)) {
-            Some(blocker) if since.get_or_insert_with(Instant::now).elapsed() >= CONFIRMATION_TIME => return blocker,
-            Some(_) => {}
-            None => since = None,
+        match reader.with_state(|world| blocker(world, &state.namespace, rollout)) {
+            Some(blocker) => {
+                let confirmed_at = *since.get_or_insert_with(Instant::now) + confirmation_time;
+                if Instant::now() >= confirmed_at {
+                    return blocker;
+                }
+                drop(tokio::time::timeout_at(confirmed_at, changes.changed()).await);
+            }
+            None => {
+                since = None;
+                changes.changed().await;
+            }
         }
-        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -66,7 +77,11 @@ fn blocker(world: &World, namespace: &str, rollout: &Rollout) -> Option<Blocker>
     // A rejected pod blocks the rollout only if all existing pods are ready. Otherwise a pod may still become ready, so
     // that an old pod is deleted and frees quota.
     let all_pods_ready = pods.iter().all(|pod| is_pod_ready(pod));
-    pods.iter().find_map(|pod| pod_blocker(pod)).or((is_rejected && all_pods_ready).then_some(Blocker::PodsRejected))
+    let blocker = pods.iter().find_map(|pod| pod_blocker(pod));
+    // A terminating pod will free its node and its quota, however long its hook takes.
+    let frees_room = world.pods().filter(is_own).any(|pod| pod.metadata.deletion_timestamp.is_some());
+    let blocker = blocker.or((is_rejected && all_pods_ready).then_some(Blocker::PodsRejected));
+    blocker.filter(|blocker| !frees_room || *blocker == Blocker::ContainerFails)
 }
 
 fn pod_blocker(pod: &Pod) -> Option<Blocker> {

@@ -2,12 +2,11 @@
 //!
 //! As with kubectl, the exit code is 1 in both cases. Only the last line of output tells them apart.
 
-use std::time::Instant;
-
 use anyhow::bail;
 use squall_cluster::ClientProcess;
+use squall_platform::time::Instant;
 
-use super::arm_state::{POLL_INTERVAL, TimeLimitExceeded, ToleratedFailure};
+use super::arm_state::{TimeLimitExceeded, ToleratedFailure};
 use crate::scenario::Exit;
 
 /// The phrases with which kubectl and Kubernetes report a timeout. Squall reproduces their messages exactly.
@@ -19,7 +18,7 @@ pub async fn wait_for_exit(mut process: ClientProcess, line: &str, expected: Exi
     let code = loop {
         match process.ended()? {
             Some(code) => break code,
-            None => tokio::time::sleep(POLL_INTERVAL).await,
+            None => process.exited().await,
         }
     };
     let is_expected = match expected {

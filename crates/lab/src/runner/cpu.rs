@@ -7,8 +7,8 @@ use std::thread::available_parallelism;
 use std::time::Duration;
 
 use squall_cluster::ThreadTime;
+use squall_platform::task::{self, JoinHandle};
 use squall_referee::evidence::CpuSample;
-use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::state::Runner;
@@ -28,7 +28,7 @@ type ThreadTimes = BTreeMap<i32, (Duration, Duration)>;
 /// Starts measuring.
 pub fn measure(runner: Arc<Runner>) -> Meter {
     let stop = CancellationToken::new();
-    Meter { task: tokio::spawn(times(runner, stop.clone())), stop: stop.drop_guard() }
+    Meter { task: task::spawn(times(runner, stop.clone())), stop: stop.drop_guard() }
 }
 
 impl Meter {

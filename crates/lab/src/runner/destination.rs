@@ -8,7 +8,7 @@ use squall_api::core::v1::{Service, ServicePort};
 use squall_api::{Kind, Object};
 use squall_checkers::service::{Frontend, frontend};
 use squall_checkers::{Destination, StateReader};
-use squall_client::{Api, ResourceRef, wait_for};
+use squall_client::ResourceRef;
 use squall_referee::history::World;
 
 use super::arm_state::ArmState;
@@ -21,10 +21,10 @@ const DOMAINS: [&str; 3] = ["", "svc", "svc.cluster.local"];
 /// The warm-up ends after this many consecutive successful responses. That many requests probably reach every pod of a
 /// small Service.
 const CONSECUTIVE_SUCCESSES: usize = 12;
-/// The time limit for the warm-up.
+/// The time limit for the warm-up, with `fast` timing.
 const WARM_UP_TIMEOUT: Duration = Duration::from_secs(1);
-/// The delay after a failed request.
-const RETRY_DELAY: Duration = Duration::from_millis(10);
+/// The delay after a failed request, with `fast` timing.
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// A Service that responds.
 pub struct ResolvedService {
@@ -36,30 +36,32 @@ pub struct ResolvedService {
 
 /// Waits until the Service of a load responds. Fails immediately on an error that waiting cannot fix.
 pub async fn find(state: &ArmState, load: &Load) -> anyhow::Result<ResolvedService> {
-    let found = wait_for("the service to respond", || async {
-        let Some(backend) = backend(state, load).await.map_err(|error| error.to_string())? else {
-            return Err(format!("no Service or Ingress matches {load}"));
-        };
-        let services: Api<Service> = Api::new(state.runner.client.clone(), &state.namespace);
-        let service = services.get(&backend.service).await.map_err(|error| error.to_string())?;
-        let port = Some(backend.port.as_str()).filter(|port| !port.is_empty());
-        let to = match frontend(&service, port) {
-            Ok(frontend) => destination(state, load, &service, frontend),
-            Err(problem) => return Ok(Err(problem)),
-        };
-        match to.get().await {
-            Ok(_) => Ok(Ok(ResolvedService { service: backend.service, to })),
-            Err(error) => Err(format!("{load}: {error:#}")),
+    let retry_delay = state.runner.scaled(RETRY_DELAY);
+    loop {
+        if let Some(found) = resolve(state, load).await?
+            && found.to.get().await.is_ok()
+        {
+            warm_up(&found.to, state.runner.scaled(WARM_UP_TIMEOUT), retry_delay).await;
+            return Ok(found);
         }
-    });
-    let found = found.await?.map_err(anyhow::Error::msg)?;
-    warm_up(&found.to).await;
-    Ok(found)
+        tokio::time::sleep(retry_delay).await;
+    }
+}
+
+/// Returns the destination of a load, or `None` if its Service cannot be found yet.
+async fn resolve(state: &ArmState, load: &Load) -> anyhow::Result<Option<ResolvedService>> {
+    let Ok(Some(backend)) = backend(state, load).await else { return Ok(None) };
+    let service =
+        state.runner.state_reader.with_state(|world| world.service(&state.namespace, &backend.service).cloned());
+    let Some(service) = service else { return Ok(None) };
+    let port = Some(backend.port.as_str()).filter(|port| !port.is_empty());
+    let to = destination(state, load, &service, frontend(&service, port).map_err(anyhow::Error::msg)?);
+    Ok(Some(ResolvedService { service: backend.service, to }))
 }
 
 /// Waits until a Service responds consistently. A pod without a readiness probe counts as ready before it listens, so
 /// one successful response is not enough.
-async fn warm_up(to: &Destination) {
+async fn warm_up(to: &Destination, limit: Duration, retry_delay: Duration) {
     let settled = async {
         let mut responses = 0_usize;
         while responses < CONSECUTIVE_SUCCESSES {
@@ -67,12 +69,12 @@ async fn warm_up(to: &Destination) {
                 responses = responses.saturating_add(1);
             } else {
                 responses = 0;
-                tokio::time::sleep(RETRY_DELAY).await;
+                tokio::time::sleep(retry_delay).await;
             }
         }
     };
     // Ignore the timeout: a scenario may be about requests that keep failing.
-    drop(tokio::time::timeout(WARM_UP_TIMEOUT, settled).await);
+    drop(tokio::time::timeout(limit, settled).await);
 }
 
 /// Returns the Service that a load names directly, or that its host and path route to.

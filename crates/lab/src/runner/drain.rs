@@ -10,30 +10,32 @@ use squall_api::kinds::is_pod_terminal;
 use squall_api::{Kind, meta};
 use squall_client::{Api, Client, ResourceRef};
 
+use super::state::Runner;
 use crate::scenario::ALL_NODES;
 
-/// The delay before retrying an eviction that a `PodDisruptionBudget` blocks. This is kubectl's 5 s, scaled to the
-/// `fast` timing profile, which runs ten times faster.
+/// The delay before retrying an eviction that a `PodDisruptionBudget` blocks, with `fast` timing. With Kubernetes'
+/// timing, it is kubectl's 5 s.
 const EVICTION_RETRY_DELAY: Duration = Duration::from_millis(500);
-/// How often to check whether a pod is deleted.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Cordons a node, evicts the pods of `namespace` from it, and waits until they are deleted. Returns the number of
 /// pods.
-pub async fn drain(client: &Client, node: &str, namespace: &str) -> anyhow::Result<usize> {
+pub async fn drain(runner: &Runner, node: &str, namespace: &str) -> anyhow::Result<usize> {
+    let client = &runner.client;
+    let retry_delay = runner.scaled(EVICTION_RETRY_DELAY);
     set_scheduling(client, node, Scheduling::Cordoned).await?;
     let pods = Api::<Pod>::new(client.clone(), namespace);
     let evictable = evictable_pods(client, node, namespace).await?;
     let evictions = evictable.iter().map(async |pod| {
         let name = &pod.metadata.name;
-        let evicted =
-            client.evict_when_allowed(&ResourceRef::object(Kind::Pod, namespace, name), EVICTION_RETRY_DELAY).await;
+        let evicted = client.evict_when_allowed(&ResourceRef::object(Kind::Pod, namespace, name), retry_delay).await;
         evicted.with_context(|| format!("evicting pod {name}"))
     });
     futures_util::future::try_join_all(evictions).await?;
     for pod in &evictable {
+        let uid = pod.metadata.uid.clone();
+        let changes = runner.state_reader.subscribe(move |update| update.object.meta().uid == uid);
         while still_exists(&pods, pod).await? {
-            tokio::time::sleep(POLL_INTERVAL).await;
+            changes.changed().await;
         }
     }
     Ok(evictable.len())

@@ -54,6 +54,7 @@ pub async fn inject(state: &Arc<ArmState>, step: &FaultStep) -> Option<Injection
     // Take the start time first, because the fault can take effect before `inject` returns.
     let from = state.runner.now();
     let active = step.fault.inject(&name, &state.fault_context()).await;
+    state.runner.fault_changed.notify_one();
     match active {
         Ok(active) => {
             let kind = NoteKind::FaultInjected { name: step.name.clone() };
@@ -96,6 +97,7 @@ pub async fn run_until_healed(
     let receipt = active.heal(&state.fault_context()).await;
     let receipt = receipt.unwrap_or_else(|error| Receipt::failed(format!("could not be healed: {error:#}")));
     let to = state.runner.now();
+    state.runner.fault_changed.notify_one();
     let kind = NoteKind::FaultHealed { name: step.name.clone() };
     state.note_event(kind, format!("healed: {} ({}): {}", step.fault, step.name, receipt.text));
     record(&state, &step, ActivePeriod { victims, harm, from, to }, receipt);

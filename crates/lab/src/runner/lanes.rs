@@ -1,88 +1,127 @@
-//! Records who the Raft leader and the controller leader are over time. A *lane* is a period with the same leader. The
-//! leaders are polled, because the Raft leader is not visible in the store.
+//! Records who the Raft leader and the controller leader are over time. A *lane* is a period with the same leader.
+//!
+//! The controller leader comes from the recorded changes of its Lease. The Raft leader is not visible in the store, so
+//! it is polled: often while an election is likely, and otherwise rarely.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use squall_cluster::leaders;
+use squall_api::apps::v1::ReplicaSet;
+use squall_cluster::{MemberName, leaders};
+use squall_platform::task::JoinSet;
 use squall_referee::evidence::{Lane, LeaderRole};
-use squall_referee::history::RevisionSample;
-use tokio::task::JoinHandle;
-use tokio_util::sync::{CancellationToken, DropGuard};
+use squall_referee::history::{RevisionSample, Subject, World};
+use squall_server::flags::LEASE;
 
 use super::state::Runner;
 
-const POLL_INTERVAL: Duration = Duration::from_millis(25);
+/// The poll intervals with `fast` timing.
+const SHORT_INTERVAL: Duration = Duration::from_millis(25);
+const LONG_INTERVAL: Duration = Duration::from_secs(1);
+/// How long an election is likely after a fault was injected or healed, with `fast` timing.
+const ELECTION_WINDOW: Duration = Duration::from_secs(2);
+/// The interval between two snapshots for the observer.
+const VIEW_INTERVAL: Duration = Duration::from_millis(25);
 /// The timeout of a query. An apiserver that does not respond in time is not counted as the leader.
 const QUERY_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The background task that records the leaders.
+/// The background tasks that record the leaders.
 pub struct LeaderRecorder {
-    stop: DropGuard,
-    task: JoinHandle<LeaderHistory>,
+    runner: Arc<Runner>,
+    log: Arc<Mutex<LeaderLog>>,
+    tasks: JoinSet<Infallible>,
 }
 
-/// The periods of each leader, and timestamped samples of the Raft leader's store revision.
-type LeaderHistory = (Vec<Lane>, Vec<RevisionSample>);
+#[derive(Default)]
+struct LeaderLog {
+    raft: Vec<Lane>,
+    controllers: Vec<Lane>,
+    samples: Vec<RevisionSample>,
+}
 
 /// Starts recording.
 pub fn start(runner: Arc<Runner>) -> LeaderRecorder {
-    let stop = CancellationToken::new();
-    LeaderRecorder { task: tokio::spawn(poll(runner, stop.clone())), stop: stop.drop_guard() }
+    let log = Arc::<Mutex<LeaderLog>>::default();
+    let mut tasks = JoinSet::new();
+    tasks.spawn(poll_raft(runner.clone(), log.clone()));
+    tasks.spawn(follow_lease(runner.clone(), log.clone()));
+    if runner.wants_views() {
+        tasks.spawn(publish_views(runner.clone(), log.clone()));
+    }
+    LeaderRecorder { runner, log, tasks }
 }
 
 impl LeaderRecorder {
-    /// Stops recording and returns the results.
-    pub async fn finish(self) -> LeaderHistory {
-        drop(self.stop);
-        // Joining fails only if the task panicked.
-        self.task.await.unwrap_or_default()
+    /// Stops recording. Returns the periods of each leader, and timed samples of the Raft leader's store revision.
+    pub async fn finish(mut self) -> (Vec<Lane>, Vec<RevisionSample>) {
+        self.tasks.shutdown().await;
+        let LeaderLog { mut raft, mut controllers, samples } = std::mem::take(&mut *self.log.lock());
+        for lane in raft.last_mut().into_iter().chain(controllers.last_mut()) {
+            lane.to = self.runner.now();
+        }
+        ([raft, controllers].concat(), samples)
     }
 }
 
-/// Polls the Raft leader and the controller leader concurrently, so that one slow query does not delay the other.
-async fn poll(runner: Arc<Runner>, stopping: CancellationToken) -> LeaderHistory {
+async fn poll_raft(runner: Arc<Runner>, log: Arc<Mutex<LeaderLog>>) -> Infallible {
     let client = runner.client.with_deadline(QUERY_TIMEOUT);
-    let elected_now = Mutex::<String>::default();
-    let raft = async {
-        let mut lanes = Vec::new();
-        let mut samples = Vec::new();
-        while next_poll(&stopping).await {
-            let requested = runner.now();
-            let leading = leaders::leading(&client).await;
-            let now = runner.now();
+    let reader = &runner.state_reader;
+    let sets = reader.subscribe(|update| matches!(update.object, Subject::ReplicaSet(set) if needs_samples(set)));
+    let mut alert_until = Duration::ZERO;
+    loop {
+        let requested_at = runner.now();
+        let leading = leaders::leading(&client).await;
+        let now = runner.now();
+        let is_urgent =
+            leading.is_err() || now < alert_until || reader.with_state(|world| world.replica_sets().any(needs_samples));
+        {
+            let mut log = log.lock();
             if let Ok(status) = &leading {
-                samples.push(RevisionSample { requested_at: requested, responded_at: now, revision: status.revision });
+                log.samples.push(RevisionSample { requested_at, responded_at: now, revision: status.revision });
             }
             let (leader, term) = leading.map(|status| (status.name, status.term)).unwrap_or_default();
-            runner.publish_view(&leader, &elected_now.lock());
-            extend(&mut lanes, LeaderRole::Raft, leader, term, now);
+            extend(&mut log.raft, LeaderRole::Raft, leader, term, now);
         }
-        (lanes, samples)
-    };
-    let elected = async {
-        let mut lanes = Vec::new();
-        while next_poll(&stopping).await {
-            // Without a quorum the query fails, and the last elected leader still counts as the leader.
-            if let Ok((member, transitions)) = leaders::elected(&client).await {
-                *elected_now.lock() = member.to_string();
-                let epoch = u64::try_from(transitions).unwrap_or(0);
-                extend(&mut lanes, LeaderRole::Controllers, member.to_string(), epoch, runner.now());
-            }
+        tokio::select! {
+            () = tokio::time::sleep(runner.scaled(if is_urgent { SHORT_INTERVAL } else { LONG_INTERVAL })) => {}
+            () = runner.fault_changed.notified() => alert_until = runner.now() + runner.scaled(ELECTION_WINDOW),
+            () = sets.changed(), if !is_urgent => {}
         }
-        lanes
-    };
-    let ((mut lanes, samples), controller_lanes) = tokio::join!(raft, elected);
-    lanes.extend(controller_lanes);
-    (lanes, samples)
+    }
 }
 
-/// Waits for the next poll. Returns `false` when the run is over.
-async fn next_poll(stopping: &CancellationToken) -> bool {
-    tokio::select! {
-        () = tokio::time::sleep(POLL_INTERVAL) => true,
-        () = stopping.cancelled() => false,
+/// Returns whether the referee must know when the next pods of a ReplicaSet become ready, to check `minReadySeconds`.
+fn needs_samples(set: &ReplicaSet) -> bool {
+    set.spec.min_ready_seconds > 0 && set.status.ready_replicas < set.spec.replicas.unwrap_or(1)
+}
+
+async fn follow_lease(runner: Arc<Runner>, log: Arc<Mutex<LeaderLog>>) -> Infallible {
+    let leases = runner.state_reader.subscribe(|update| matches!(update.object, Subject::Lease(_)));
+    loop {
+        // While nobody holds the Lease, the last holder still counts as the leader.
+        if let Some((member, epoch)) = runner.state_reader.with_state(elected) {
+            extend(&mut log.lock().controllers, LeaderRole::Controllers, member.to_string(), epoch, runner.now());
+        }
+        leases.changed().await;
+    }
+}
+
+/// Returns the controller-manager that holds the Lease, and how often the Lease has changed hands.
+fn elected(world: &World) -> Option<(MemberName, u64)> {
+    let spec = &world.lease("kube-system", LEASE)?.spec;
+    let transitions = u64::try_from(spec.lease_transitions.unwrap_or(0)).unwrap_or(0);
+    Some((spec.holder_identity.as_ref()?.parse().ok()?, transitions))
+}
+
+async fn publish_views(runner: Arc<Runner>, log: Arc<Mutex<LeaderLog>>) -> Infallible {
+    let leader = |lanes: &[Lane]| lanes.last().map(|lane| lane.leader.clone()).unwrap_or_default();
+    loop {
+        tokio::time::sleep(VIEW_INTERVAL).await;
+        let raft = leader(&log.lock().raft);
+        let controllers = leader(&log.lock().controllers);
+        runner.publish_view(&raft, &controllers);
     }
 }
 

@@ -4,12 +4,13 @@
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_checkers::traffic::Request;
 use squall_cluster::LOSSES;
+use squall_platform::time::{Instant, system_time};
 use squall_referee::evidence::FailedRequest;
 
 /// A failed request is shown with this many of its pod's last log lines. They include lines written up to
@@ -44,7 +45,7 @@ impl LostConnections {
         for entry in text.lines().filter_map(|line| serde_json::from_str::<LostConnection>(line).ok()) {
             by_client.entry(entry.client).or_default().push((entry.at, entry.pod.ip()));
         }
-        Self { by_client, now: Some((Instant::now(), SystemTime::now())) }
+        Self { by_client, now: Some((Instant::now(), system_time())) }
     }
 
     /// Returns the IP of the pod that did not respond to `request`. If no node proxied the connection, this is the IP
@@ -99,7 +100,7 @@ impl ProgramLog {
     /// Reads the program logs of a cluster, ordered by their first lines. `elapsed` is the time since the recording
     /// started.
     pub(super) fn read(cluster: &Path, elapsed: Duration) -> Vec<Self> {
-        let start = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().saturating_sub(elapsed);
+        let start = system_time().duration_since(UNIX_EPOCH).unwrap_or_default().saturating_sub(elapsed);
         let text = std::fs::read_to_string(cluster.join(LOSSES).with_file_name("programs.jsonl")).unwrap_or_default();
         let mut logs = Vec::new();
         let mut indexes = HashMap::new();
@@ -143,7 +144,7 @@ mod tests {
     #[test]
     fn pod_is_found_by_client_address_and_time() {
         let client: SocketAddr = "127.0.0.1:4000".parse().unwrap();
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
+        let now = system_time().duration_since(UNIX_EPOCH).unwrap();
         let at = |ago: u64| (now - Duration::from_secs(ago)).as_micros();
         let entry =
             |ago, pod: &str| format!("{{\"at\": {}, \"client\": \"{client}\", \"pod\": \"{pod}:80\"}}\n", at(ago));

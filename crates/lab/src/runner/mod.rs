@@ -2,8 +2,10 @@
 //! steps, and all arms run concurrently.
 //!
 //! - `run` drives a run from start to finish. `state` holds the state that all arms share, including their `barriers`.
+//! - `options` configures a run. `simulation` hands a run to the simulator, with the messages of `protocol`.
 //! - `arm` runs the steps of one arm. It uses `arm_state` to check conditions, `drain` to drain nodes, and `faults` to
 //!   inject faults.
+//! - `wakeups` decides when a condition must be checked again.
 //! - `command_exit` checks how a command exited, and `expectation` checks what an arm expects at its end.
 //! - `destination` finds the Service to which generated requests are sent, through an `ingress` if necessary.
 //! - `lanes` records who the leaders are over time.
@@ -28,14 +30,20 @@ mod faults;
 mod ingress;
 mod lanes;
 mod losses;
+mod options;
+pub(crate) mod protocol;
 mod record;
 mod run;
+mod simulation;
 mod state;
 mod view;
+mod wakeups;
 mod zombies;
 
 pub use losses::{ProgramLine, ProgramLog};
+pub use options::{Backend, RunOptions};
 pub use record::{Note, NoteKind, Record};
-pub use run::{RunOptions, run};
+pub use run::run;
+pub(crate) use run::run_and_judge;
 pub use state::Observer;
 pub use view::{VersionPods, View};

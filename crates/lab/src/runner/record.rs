@@ -1,10 +1,12 @@
 //! The result of a scenario run, from which all reports are built.
 
+use std::hash::{DefaultHasher, Hasher};
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Serialize;
+use squall_platform::time::Instant;
 
 use squall_checkers::traffic::{Request, Tally, version_of};
 use squall_referee::evidence::{ArmRecord, FailedRequest, FaultRecord, Lane, Requests, TimedRequest};
@@ -12,6 +14,8 @@ use squall_referee::history::History;
 use squall_referee::verdict::Verdict;
 
 use super::losses::{LostConnections, ProgramLog};
+use super::options::Backend;
+use crate::wire::Wire;
 
 /// The result of running a scenario.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -29,6 +33,13 @@ pub struct Record {
     pub timing: String,
     /// The mutant that was enabled, if any. A mutant deliberately disables one safety mechanism in Squall.
     pub mutant: Option<String>,
+    /// What the cluster ran on. All times of a simulation are virtual.
+    pub backend: Backend,
+    /// The seed of a simulation.
+    pub seed: Option<u64>,
+    /// A hash of every recorded change, request, note and fault, with their times. Simulations of the same scenario
+    /// with the same seed have the same hash.
+    pub history_hash: String,
     /// The time from the start of the first process until the cluster was ready, in seconds.
     pub ready_seconds: f64,
     /// The time from the start of the first process until the outcome was known, in seconds.
@@ -98,6 +109,19 @@ pub enum NoteKind {
     /// Anything else.
     #[default]
     Other,
+}
+
+/// Returns the value of [`Record::history_hash`].
+pub fn history_hash(history: &History, arms: &[ArmRecord], faults: &[FaultRecord], notes: &[Note]) -> String {
+    let mut bytes = Vec::new();
+    history.put(&mut bytes);
+    arms.iter().for_each(|arm| arm.put(&mut bytes));
+    faults.iter().for_each(|fault| fault.put(&mut bytes));
+    notes.iter().for_each(|note| note.put(&mut bytes));
+    // A hasher from `new` has fixed keys.
+    let mut hasher = DefaultHasher::new();
+    hasher.write(&bytes);
+    format!("{:016x}", hasher.finish())
 }
 
 /// Summarizes the requests of a `load` step, with times relative to `start`. The causes of failures are filled in

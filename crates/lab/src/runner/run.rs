@@ -3,9 +3,8 @@
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
-use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use futures_util::future::{LocalBoxFuture, join_all};
@@ -13,9 +12,10 @@ use squall_api::core::v1::Namespace;
 use squall_checkers::agreement::{self, Comparison};
 use squall_checkers::{Checkers, Recorder, StateReader};
 use squall_client::{Api, Client, Reason, WAIT_TIMEOUT, wait_for};
-use squall_cluster::{CLIENTS, Cluster, Lifetime, Options, ProcessImages, TimingProfile, wait_until_ready};
+use squall_cluster::{CLIENTS, Cluster, LOSSES, Lifetime, Options, TimingProfile, wait_until_ready};
+use squall_platform::time::Instant;
 use squall_referee::evidence::{ArmRecord, CheckerResults, CpuSample, Lane, Problem};
-use squall_referee::history::{History, World};
+use squall_referee::history::{History, Subject, World};
 use squall_referee::invariants::{daemon_nodes, owners};
 use squall_referee::verdict::{self, Evidence};
 use tokio_util::sync::CancellationToken;
@@ -23,46 +23,12 @@ use tokio_util::sync::CancellationToken;
 use super::arm::ArmRunner;
 use super::arm_state::{TimeLimitExceeded, UserActivity};
 use super::faults::Directive;
-use super::losses::ProgramLog;
-use super::record::Record;
+use super::losses::{LostConnections, ProgramLog};
+use super::options::{Backend, FAST_TIMING_DIVISOR, RunOptions};
+use super::record::{Record, history_hash};
 use super::state::{Observer, Runner};
-use super::{cpu, lanes, zombies};
+use super::{cpu, lanes, simulation, zombies};
 use crate::scenario::{Arm, Scenario};
-
-/// The factor by which `fast` timing shortens durations.
-const FAST_TIMING_DIVISOR: u32 = 10;
-
-/// The options of a scenario run.
-#[derive(Debug, Clone)]
-pub struct RunOptions {
-    /// The timing profile.
-    pub timing: TimingProfile,
-    /// The mutant to enable. A mutant deliberately disables one safety mechanism in Squall.
-    pub mutant: Option<String>,
-    /// The directory for the cluster and the scenario's files.
-    pub dir: PathBuf,
-    /// When cancelled, ends the arms as if their steps had finished.
-    pub cancel: CancellationToken,
-    /// How to run pods whose images refer to real programs.
-    pub process_images: ProcessImages,
-    /// The base directory for relative paths of real programs, or `None` for the working directory.
-    pub program_directory: Option<PathBuf>,
-}
-
-impl RunOptions {
-    /// Returns the options for running a scenario to completion in `dir`.
-    #[must_use]
-    pub fn new(timing: TimingProfile, mutant: Option<String>, dir: PathBuf) -> Self {
-        Self {
-            timing,
-            mutant,
-            dir,
-            cancel: CancellationToken::new(),
-            process_images: ProcessImages::default(),
-            program_directory: None,
-        }
-    }
-}
 
 /// Runs a scenario on its own cluster and judges the run. An error means that the scenario could not be run; the record
 /// says whether it passed.
@@ -73,17 +39,21 @@ pub fn run<'a>(
     options: &'a RunOptions,
     observer: Observer,
 ) -> LocalBoxFuture<'a, anyhow::Result<Record>> {
-    Box::pin(run_and_judge(scenario, options, observer))
+    match options.backend {
+        Backend::Processes => Box::pin(run_and_judge(scenario, options, observer)),
+        Backend::Simulation => Box::pin(simulation::run(scenario, options, observer)),
+    }
 }
 
-async fn run_and_judge(scenario: &Scenario, options: &RunOptions, observer: Observer) -> anyhow::Result<Record> {
+/// Runs a scenario from this process. In the simulator, its cluster is simulated.
+pub async fn run_and_judge(scenario: &Scenario, options: &RunOptions, observer: Observer) -> anyhow::Result<Record> {
     let started = Instant::now();
     let (cluster, client) = start_cluster(scenario, options).await?;
     let ready_seconds = started.elapsed().as_secs_f64();
     let recorder = Recorder::start(client.clone()).await?;
     let checkers = Checkers::new(scenario.cluster.checkers, scenario.cluster.read_clients());
     let acknowledged = checkers.acknowledged();
-    let runner = Arc::new(Runner::new(cluster, &client, &recorder, scenario, acknowledged, observer));
+    let runner = Arc::new(Runner::new(cluster, &client, &recorder, scenario, options.timing, acknowledged, observer));
     let mut observed = observe(scenario, options, &runner, checkers, recorder).await?;
     let (notes, faults) = runner.take_records();
     let unexpected_exit = runner.cluster.lock().await.first_failure();
@@ -107,6 +77,9 @@ async fn run_and_judge(scenario: &Scenario, options: &RunOptions, observer: Obse
         version: env!("CARGO_PKG_VERSION").to_owned(),
         timing: options.timing.as_str().to_owned(),
         mutant: options.mutant.clone(),
+        backend: options.backend,
+        seed: (options.backend == Backend::Simulation).then_some(options.seed),
+        history_hash: history_hash(&history, &observed.arms, &faults, &notes),
         ready_seconds,
         seconds: started.elapsed().as_secs_f64(),
         duration: runner.now(),
@@ -141,7 +114,8 @@ async fn observe(
     mut recorder: Recorder,
 ) -> anyhow::Result<Observations> {
     let lanes = lanes::start(runner.clone());
-    let meter = cpu::measure(runner.clone());
+    // Computation takes no virtual time, so a busy machine cannot affect a simulation.
+    let meter = (options.backend == Backend::Processes).then(|| cpu::measure(runner.clone()));
     let arms_done = CancellationToken::new();
     let arms = async {
         let arms = run_arms(scenario, runner, options.cancel.clone()).await;
@@ -162,7 +136,10 @@ async fn observe(
         _ => recorder.finish().await,
     };
     let (lanes, samples) = lanes.finish().await;
-    let cpu = meter.finish().await;
+    let cpu = match meter {
+        Some(meter) => meter.finish().await,
+        None => Vec::new(),
+    };
     let time_divisor = if options.timing == TimingProfile::Fast { FAST_TIMING_DIVISOR } else { 1 };
     let recorded =
         recorded.map(|(range, history)| (range, History { time_divisor, revision_samples: samples, ..history }));
@@ -262,8 +239,10 @@ async fn run_arms(
     let user_activity =
         if arms.iter().any(ArmRunner::has_running_commands) { UserActivity::Ongoing } else { UserActivity::Finished };
     let expected = join_all(arms.iter().map(|arm| arm.expectations(user_activity))).await;
-    let finished = arms.into_iter().zip(expected).map(|(arm, expected)| arm.finish(expected));
-    Ok(join_all(finished).await)
+    let loads = join_all(arms.iter().map(ArmRunner::stop_load)).await;
+    let losses = LostConnections::read(&runner.cluster.lock().await.dir().join(LOSSES));
+    let results = expected.into_iter().zip(loads);
+    Ok(arms.into_iter().zip(results).map(|(arm, (expected, load))| arm.finish(expected, load, &losses)).collect())
 }
 
 /// Creates the namespaces of all arms, unless they exist.
@@ -283,14 +262,11 @@ async fn create_namespaces(client: &Client, arms: &[Arm]) -> anyhow::Result<()> 
 /// Waits until orphaned objects are garbage collected and each node has its DaemonSet pods. A timeout is not an error
 /// here, because the invariant checks report whatever is still wrong.
 async fn wait_for_cleanup(reader: &StateReader, limit: Duration) {
-    let mut updates = reader.updates();
+    let changes = reader.subscribe(|update| !matches!(update.object, Subject::Event(_)));
     let is_clean = |world: &World| owners::orphans(world).is_empty() && daemon_nodes::missing(world).is_empty();
     let all_clean = async {
-        loop {
-            updates.borrow_and_update();
-            if reader.with_state(is_clean) || updates.changed().await.is_err() {
-                return;
-            }
+        while !reader.with_state(is_clean) {
+            changes.changed().await;
         }
     };
     drop(tokio::time::timeout(limit, all_clean).await);

@@ -4,21 +4,26 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use squall_checkers::traffic::{Tally, Traffic};
 use squall_checkers::{Recorder, StateReader};
 use squall_client::Client;
-use squall_cluster::{CLIENTS, Cluster};
+use squall_cluster::{CLIENTS, Cluster, TimingProfile, leaders};
+use squall_platform::time::Instant;
 use squall_referee::evidence::FaultRecord;
-use tokio::sync::Mutex as AsyncMutex;
+use tokio::sync::{Mutex as AsyncMutex, Notify};
 
 use super::barriers::Barriers;
+use super::options::FAST_TIMING_DIVISOR;
 use super::record::{Note, NoteKind};
 use super::view::{View, pods_by_version};
 use crate::objects::Objects;
 use crate::scenario::{Arm, Condition, Scenario};
+
+/// How long a step waits for the recording to include a command's changes. The control plane may be unavailable.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Callbacks that receive the progress of a run.
 pub struct Observer {
@@ -48,6 +53,9 @@ pub struct Runner {
     pub dir: PathBuf,
     /// The barriers at which arms wait for each other.
     pub barriers: Barriers,
+    /// Notified whenever a fault is injected or healed.
+    pub fault_changed: Notify,
+    timing: TimingProfile,
     /// The number of client slots in use. A slot is a set of link proxy addresses, so a fault can target the clients of
     /// one slot.
     used_client_slots: AtomicUsize,
@@ -67,6 +75,7 @@ impl Runner {
         client: &Client,
         recorder: &Recorder,
         scenario: &Scenario,
+        timing: TimingProfile,
         acknowledged: Arc<AtomicU64>,
         observer: Observer,
     ) -> Self {
@@ -79,6 +88,8 @@ impl Runner {
             start: recorder.start_time(),
             dir: scenario.dir.clone(),
             barriers: Barriers::new(&scenario.arms),
+            fault_changed: Notify::new(),
+            timing,
             used_client_slots: AtomicUsize::default(),
             acknowledged,
             loads: Mutex::default(),
@@ -101,6 +112,24 @@ impl Runner {
     /// Returns the time since the start of the recording.
     pub fn now(&self) -> Duration {
         self.start.elapsed()
+    }
+
+    /// Converts a duration that suits the `fast` timing profile to the profile of this run.
+    pub fn scaled(&self, fast: Duration) -> Duration {
+        match self.timing {
+            TimingProfile::Fast => fast,
+            TimingProfile::K8s => fast * FAST_TIMING_DIVISOR,
+        }
+    }
+
+    /// Waits briefly until the recorded state includes every write so far, so that the next step sees its effects.
+    pub async fn catch_up(&self) {
+        let caught_up = async {
+            if let Ok(leader) = leaders::leading(&self.client).await {
+                self.state_reader.reach(leader.revision).await;
+            }
+        };
+        drop(tokio::time::timeout(CATCH_UP_TIMEOUT, caught_up).await);
     }
 
     /// Records a note and passes it to the observer.
@@ -141,6 +170,11 @@ impl Runner {
     /// Returns the number of acknowledged writes by the checkers.
     pub fn acknowledged(&self) -> u64 {
         self.acknowledged.load(Ordering::Relaxed)
+    }
+
+    /// Returns whether the observer has a callback for snapshots.
+    pub fn wants_views(&self) -> bool {
+        self.observer.view.is_some()
     }
 
     /// Sends a snapshot of the run to the observer, if it has a callback for snapshots.

@@ -8,6 +8,9 @@ use serde::{Deserialize, Serialize};
 use squall_api::duration;
 use squall_checkers::traffic::DEFAULT_PAUSE;
 
+/// The highest `rate`, which is one request per tick of the timers.
+const MAX_RATE: u32 = 1_000;
+
 /// Requests to a Service, sent as a client inside the cluster would send them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -32,6 +35,11 @@ pub struct Load {
     #[serde(default = "pause", with = "duration")]
     #[schemars(with = "String")]
     pub pause: Duration,
+    /// The number of requests per second. They are evenly spaced and do not wait for earlier responses, so the share of
+    /// failed requests is a share of time. With a rate, `clients` and `pause` have no effect.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = MAX_RATE))]
+    pub rate: Option<u32>,
 }
 
 /// A Service port.
@@ -64,10 +72,11 @@ impl Load {
             path: root(),
             clients,
             pause: DEFAULT_PAUSE,
+            rate: None,
         }
     }
 
-    /// Validates the host and the path.
+    /// Validates the host, the path and the rate.
     pub(super) fn check(&self) -> Result<(), String> {
         let is_valid = |text: &str, forbidden: &str| {
             text.chars().all(|character| character.is_ascii_graphic() && !forbidden.contains(character))
@@ -80,6 +89,9 @@ impl Load {
         }
         if !self.path.starts_with('/') || !is_valid(&self.path, "#") {
             return Err(format!("{:?} is not a valid path: it must start with / and contain no spaces", self.path));
+        }
+        if let Some(rate) = self.rate.filter(|rate| !(1..=MAX_RATE).contains(rate)) {
+            return Err(format!("{rate} is not a valid rate: it must be from 1 to {MAX_RATE} requests per second"));
         }
         Ok(())
     }

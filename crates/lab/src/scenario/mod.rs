@@ -7,7 +7,8 @@
 //! - `alias` adds deprecated keys to the JSON Schema.
 //! - `condition` defines what steps wait for. `workload` adds the conditions on rollouts, Jobs and
 //!   PersistentVolumeClaims. `observation` holds what conditions can observe, and `count` parses expected counts.
-//! - `prospect` determines whether a condition can still become true.
+//! - `prospect` determines whether a condition can still become true, and `inputs` what it reads.
+//! - `real_programs` finds the programs that keep a scenario from being simulated.
 //! - [`built_in`] holds the built-in scenarios.
 
 mod alias;
@@ -19,11 +20,13 @@ mod count;
 mod expression;
 mod fault_step;
 mod form;
+mod inputs;
 mod load;
 mod matrix;
 mod observation;
 mod prospect;
 mod read;
+mod real_programs;
 mod step;
 mod workload;
 mod write;
@@ -202,6 +205,12 @@ impl Scenario {
                 Ok(Some(path))
             }
         }
+    }
+
+    /// Returns why the scenario needs separate processes, or `None` if it can be simulated.
+    #[must_use]
+    pub fn needs_processes(&self) -> Option<String> {
+        real_programs::find(self)
     }
 
     /// Returns every fault with the name of its arm.

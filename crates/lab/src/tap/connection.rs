@@ -4,16 +4,17 @@
 //! This module passes each step to the active [`FaultRule`], and sends the verdict back.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::ensure;
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use squall_cluster::{Cluster, Role};
+use squall_platform::task::JoinSet;
+use squall_platform::time::Instant;
 use squall_server::faults::FaultClient;
 use squall_server::faults::taps::{Askers, Step, Steps, TapHandle, Verdict};
-use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use super::rule::{Decision, FaultRule, Until};

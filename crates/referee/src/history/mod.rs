@@ -6,6 +6,7 @@
 mod world;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use squall_api::apps::v1::{DaemonSet, Deployment, ReplicaSet, StatefulSet};
@@ -18,16 +19,16 @@ use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, Object};
 
 pub use squall_api::author::Author;
-pub use world::World;
+pub use world::{Root, World};
 
 /// Generates [`Subject`] from the recorded kinds.
 macro_rules! subjects {
     ($($kind:ident),* $(,)?) => {
-        /// An object of one of the recorded kinds.
+        /// An object of one of the recorded kinds. Cloning it is cheap.
         #[derive(Debug, Clone, PartialEq)]
         #[expect(missing_docs, reason = "the variants are named after Kubernetes kinds")]
         pub enum Subject {
-            $($kind(Box<$kind>),)*
+            $($kind(Arc<$kind>),)*
         }
 
         impl Subject {
@@ -42,7 +43,7 @@ macro_rules! subjects {
             pub fn of(object: Object) -> Option<Self> {
                 let kind = object.kind();
                 $(if kind == <$kind as OneKind>::kind() {
-                    return $kind::try_from(object).ok().map(|object| Self::$kind(Box::new(object)));
+                    return $kind::try_from(object).ok().map(|object| Self::$kind(Arc::new(object)));
                 })*
                 None
             }
@@ -134,23 +135,47 @@ impl History {
     /// Returns a lower bound for the time at which `revision` was written.
     #[must_use]
     pub fn not_before(&self, revision: u64) -> Duration {
-        let earlier = self.revision_samples.iter().filter(|sample| sample.revision < revision);
-        earlier.map(|sample| sample.requested_at).max().unwrap_or(Duration::ZERO)
+        let index = self.revision_samples.partition_point(|sample| sample.revision < revision);
+        // A deposed leader may report an old revision, so the samples are not always sorted.
+        let earlier = self.revision_samples[..index].iter().rfind(|sample| sample.revision < revision);
+        earlier.map_or(Duration::ZERO, |sample| sample.requested_at)
     }
 
     /// Returns an upper bound for the time at which `revision` was written.
     #[must_use]
     pub fn not_after(&self, revision: u64) -> Duration {
-        let later = self.revision_samples.iter().filter(|sample| sample.revision >= revision);
-        later.map(|sample| sample.responded_at).chain([self.time_of(revision)]).min().unwrap_or(Duration::MAX)
+        let index = self.revision_samples.partition_point(|sample| sample.revision < revision);
+        let later = self.revision_samples[index..].iter().find(|sample| sample.revision >= revision);
+        later.map_or(Duration::MAX, |sample| sample.responded_at).min(self.time_of(revision))
+    }
+
+    /// Returns the state after the last change that was recorded by the time `at`.
+    #[must_use]
+    pub fn state_at(&self, at: Duration) -> World {
+        let mut world = self.start.clone();
+        self.changes.iter().take_while(|change| change.at <= at).for_each(|change| drop(world.apply(change)));
+        world
     }
 
     /// Visits all changes in order.
-    pub fn walk(&self, mut visit: impl FnMut(Transition<'_>)) {
+    pub fn walk(&self, visit: impl FnMut(Transition<'_>)) {
+        self.walk_where(|_| true, visit);
+    }
+
+    /// Visits the changes to the objects that `is_selected` accepts. All other objects keep their initial state.
+    pub fn walk_where(&self, is_selected: impl Fn(&Subject) -> bool, mut visit: impl FnMut(Transition<'_>)) {
         let mut world = self.start.clone();
-        for change in &self.changes {
+        for change in self.changes.iter().filter(|change| is_selected(&change.object)) {
             let previous = world.apply(change);
             visit(Transition { change, previous, world: &world });
         }
+    }
+}
+
+impl Subject {
+    /// Returns whether this is an EndpointSlice of a Service.
+    #[must_use]
+    pub fn is_slice_of(&self, namespace: &str, service: &str) -> bool {
+        matches!(self, Self::EndpointSlice(slice) if world::is_slice_of(slice, namespace, service))
     }
 }

@@ -1,6 +1,7 @@
 //! The state of the store at one revision.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use squall_api::apps::v1::{DaemonSet, Deployment, ReplicaSet, StatefulSet};
 use squall_api::batch::v1::{CronJob, Job};
@@ -9,11 +10,22 @@ use squall_api::core::v1::{Event, Namespace, Node, PersistentVolumeClaim, Pod, R
 use squall_api::discovery::v1::{Endpoint, EndpointSlice};
 use squall_api::kinds::{is_pod_active, is_pod_ready};
 use squall_api::meta;
+use squall_api::metav1::v1::ObjectMeta;
 
 use super::{Change, ChangeType, Subject};
 
 /// The EndpointSlice label that holds the name of the Service.
 const SERVICE_NAME_LABEL: &str = "kubernetes.io/service-name";
+
+/// The workload that an object belongs to, such as the Deployment of a pod. An object without a controller is its own
+/// root.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Root<'a> {
+    /// The root's UID.
+    pub uid: &'a str,
+    /// The root's name.
+    pub name: &'a str,
+}
 
 /// Generates [`World`] from the recorded kinds and the field name for each kind.
 macro_rules! world {
@@ -21,15 +33,23 @@ macro_rules! world {
         /// All recorded objects, by UID.
         #[derive(Debug, Clone, Default)]
         pub struct World {
-            $($field: BTreeMap<String, Box<$kind>>,)*
+            $($field: BTreeMap<String, Arc<$kind>>,)*
+            /// The UIDs of the pods and ReplicaSets that have a controller, by the UID of that controller.
+            controlled: BTreeMap<String, BTreeSet<String>>,
         }
 
         impl World {
-            /// Applies a change and returns the previous state of the object.
-            pub fn apply(&mut self, change: &Change) -> Option<Subject> {
-                match &change.object {
+            /// Returns all objects.
+            pub fn objects(&self) -> Vec<Subject> {
+                let mut objects = Vec::new();
+                $(objects.extend(self.$field.values().cloned().map(Subject::$kind));)*
+                objects
+            }
+
+            fn put(&mut self, object: &Subject, change_type: ChangeType) -> Option<Subject> {
+                match object {
                     $(Subject::$kind(new) => {
-                        put(&mut self.$field, &new.metadata.uid, new, change.change_type).map(Subject::$kind)
+                        put(&mut self.$field, &new.metadata.uid, new, change_type).map(Subject::$kind)
                     })*
                 }
             }
@@ -55,56 +75,111 @@ world! {
     namespaces: Namespace,
 }
 
+impl FromIterator<Subject> for World {
+    fn from_iter<I: IntoIterator<Item = Subject>>(objects: I) -> Self {
+        let mut world = Self::default();
+        objects.into_iter().for_each(|object| drop(world.update(&object, ChangeType::Stored)));
+        world
+    }
+}
+
 impl World {
+    /// Applies a change and returns the previous state of the object.
+    pub fn apply(&mut self, change: &Change) -> Option<Subject> {
+        self.update(&change.object, change.change_type)
+    }
+
+    fn update(&mut self, object: &Subject, change_type: ChangeType) -> Option<Subject> {
+        let previous = self.put(object, change_type);
+        let before = previous.as_ref().and_then(indexed_controller);
+        let after = indexed_controller(object).filter(|_| change_type == ChangeType::Stored);
+        if before != after {
+            let uid = &object.meta().uid;
+            if let Some(controlled) = before.and_then(|controller| self.controlled.get_mut(controller)) {
+                controlled.remove(uid);
+            }
+            if let Some(controller) = after {
+                self.controlled.entry(controller.to_owned()).or_default().insert(uid.clone());
+            }
+        }
+        previous
+    }
+
+    /// Returns the workload that an object belongs to.
+    #[must_use]
+    pub fn root_of<'a>(&'a self, object: &'a ObjectMeta) -> Root<'a> {
+        let Some(owner) = meta::controller_of(object) else { return Root { uid: &object.uid, name: &object.name } };
+        let owner = self.replica_set(&owner.uid).and_then(|set| meta::controller_of(&set.metadata)).unwrap_or(owner);
+        Root { uid: &owner.uid, name: &owner.name }
+    }
+
+    /// Returns the Deployment with this UID.
+    #[must_use]
+    pub fn deployment(&self, uid: &str) -> Option<&Deployment> {
+        self.deployments.get(uid).map(Arc::as_ref)
+    }
+
+    /// Returns the ReplicaSet with this UID.
+    #[must_use]
+    pub fn replica_set(&self, uid: &str) -> Option<&ReplicaSet> {
+        self.replica_sets.get(uid).map(Arc::as_ref)
+    }
+
+    /// Returns the StatefulSet with this UID.
+    #[must_use]
+    pub fn stateful_set(&self, uid: &str) -> Option<&StatefulSet> {
+        self.stateful_sets.get(uid).map(Arc::as_ref)
+    }
+
     /// Returns all Deployments.
     pub fn deployments(&self) -> impl Iterator<Item = &Deployment> {
-        self.deployments.values().map(Box::as_ref)
+        self.deployments.values().map(Arc::as_ref)
     }
 
     /// Returns all ReplicaSets.
     pub fn replica_sets(&self) -> impl Iterator<Item = &ReplicaSet> {
-        self.replica_sets.values().map(Box::as_ref)
+        self.replica_sets.values().map(Arc::as_ref)
     }
 
     /// Returns all ReplicationControllers.
     pub fn controllers(&self) -> impl Iterator<Item = &ReplicationController> {
-        self.controllers.values().map(Box::as_ref)
+        self.controllers.values().map(Arc::as_ref)
     }
 
     /// Returns all StatefulSets.
     pub fn stateful_sets(&self) -> impl Iterator<Item = &StatefulSet> {
-        self.stateful_sets.values().map(Box::as_ref)
+        self.stateful_sets.values().map(Arc::as_ref)
     }
 
     /// Returns all DaemonSets.
     pub fn daemon_sets(&self) -> impl Iterator<Item = &DaemonSet> {
-        self.daemon_sets.values().map(Box::as_ref)
+        self.daemon_sets.values().map(Arc::as_ref)
     }
 
     /// Returns all Jobs.
     pub fn jobs(&self) -> impl Iterator<Item = &Job> {
-        self.jobs.values().map(Box::as_ref)
+        self.jobs.values().map(Arc::as_ref)
     }
 
     /// Returns the Job with this UID.
     #[must_use]
     pub fn job(&self, uid: &str) -> Option<&Job> {
-        self.jobs.get(uid).map(Box::as_ref)
+        self.jobs.get(uid).map(Arc::as_ref)
     }
 
     /// Returns all CronJobs.
     pub fn cron_jobs(&self) -> impl Iterator<Item = &CronJob> {
-        self.cron_jobs.values().map(Box::as_ref)
+        self.cron_jobs.values().map(Arc::as_ref)
     }
 
     /// Returns all PersistentVolumeClaims.
     pub fn claims(&self) -> impl Iterator<Item = &PersistentVolumeClaim> {
-        self.claims.values().map(Box::as_ref)
+        self.claims.values().map(Arc::as_ref)
     }
 
     /// Returns all nodes.
     pub fn nodes(&self) -> impl Iterator<Item = &Node> {
-        self.nodes.values().map(Box::as_ref)
+        self.nodes.values().map(Arc::as_ref)
     }
 
     /// Returns whether `namespace` is being deleted.
@@ -117,16 +192,13 @@ impl World {
     /// Returns the Service with this namespace and name.
     #[must_use]
     pub fn service(&self, namespace: &str, name: &str) -> Option<&Service> {
-        let mut services = self.services.values().map(Box::as_ref);
+        let mut services = self.services.values().map(Arc::as_ref);
         services.find(|service| service.metadata.namespace == namespace && service.metadata.name == name)
     }
 
     /// Returns the EndpointSlices of a Service.
     pub fn slices_of<'a>(&'a self, namespace: &'a str, service: &'a str) -> impl Iterator<Item = &'a EndpointSlice> {
-        self.slices().filter(move |slice| {
-            let name = slice.metadata.labels.get(SERVICE_NAME_LABEL).map(String::as_str);
-            slice.metadata.namespace == namespace && name == Some(service)
-        })
+        self.slices().filter(move |slice| is_slice_of(slice, namespace, service))
     }
 
     /// Returns the endpoints in all EndpointSlices of a Service.
@@ -136,17 +208,17 @@ impl World {
 
     /// Returns all EndpointSlices.
     pub fn slices(&self) -> impl Iterator<Item = &EndpointSlice> {
-        self.slices.values().map(Box::as_ref)
+        self.slices.values().map(Arc::as_ref)
     }
 
     /// Returns all events.
     pub fn events(&self) -> impl Iterator<Item = &Event> {
-        self.events.values().map(Box::as_ref)
+        self.events.values().map(Arc::as_ref)
     }
 
     /// Returns the Leases of all elections.
     pub fn leases(&self) -> impl Iterator<Item = &Lease> {
-        self.leases.values().map(Box::as_ref)
+        self.leases.values().map(Arc::as_ref)
     }
 
     /// Returns the Lease with this namespace and name.
@@ -157,32 +229,33 @@ impl World {
 
     /// Returns all pods.
     pub fn pods(&self) -> impl Iterator<Item = &Pod> {
-        self.pods.values().map(Box::as_ref)
+        self.pods.values().map(Arc::as_ref)
     }
 
     /// Returns the Deployment that controls a ReplicaSet.
     #[must_use]
     pub fn owner_of(&self, set: &ReplicaSet) -> Option<&Deployment> {
-        self.deployments.get(&meta::controller_of(&set.metadata)?.uid).map(Box::as_ref)
+        self.deployments.get(&meta::controller_of(&set.metadata)?.uid).map(Arc::as_ref)
     }
 
     /// Returns the ReplicaSet that controls a pod.
     #[must_use]
     pub fn set_of(&self, pod: &Pod) -> Option<&ReplicaSet> {
-        self.replica_sets.get(&meta::controller_of(&pod.metadata)?.uid).map(Box::as_ref)
+        self.replica_sets.get(&meta::controller_of(&pod.metadata)?.uid).map(Arc::as_ref)
     }
 
     /// Returns the ReplicaSets that a Deployment controls.
     pub fn sets_of<'a>(&'a self, deployment_uid: &'a str) -> impl Iterator<Item = &'a ReplicaSet> {
-        let is_owner =
-            move |set: &&ReplicaSet| meta::controller_of(&set.metadata).is_some_and(|o| o.uid == deployment_uid);
-        self.replica_sets().filter(is_owner)
+        self.controlled_by(deployment_uid).filter_map(|uid| self.replica_set(uid))
     }
 
     /// Returns the pods that an owner controls.
     pub fn pods_of<'a>(&'a self, owner_uid: &'a str) -> impl Iterator<Item = &'a Pod> {
-        let is_owner = move |pod: &&Pod| meta::controller_of(&pod.metadata).is_some_and(|o| o.uid == owner_uid);
-        self.pods().filter(is_owner)
+        self.controlled_by(owner_uid).filter_map(|uid| self.pods.get(uid)).map(Arc::as_ref)
+    }
+
+    fn controlled_by(&self, owner_uid: &str) -> impl Iterator<Item = &String> {
+        self.controlled.get(owner_uid).into_iter().flatten()
     }
 
     /// Returns the pods of an owner that are neither terminated nor terminating.
@@ -202,14 +275,52 @@ impl World {
     }
 }
 
-fn put<T: Clone>(
-    objects: &mut BTreeMap<String, Box<T>>,
-    uid: &str,
-    new: &T,
-    change_type: ChangeType,
-) -> Option<Box<T>> {
-    match change_type {
-        ChangeType::Stored => objects.insert(uid.to_owned(), Box::new(new.clone())),
-        ChangeType::Removed => objects.remove(uid),
+pub(super) fn is_slice_of(slice: &EndpointSlice, namespace: &str, service: &str) -> bool {
+    slice.metadata.namespace == namespace
+        && slice.metadata.labels.get(SERVICE_NAME_LABEL).is_some_and(|name| name == service)
+}
+
+/// Returns the UID of the controller of a pod or ReplicaSet.
+fn indexed_controller(object: &Subject) -> Option<&str> {
+    let is_indexed = matches!(object, Subject::Pod(_) | Subject::ReplicaSet(_));
+    meta::controller_of(object.meta()).filter(|_| is_indexed).map(|owner| owner.uid.as_str())
+}
+
+fn put<T>(objects: &mut BTreeMap<String, Arc<T>>, uid: &str, new: &Arc<T>, change_type: ChangeType) -> Option<Arc<T>> {
+    match (change_type, objects.get_mut(uid)) {
+        (ChangeType::Stored, Some(old)) => Some(std::mem::replace(old, new.clone())),
+        (ChangeType::Stored, None) => objects.insert(uid.to_owned(), new.clone()),
+        (ChangeType::Removed, _) => objects.remove(uid),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_api::metav1::v1::OwnerReference;
+
+    use super::*;
+
+    fn metadata(uid: &str, owner: &str) -> ObjectMeta {
+        let owner = OwnerReference {
+            uid: owner.to_owned(),
+            name: owner.to_owned(),
+            controller: Some(true),
+            ..Default::default()
+        };
+        ObjectMeta { uid: uid.to_owned(), owner_references: vec![owner], ..ObjectMeta::default() }
+    }
+
+    #[test]
+    fn pod_belongs_to_its_current_controller() {
+        let pod = |owner| Subject::Pod(Pod { metadata: metadata("pod", owner), ..Pod::default() }.into());
+        let set = Subject::ReplicaSet(ReplicaSet { metadata: metadata("a", "web"), ..ReplicaSet::default() }.into());
+        let counts = |world: &World| ["a", "b"].map(|owner| world.pods_of(owner).count());
+        let mut world = World::from_iter([set, pod("a")]);
+        assert_eq!(counts(&world), [1, 0]);
+        assert_eq!(world.root_of(pod("a").meta()).name, "web");
+        world.update(&pod("b"), ChangeType::Stored);
+        assert_eq!(counts(&world), [0, 1]);
+        world.update(&pod("b"), ChangeType::Removed);
+        assert_eq!(counts(&world), [0, 0]);
     }
 }

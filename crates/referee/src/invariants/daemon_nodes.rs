@@ -60,9 +60,10 @@ mod tests {
     use crate::invariants::fixtures::{daemon_pod, daemon_set, history, messages, node};
 
     fn with_disk(name: &str, disk: &str) -> Subject {
-        let Subject::Node(mut node) = node(name) else { unreachable!("it is a node") };
+        let Subject::Node(node) = node(name) else { unreachable!("it is a node") };
+        let mut node = node.as_ref().clone();
         node.metadata.labels.insert("disk".to_owned(), disk.to_owned());
-        Subject::Node(node)
+        Subject::Node(node.into())
     }
 
     #[test]

@@ -99,14 +99,14 @@ mod tests {
         };
         let elected = |revision, holder, transitions| Change {
             revision,
-            object: Subject::Lease(Box::new(lease(holder, transitions))),
+            object: Subject::Lease(lease(holder, transitions).into()),
             change_type: ChangeType::Stored,
             at: Duration::ZERO,
         };
         let mut history = History { changes: vec![elected(5, "b", 2)], ..History::default() };
         let mut known = lease("a", 1);
         known.metadata.resource_version = "2".to_owned();
-        let known = Change { object: Subject::Lease(Box::new(known)), ..elected(2, "a", 1) };
+        let known = Change { object: Subject::Lease(known.into()), ..elected(2, "a", 1) };
         history.start.apply(&known);
         history.authors.extend([(1, by("b", 0)), (3, by("a", 1)), (4, by("a", 1)), (6, by("b", 2))]);
         assert_eq!(messages(check(&history)), [], "every leader wrote in time");

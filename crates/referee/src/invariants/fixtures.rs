@@ -34,7 +34,7 @@ pub fn deployment(replicas: i32, surge: &str, unavailable: &str) -> Subject {
     deployment.spec.replicas = Some(replicas);
     deployment.spec.strategy.rolling_update =
         Some(RollingUpdateDeployment { max_surge: amount(surge), max_unavailable: amount(unavailable) });
-    Subject::Deployment(Box::new(deployment))
+    Subject::Deployment(deployment.into())
 }
 
 /// Returns a ReplicaSet of the Deployment with this size and this many available pods.
@@ -51,7 +51,7 @@ pub fn generation(uid: &str, size: i32, available: i32, generation: i64, observe
     set.spec.replicas = Some(size);
     set.status.available_replicas = available;
     set.status.observed_generation = observed;
-    Subject::ReplicaSet(Box::new(set))
+    Subject::ReplicaSet(set.into())
 }
 
 pub fn pod(uid: &str, set: &str) -> Subject {
@@ -59,7 +59,7 @@ pub fn pod(uid: &str, set: &str) -> Subject {
     pod.metadata.uid = uid.to_owned();
     pod.metadata.name = uid.to_owned();
     pod.metadata.owner_references = owner(set);
-    Subject::Pod(Box::new(pod))
+    Subject::Pod(pod.into())
 }
 
 /// Returns the StatefulSet `db`, modified by `change`.
@@ -70,7 +70,7 @@ pub fn stateful_set(replicas: i32, change: impl Fn(&mut StatefulSet)) -> Subject
     set.metadata.generation = 1;
     set.spec.replicas = Some(replicas);
     change(&mut set);
-    Subject::StatefulSet(Box::new(set))
+    Subject::StatefulSet(set.into())
 }
 
 /// Returns a ready pod of the StatefulSet `db`, modified by `change`.
@@ -82,7 +82,7 @@ pub fn node(name: &str) -> Subject {
     let mut node = Node::default();
     name.clone_into(&mut node.metadata.uid);
     name.clone_into(&mut node.metadata.name);
-    Subject::Node(Box::new(node))
+    Subject::Node(node.into())
 }
 
 /// Returns the DaemonSet `agent`, modified by `change`.
@@ -92,7 +92,7 @@ pub fn daemon_set(change: impl Fn(&mut DaemonSet)) -> Subject {
     "agent".clone_into(&mut set.metadata.name);
     set.metadata.generation = 1;
     change(&mut set);
-    Subject::DaemonSet(Box::new(set))
+    Subject::DaemonSet(set.into())
 }
 
 /// Returns a ready pod of the DaemonSet `agent`, modified by `change`.
@@ -109,7 +109,7 @@ fn ready_pod(name: &str, node: &str, owner: Vec<OwnerReference>, change: impl Fn
     node.clone_into(&mut pod.spec.node_name);
     pod.status.conditions.push(ready("True"));
     change(&mut pod);
-    Subject::Pod(Box::new(pod))
+    Subject::Pod(pod.into())
 }
 
 /// Returns the Job `sums`, modified by `change`.
@@ -118,7 +118,7 @@ pub fn job(change: impl Fn(&mut Job)) -> Subject {
     "sums".clone_into(&mut job.metadata.uid);
     "sums".clone_into(&mut job.metadata.name);
     change(&mut job);
-    Subject::Job(Box::new(job))
+    Subject::Job(job.into())
 }
 
 /// Returns a pod of the Job `sums` with an optional completion index, modified by `change`.

@@ -10,10 +10,9 @@ use std::time::Duration;
 
 use serde::Serialize;
 use squall_api::kinds::is_pod_ready;
-use squall_api::meta;
 
 use super::{Finding, Rule, Scope};
-use crate::history::{ChangeType, History, Subject, World};
+use crate::history::{ChangeType, History, Subject};
 
 pub const RULE: Rule = Rule {
     name: "a pod is available only after it has been ready for minReadySeconds",
@@ -59,7 +58,7 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
             if step.change.change_type == ChangeType::Removed || !is_pod_ready(pod) {
                 ready_since.remove(uid);
             } else {
-                ready_since.entry(uid.clone()).or_insert(Some(history.not_before(step.change.revision)));
+                ready_since.entry(uid.clone()).or_insert_with(|| Some(history.not_before(step.change.revision)));
             }
         }
         Subject::ReplicaSet(set) if set.spec.min_ready_seconds > 0 => {
@@ -70,8 +69,10 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
                 _ => 0,
             };
             let now = set.status.available_replicas;
-            let long_ready = pods_of(step.world, &set.metadata.uid)
-                .filter(|uid| match ready_since.get(uid) {
+            let long_ready = step
+                .world
+                .pods_of(&set.metadata.uid)
+                .filter(|pod| match ready_since.get(&pod.metadata.uid) {
                     None => false,
                     Some(None) => true,
                     Some(Some(since)) => latest_time.saturating_sub(*since) >= min_ready,
@@ -87,12 +88,6 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     findings
 }
 
-fn pods_of<'a>(world: &'a World, set: &'a str) -> impl Iterator<Item = String> + 'a {
-    let owned =
-        world.pods().filter(move |pod| meta::controller_of(&pod.metadata).is_some_and(|owner| owner.uid == set));
-    owned.map(|pod| pod.metadata.uid.clone())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -103,18 +98,20 @@ mod tests {
 
     /// Returns the findings for a pod that became ready and was counted as available at these times, in milliseconds.
     fn counted(ready_at: u64, counted_at: u64) -> Vec<Finding<Violation>> {
-        let Subject::ReplicaSet(mut before) = set("set", 1, 0) else { unreachable!("it is a ReplicaSet") };
+        let Subject::ReplicaSet(before) = set("set", 1, 0) else { unreachable!("it is a ReplicaSet") };
+        let mut before = before.as_ref().clone();
         before.spec.min_ready_seconds = 10;
         let mut after = before.clone();
         after.status.available_replicas = 1;
-        let Subject::Pod(mut ready) = pod("a", "set") else { unreachable!("it is a pod") };
+        let Subject::Pod(ready) = pod("a", "set") else { unreachable!("it is a pod") };
+        let mut ready = ready.as_ref().clone();
         let condition =
             PodCondition { r#type: "Ready".to_owned(), status: "True".to_owned(), ..PodCondition::default() };
         ready.status.conditions.push(condition);
         let subjects = [
-            (0, Subject::ReplicaSet(before)),
-            (ready_at, Subject::Pod(ready)),
-            (counted_at, Subject::ReplicaSet(after)),
+            (0, Subject::ReplicaSet(before.into())),
+            (ready_at, Subject::Pod(ready.into())),
+            (counted_at, Subject::ReplicaSet(after.into())),
         ];
         let changes = (1..).zip(subjects).map(|(revision, (at, object))| Change {
             revision,

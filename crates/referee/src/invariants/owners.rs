@@ -55,10 +55,10 @@ pub fn orphans(world: &World) -> Vec<Violation> {
 fn orphan(world: &World, kind: &'static str, meta: &ObjectMeta) -> Option<Violation> {
     let owner = meta::controller_of(meta)?;
     let owner_exists = match owner.kind.as_str() {
-        "ReplicaSet" => world.replica_sets().any(|set| set.metadata.uid == owner.uid),
+        "ReplicaSet" => world.replica_set(&owner.uid).is_some(),
         "ReplicationController" => world.controllers().any(|controller| controller.metadata.uid == owner.uid),
-        "Deployment" => world.deployments().any(|deployment| deployment.metadata.uid == owner.uid),
-        "StatefulSet" => world.stateful_sets().any(|set| set.metadata.uid == owner.uid),
+        "Deployment" => world.deployment(&owner.uid).is_some(),
+        "StatefulSet" => world.stateful_set(&owner.uid).is_some(),
         "DaemonSet" => world.daemon_sets().any(|set| set.metadata.uid == owner.uid),
         "Job" => world.job(&owner.uid).is_some(),
         "CronJob" => world.cron_jobs().any(|cron_job| cron_job.metadata.uid == owner.uid),
@@ -93,9 +93,10 @@ mod tests {
         // The owner references of these fixtures have no kind, so the owners are assumed to exist.
         assert_eq!(check(&changes), 0);
         changes.push(removed(deployment(1, "1", "0"), 4));
-        let Subject::ReplicaSet(mut set) = set("set", 1, 0) else { unreachable!("it is a ReplicaSet") };
+        let Subject::ReplicaSet(set) = set("set", 1, 0) else { unreachable!("it is a ReplicaSet") };
+        let mut set = set.as_ref().clone();
         set.metadata.owner_references[0].kind = "Deployment".to_owned();
-        changes.push(stored(Subject::ReplicaSet(set), 5));
+        changes.push(stored(Subject::ReplicaSet(set.into()), 5));
         assert_eq!(check(&changes), 1);
     }
 }

@@ -102,11 +102,12 @@ mod tests {
 
     /// Returns a ReplicaSet of the Deployment with this image and revision.
     fn versioned(uid: &str, image: &str, revision: i64) -> Subject {
-        let Subject::ReplicaSet(mut set) = set(uid, 1, 0) else { unreachable!("it is a ReplicaSet") };
+        let Subject::ReplicaSet(set) = set(uid, 1, 0) else { unreachable!("it is a ReplicaSet") };
+        let mut set = set.as_ref().clone();
         let container = Container { image: image.to_owned(), ..Container::default() };
         set.spec.template.spec.containers.push(container);
         set.metadata.annotations.insert(REVISION.to_owned(), revision.to_string());
-        Subject::ReplicaSet(set)
+        Subject::ReplicaSet(set.into())
     }
 
     #[test]

@@ -125,7 +125,7 @@ mod tests {
     fn provisioned_by(provisioner: &str, mode: &str) -> Subject {
         let claim = json!({"metadata": {"name": "data", "uid": "data", "annotations": {PROVISIONER_ANNOTATIONS[0]: provisioner}},
             "status": {"accessModes": [mode]}});
-        Subject::PersistentVolumeClaim(Box::new(serde_json::from_value(claim).unwrap()))
+        Subject::PersistentVolumeClaim(std::sync::Arc::new(serde_json::from_value(claim).unwrap()))
     }
 
     fn claim(mode: &str) -> Subject {
@@ -138,7 +138,7 @@ mod tests {
             "spec": {"nodeName": node, "volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "data"}}]},
             "status": {"phase": phase, "containerStatuses": [{"name": "c", "state": {"running": {}}}]},
         });
-        Subject::Pod(Box::new(serde_json::from_value(pod).unwrap()))
+        Subject::Pod(std::sync::Arc::new(serde_json::from_value(pod).unwrap()))
     }
 
     #[test]

@@ -15,7 +15,7 @@ use squall_api::metav1::v1::ObjectMeta;
 
 use super::cause::{self, Span};
 use crate::evidence::{ArmRecord, FaultRecord};
-use crate::history::History;
+use crate::history::{History, Subject, World};
 use crate::invariants::limits::Limits;
 use crate::invariants::stateful_set_limits::StatefulSetLimits;
 
@@ -65,23 +65,37 @@ struct DipTracker {
 pub fn dips(history: &History, arms: &[ArmRecord], faults: &[FaultRecord]) -> Vec<Dip> {
     let mut tracker: BTreeMap<String, DipTracker> = BTreeMap::new();
     let mut found = Vec::new();
-    history.walk(|step| {
-        let mut observe = |meta: &ObjectMeta, ready: ReadyPods, required: i32| {
+    let mut observe = |world: &World, uid: &str, at: Duration| match availability(world, uid) {
+        Some((meta, ready, required)) => {
             let name = format!("{}/{}", meta.namespace, meta.name);
-            let tracker = tracker.entry(meta.uid.clone());
-            tracker.or_default().observe(name, ready, required, step.change.at, &mut found);
-        };
-        for deployment in step.world.deployments() {
-            let sets = step.world.sets_of(&deployment.metadata.uid);
-            let pods = sets.flat_map(|set| step.world.active_pods_of(&set.metadata.uid));
-            observe(&deployment.metadata, ready(pods), Limits::of(deployment).min_available);
+            tracker.entry(uid.to_owned()).or_default().observe(name, ready, required, at, &mut found);
         }
-        for set in step.world.stateful_sets() {
-            let pods = step.world.active_pods_of(&set.metadata.uid);
-            observe(&set.metadata, ready(pods), StatefulSetLimits::of(set).min_available());
+        // The dip of a deleted workload ends with the workload.
+        None => {
+            let dip = tracker.remove(uid).and_then(|tracker| tracker.dip);
+            found.extend(dip.map(|(dip, nodes)| (Dip { to: at, ..dip }, nodes)));
+        }
+    };
+    for object in history.start.objects() {
+        observe(&history.start, &object.meta().uid, Duration::ZERO);
+    }
+    let is_relevant = |object: &Subject| {
+        matches!(object, Subject::Deployment(_) | Subject::StatefulSet(_) | Subject::ReplicaSet(_) | Subject::Pod(_))
+    };
+    history.walk_where(is_relevant, |step| {
+        for object in step.previous.iter().chain([&step.change.object]) {
+            // An operator may control a workload, which is then not its own root.
+            let uid = match object {
+                Subject::Deployment(_) | Subject::StatefulSet(_) => &object.meta().uid,
+                _ => step.world.root_of(object.meta()).uid,
+            };
+            observe(step.world, uid, step.change.at);
         }
     });
-    found.extend(tracker.into_values().filter_map(|tracker| tracker.dip));
+    let end = history.changes.last().map_or(Duration::ZERO, |change| change.at);
+    found.extend(
+        tracker.into_values().filter_map(|tracker| tracker.dip).map(|(dip, nodes)| (Dip { to: end, ..dip }, nodes)),
+    );
     let attributed = found.into_iter().map(|(dip, nodes)| {
         let (namespace, name) = dip.workload.split_once('/').unwrap_or_default();
         let in_namespace = arms.iter().filter(|arm| arm.namespace() == namespace);
@@ -93,6 +107,16 @@ pub fn dips(history: &History, arms: &[ArmRecord], faults: &[FaultRecord]) -> Ve
     let mut dips: Vec<Dip> = attributed.collect();
     dips.sort_by_key(|dip| dip.from);
     dips
+}
+
+/// Returns a workload's metadata, its ready pods, and how many it requires.
+fn availability<'a>(world: &'a World, uid: &'a str) -> Option<(&'a ObjectMeta, ReadyPods, i32)> {
+    if let Some(deployment) = world.deployment(uid) {
+        let pods = world.sets_of(uid).flat_map(|set| world.active_pods_of(&set.metadata.uid));
+        return Some((&deployment.metadata, ready(pods), Limits::of(deployment).min_available));
+    }
+    let set = world.stateful_set(uid)?;
+    Some((&set.metadata, ready(world.active_pods_of(uid)), StatefulSetLimits::of(set).min_available()))
 }
 
 impl DipTracker {

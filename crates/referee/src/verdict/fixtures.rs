@@ -66,7 +66,7 @@ pub fn pod(name: &str, node: &str, state: PodState) -> Subject {
     let running = (state != PodState::Exited).then(ContainerStateRunning::default);
     let state = ContainerState { running, ..ContainerState::default() };
     pod.status.container_statuses.push(ContainerStatus { state, ..ContainerStatus::default() });
-    Subject::Pod(Box::new(pod))
+    Subject::Pod(pod.into())
 }
 
 /// Returns the Service's EndpointSlice with these ready pods, given as name and node.
@@ -81,7 +81,7 @@ pub fn ready(pods: &[(&str, &str)]) -> Subject {
         node_name: Some((*node).to_owned()),
         ..Endpoint::default()
     }));
-    Subject::EndpointSlice(Box::new(slice))
+    Subject::EndpointSlice(slice.into())
 }
 
 /// Returns a history of the stored objects, each with its time in milliseconds.

@@ -1,29 +1,37 @@
 //! Checks `neverFewer`: a workload must keep a minimum number of ready pods throughout the history.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use squall_api::core::v1::Pod;
 use squall_api::kinds::{is_pod_active, is_pod_ready};
 
 use crate::evidence::{ArmRecord, Floor};
-use crate::history::{History, World};
+use crate::history::{ChangeType, History, Subject};
 
 /// Checks that the number of ready pods never fell below `floor` after first reaching it. Only pods in the namespace of
 /// `arm` count. The error gives the time of the first violation and the pod counts.
 pub fn check(floor: &Floor, arm: &ArmRecord, history: &History) -> Result<(), String> {
-    let mut is_met = count(&history.start, arm, &floor.labels) >= floor.ready;
-    let mut was_met = is_met;
+    let counts = |pod: &Pod| is_selected(pod, arm, &floor.labels) && is_pod_active(pod) && is_pod_ready(pod);
+    let mut ready: BTreeSet<&String> =
+        history.start.pods().filter(|pod| counts(pod)).map(|pod| &pod.metadata.uid).collect();
+    let mut was_met = ready.len() >= floor.ready;
     let mut first: Option<(Duration, usize)> = None;
     let mut fewest = usize::MAX;
-    history.walk(|step| {
-        let ready = count(step.world, arm, &floor.labels);
-        is_met = ready >= floor.ready;
+    for change in &history.changes {
+        let Subject::Pod(pod) = &change.object else { continue };
+        if change.change_type == ChangeType::Stored && counts(pod) {
+            ready.insert(&pod.metadata.uid);
+        } else {
+            ready.remove(&pod.metadata.uid);
+        }
+        let is_met = ready.len() >= floor.ready;
         was_met |= is_met;
         if was_met && !is_met {
-            first.get_or_insert((step.change.at, ready));
-            fewest = fewest.min(ready);
+            first.get_or_insert((change.at, ready.len()));
+            fewest = fewest.min(ready.len());
         }
-    });
+    }
     match first {
         _ if !was_met => Err(format!("there were never {} ready pods", floor.ready)),
         None => Ok(()),
@@ -33,21 +41,17 @@ pub fn check(floor: &Floor, arm: &ArmRecord, history: &History) -> Result<(), St
     }
 }
 
-fn count(world: &World, arm: &ArmRecord, labels: &BTreeMap<String, String>) -> usize {
-    let pods =
-        world.pods().filter(|pod| pod.metadata.namespace == arm.namespace() && is_pod_active(pod) && is_pod_ready(pod));
-    let has_all = |pod: &&squall_api::core::v1::Pod| {
-        labels.iter().all(|(key, value)| pod.metadata.labels.get(key) == Some(value))
-    };
-    pods.filter(has_all).count()
+fn is_selected(pod: &Pod, arm: &ArmRecord, labels: &BTreeMap<String, String>) -> bool {
+    pod.metadata.namespace == arm.namespace()
+        && labels.iter().all(|(key, value)| pod.metadata.labels.get(key) == Some(value))
 }
 
 #[cfg(test)]
 mod tests {
-    use squall_api::core::v1::{Pod, PodCondition};
+    use squall_api::core::v1::PodCondition;
 
     use super::*;
-    use crate::history::{Change, ChangeType, Subject};
+    use crate::history::Change;
 
     fn change(second: u64, name: &str, app: &str, change_type: ChangeType) -> Change {
         let mut pod = Pod::default();
@@ -58,7 +62,7 @@ mod tests {
         let kind = "Ready".to_owned();
         let status = "True".to_owned();
         pod.status.conditions.push(PodCondition { r#type: kind, status, ..PodCondition::default() });
-        Change { revision: second, object: Subject::Pod(Box::new(pod)), change_type, at: Duration::from_secs(second) }
+        Change { revision: second, object: Subject::Pod(pod.into()), change_type, at: Duration::from_secs(second) }
     }
 
     #[test]

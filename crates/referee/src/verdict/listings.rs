@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::history::{History, Subject, World};
+use crate::history::{History, World};
 
 /// A period in which a pod was listed as a ready endpoint of a Service.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,11 +44,7 @@ pub fn listings(history: &History, namespace: &str, service: &str) -> Vec<Listin
         }
     };
     observe(&history.start, Duration::ZERO);
-    history.walk(|step| {
-        if matches!(step.change.object, Subject::EndpointSlice(_)) {
-            observe(step.world, step.change.at);
-        }
-    });
+    history.walk_where(|object| object.is_slice_of(namespace, service), |step| observe(step.world, step.change.at));
     closed.extend(open.into_values());
     closed
 }

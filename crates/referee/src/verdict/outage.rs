@@ -11,7 +11,7 @@ use squall_api::kinds::is_pod_active;
 use super::cause::{self, Span};
 use super::listings::ready_endpoints;
 use crate::evidence::{ArmRecord, FaultRecord, LoadRecord};
-use crate::history::{Change, History, Subject, World};
+use crate::history::{Change, History, World};
 
 /// A period in which a Service had no ready endpoint.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -40,14 +40,15 @@ pub struct Outage {
 /// Returns all outages during an arm's load, ordered by start time.
 pub fn outages(arm: &ArmRecord, faults: &[FaultRecord], history: &History) -> Vec<Outage> {
     let Some(load) = &arm.load else { return Vec::new() };
-    let (gaps, last) = gaps(history, arm.namespace(), load);
-    gaps.into_iter()
+    let final_cause = || explain_no_endpoints(&history.state_at(load.to), arm.namespace(), &load.service);
+    gaps(history, arm.namespace(), load)
+        .into_iter()
         .map(|gap| Outage {
             arm: arm.name.clone(),
             service: load.service.clone(),
             from: gap.during.from,
             to: gap.during.to,
-            final_cause: gap.is_open.then(|| explain_no_endpoints(&last, arm.namespace(), &load.service)),
+            final_cause: gap.is_open.then(final_cause),
             attributed_to: cause::pod_loss_cause(Some(arm), faults, Span::at(gap.during.from), &gap.lost_on),
         })
         .collect()
@@ -61,9 +62,8 @@ struct Gap {
     lost_on: BTreeSet<String>,
 }
 
-/// Returns the periods without a ready endpoint during a load. Also returns the state of the store at the end of the
-/// load.
-fn gaps(history: &History, namespace: &str, load: &LoadRecord) -> (Vec<Gap>, World) {
+/// Returns the periods without a ready endpoint during a load.
+fn gaps(history: &History, namespace: &str, load: &LoadRecord) -> Vec<Gap> {
     let mut gaps = Vec::new();
     let mut since = None;
     let mut ready_on = BTreeSet::new();
@@ -81,7 +81,8 @@ fn gaps(history: &History, namespace: &str, load: &LoadRecord) -> (Vec<Gap>, Wor
         }
     };
     let mut world = history.start.clone();
-    let mut changes = history.changes.iter().peekable();
+    let mut changes =
+        history.changes.iter().filter(|change| change.object.is_slice_of(namespace, &load.service)).peekable();
     let within = |change: &&Change, end: Duration| change.at <= end;
     while let Some(change) = changes.next_if(|change| within(change, load.from)) {
         world.apply(change);
@@ -91,12 +92,10 @@ fn gaps(history: &History, namespace: &str, load: &LoadRecord) -> (Vec<Gap>, Wor
     observe(&world, load.from);
     while let Some(change) = changes.next_if(|change| within(change, load.to)) {
         world.apply(change);
-        if matches!(change.object, Subject::EndpointSlice(_)) {
-            observe(&world, change.at);
-        }
+        observe(&world, change.at);
     }
     gaps.extend(since.map(|from| Gap { during: Span { from, to: load.to }, is_open: true, lost_on: ready_on }));
-    (gaps, world)
+    gaps
 }
 
 /// Explains why a Service has no ready endpoint.
@@ -132,7 +131,7 @@ mod tests {
     use squall_api::discovery::v1::{Endpoint, EndpointConditions, EndpointSlice};
 
     use super::*;
-    use crate::history::ChangeType;
+    use crate::history::{ChangeType, Subject};
 
     fn seconds(number: u64) -> Duration {
         Duration::from_secs(number)
@@ -151,7 +150,7 @@ mod tests {
             conditions: EndpointConditions { ready: Some(*ready), ..EndpointConditions::default() },
             ..Endpoint::default()
         }));
-        Subject::EndpointSlice(Box::new(slice))
+        Subject::EndpointSlice(slice.into())
     }
 
     fn pod(labels: &[(&str, &str)]) -> Subject {
@@ -159,7 +158,7 @@ mod tests {
         "pod".clone_into(&mut pod.metadata.uid);
         "arm".clone_into(&mut pod.metadata.namespace);
         pod.metadata.labels.extend(labels.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())));
-        Subject::Pod(Box::new(pod))
+        Subject::Pod(pod.into())
     }
 
     fn service() -> Subject {
@@ -170,7 +169,7 @@ mod tests {
             .spec
             .selector
             .extend([("app", "a"), ("tier", "web")].map(|(key, value)| (key.to_owned(), value.to_owned())));
-        Subject::Service(Box::new(service))
+        Subject::Service(service.into())
     }
 
     fn found(changes: Vec<Change>) -> Vec<(u64, u64, Option<String>)> {

@@ -88,12 +88,13 @@ mod tests {
     use super::*;
 
     fn with_ip(name: &str, state: PodState, ip: &str) -> Subject {
-        let Subject::Pod(mut pod) = pod(name, "node-0", state) else { panic!("not a pod") };
+        let Subject::Pod(pod) = pod(name, "node-0", state) else { panic!("not a pod") };
+        let mut pod = pod.as_ref().clone();
         ip.clone_into(&mut pod.status.pod_ip);
         if state == PodState::Exited {
             pod.status.container_statuses[0].restart_count = 1;
         }
-        Subject::Pod(pod)
+        Subject::Pod(pod.into())
     }
 
     #[test]

@@ -20,10 +20,14 @@ use crate::history::History;
 
 /// How long a node takes to learn that an endpoint was removed, when no fault delays it.
 const ENDPOINT_PROPAGATION: Duration = Duration::from_secs(1);
+/// The same with Kubernetes' timing, under which a node may wait for a second before it applies the removal.
+const K8S_ENDPOINT_PROPAGATION: Duration = Duration::from_secs(2);
 /// How long nodes on a slow machine may keep routing requests to a pod that has exited.
 const SLOW_ENDPOINT_PROPAGATION: Duration = Duration::from_secs(3);
 /// How long a pod may still be starting after it became an endpoint.
 const MAX_STARTUP_TIME: Duration = Duration::from_secs(30);
+/// The same with Kubernetes' timing.
+const K8S_MAX_STARTUP_TIME: Duration = Duration::from_secs(300);
 /// The maximum delay between a pod's exit and the recorder seeing that exit. The kubelet reports the exit only with its
 /// next status update.
 const STATUS_REPORT_DELAY: Duration = Duration::from_secs(1);
@@ -38,6 +42,8 @@ pub struct CauseFinder<'a> {
     listings: Vec<Listing>,
     exits: Vec<PodExit>,
     lifetimes: Vec<PodLifetime>,
+    endpoint_propagation: Duration,
+    max_startup_time: Duration,
 }
 
 /// The cause of a failed request.
@@ -65,7 +71,10 @@ impl<'a> CauseFinder<'a> {
     /// Collects the possible causes for an arm from the history.
     pub fn new(arm: &'a ArmRecord, faults: &'a [FaultRecord], outages: &'a [Outage], history: &History) -> Self {
         let service = arm.load.as_ref().map_or("", |loaded| loaded.service.as_str());
+        let has_k8s_timing = history.time_divisor == 1;
         Self {
+            endpoint_propagation: if has_k8s_timing { K8S_ENDPOINT_PROPAGATION } else { ENDPOINT_PROPAGATION },
+            max_startup_time: if has_k8s_timing { K8S_MAX_STARTUP_TIME } else { MAX_STARTUP_TIME },
             arm,
             faults,
             outages: outages.iter().filter(|outage| outage.arm == arm.name).collect(),
@@ -99,7 +108,7 @@ impl<'a> CauseFinder<'a> {
     /// to learn of a new endpoint.
     fn gap(&self, Span { from, to }: Span) -> Option<Cause> {
         let outage =
-            self.outages.iter().find(|outage| outage.from <= to && from <= outage.to + ENDPOINT_PROPAGATION)?;
+            self.outages.iter().find(|outage| outage.from <= to && from <= outage.to + self.endpoint_propagation)?;
         let text =
             format!("a gap in which {} had no ready endpoint, caused by {}", outage.service, outage.attributed_to);
         Some(Cause::certain(CauseKind::Gap, text))
@@ -119,7 +128,8 @@ impl<'a> CauseFinder<'a> {
         if let Some(fault) = latest_fault(self.faults, during, affects_pod) {
             return Some(Cause::fault(fault));
         }
-        let is_new = |listing: &Listing| listing.pod == lifetime.pod && during.from <= listing.from + MAX_STARTUP_TIME;
+        let is_new =
+            |listing: &Listing| listing.pod == lifetime.pod && during.from <= listing.from + self.max_startup_time;
         let is_starting = !lifetime.was_down(during) && self.listings.iter().any(is_new);
         let early = || {
             Cause::certain(
@@ -170,7 +180,8 @@ impl<'a> CauseFinder<'a> {
     /// Returns whether requests were routed to pods on `nodes`. Pods that became endpoints after `healed` are healthy.
     fn routed_to(&self, nodes: &BTreeSet<String>, Span { from, to }: Span, healed: Duration) -> bool {
         self.listings.iter().any(|listing| {
-            let in_time = listing.from <= to.min(healed) && from <= listing.until.saturating_add(ENDPOINT_PROPAGATION);
+            let in_time =
+                listing.from <= to.min(healed) && from <= listing.until.saturating_add(self.endpoint_propagation);
             in_time && nodes.contains(&listing.node)
         })
     }
@@ -185,14 +196,14 @@ impl<'a> CauseFinder<'a> {
             let exit = near.max_by_key(|exit| exit.at)?;
             // If the pod exited before the endpoint update could reach the nodes, requests fail even on an idle
             // machine. Only a later exit may be due to overload.
-            let may_be_overload = exit.at > exit.announced_at + ENDPOINT_PROPAGATION;
+            let may_be_overload = exit.at > exit.announced_at + self.endpoint_propagation;
             Some(Cause { text: describe_early_exit(&exit.pod), kind: CauseKind::EarlyEnd, may_be_overload })
         };
         let delayed_update = |fault: &FaultRecord| {
             self.exited_before(to).filter(is_candidate).any(|exit| self.delayed_endpoint_update(fault, exit, from))
         };
         let hidden = || latest_fault(self.faults, during, delayed_update).map(Cause::fault);
-        too_early(ENDPOINT_PROPAGATION).or_else(hidden).or_else(|| too_early(SLOW_ENDPOINT_PROPAGATION))
+        too_early(self.endpoint_propagation).or_else(hidden).or_else(|| too_early(SLOW_ENDPOINT_PROPAGATION))
     }
 
     /// Returns the pods that had been endpoints and had exited by the time `to`.
@@ -208,8 +219,8 @@ impl<'a> CauseFinder<'a> {
         let stayed_listed = |listing: &Listing| {
             let until = listing.until;
             listing.pod == exit.pod
-                && until > exit.announced_at + ENDPOINT_PROPAGATION
-                && failed_at <= until.saturating_add(ENDPOINT_PROPAGATION)
+                && until > exit.announced_at + self.endpoint_propagation
+                && failed_at <= until.saturating_add(self.endpoint_propagation)
         };
         meanwhile
             && match fault.harm {
@@ -331,10 +342,11 @@ mod tests {
     #[test]
     fn known_pod_is_attributed_by_its_own_state() {
         let addressed = |name: &str, node: &str, state: PodState| {
-            let Subject::Pod(mut pod) = pod(name, node, state) else { panic!("not a pod") };
+            let Subject::Pod(pod) = pod(name, node, state) else { panic!("not a pod") };
+            let mut pod = pod.as_ref().clone();
             pod.status.pod_ip = format!("127.0.0.{}", name.bytes().next().unwrap());
             pod.status.container_statuses[0].restart_count = i32::from(state == PodState::Exited);
-            Subject::Pod(pod)
+            Subject::Pod(pod.into())
         };
         let then = vec![
             (9_000, addressed("a", "node-0", PodState::Running)),

@@ -1,0 +1,60 @@
+//! The options of a scenario run.
+
+use std::path::PathBuf;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use squall_cluster::{ProcessImages, TimingProfile};
+use tokio_util::sync::CancellationToken;
+
+/// What a scenario's cluster runs on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Backend {
+    /// Separate processes, in real time.
+    #[default]
+    Processes,
+    /// One process with a virtual clock. The same seed gives the same run.
+    Simulation,
+}
+
+/// The options of a scenario run.
+#[derive(Debug, Clone)]
+pub struct RunOptions {
+    /// What the cluster runs on.
+    pub backend: Backend,
+    /// The seed of a simulation. Separate processes do not use it.
+    pub seed: u64,
+    /// The timing profile.
+    pub timing: TimingProfile,
+    /// The mutant to enable. A mutant deliberately disables one safety mechanism in Squall.
+    pub mutant: Option<String>,
+    /// The directory for the cluster and the scenario's files.
+    pub dir: PathBuf,
+    /// When cancelled, ends the arms as if their steps had finished.
+    pub cancel: CancellationToken,
+    /// How to run pods whose images refer to real programs.
+    pub process_images: ProcessImages,
+    /// The base directory for relative paths of real programs, or `None` for the working directory.
+    pub program_directory: Option<PathBuf>,
+}
+
+impl RunOptions {
+    /// Returns the options for running a scenario to completion in `dir`.
+    #[must_use]
+    pub fn new(timing: TimingProfile, mutant: Option<String>, dir: PathBuf) -> Self {
+        Self {
+            backend: Backend::default(),
+            seed: 0,
+            timing,
+            mutant,
+            dir,
+            cancel: CancellationToken::new(),
+            process_images: ProcessImages::default(),
+            program_directory: None,
+        }
+    }
+}
+
+/// The factor by which `fast` timing shortens durations.
+pub const FAST_TIMING_DIVISOR: u32 = 10;

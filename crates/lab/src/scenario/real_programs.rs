@@ -1,0 +1,89 @@
+//! Finds the real programs of a scenario. They cannot run on a virtual clock, so they need separate processes.
+
+use std::path::Path;
+
+use serde_json::Value;
+use squall_api::manifest;
+
+use super::{Images, Scenario, Step};
+
+/// The prefix of an image that names a real program.
+const PROCESS_IMAGE: &str = "process:";
+
+/// Describes the first real program that a scenario runs, if any.
+pub fn find(scenario: &Scenario) -> Option<String> {
+    let mut steps = scenario.arms.iter().flat_map(|arm| &arm.steps);
+    let in_step = steps.find_map(|step| {
+        let runs_program = match step {
+            Step::Run(_) => true,
+            Step::Apply(apply) => serde_json::to_string(&apply.objects).is_ok_and(|text| has_process_image(&text)),
+            Step::Ctl(ctl) => {
+                let is_image = |arg: &String| arg.split('=').any(|part| part.starts_with(PROCESS_IMAGE));
+                ctl.args.iter().any(|arg| is_image(arg) || has_process_image(arg))
+                    || manifest_paths(&ctl.args).any(|path| path_has_process_image(&scenario.dir.join(path)))
+            }
+            _ => false,
+        };
+        runs_program.then(|| format!("the step \"{step}\" runs a real program"))
+    });
+    in_step.or_else(|| in_catalog(scenario))
+}
+
+fn in_catalog(scenario: &Scenario) -> Option<String> {
+    let images = match scenario.images.as_ref()? {
+        Images::Inline(images) => images.clone(),
+        Images::File(path) => {
+            let catalog: Value = manifest::typed(&std::fs::read_to_string(scenario.dir.join(path)).ok()?).ok()?;
+            catalog.get("images")?.as_array()?.iter().filter_map(Value::as_object).cloned().collect()
+        }
+    };
+    let image = images.iter().find(|image| image.get("process").is_some_and(|process| !process.is_null()))?;
+    Some(format!("the image {} runs a real program", image.get("name").and_then(Value::as_str).unwrap_or("?")))
+}
+
+/// Returns the files and directories from which a command reads manifests.
+fn manifest_paths(args: &[String]) -> impl Iterator<Item = &str> {
+    let separate = args.windows(2).filter(|pair| pair[0] == "-f" || pair[0] == "--filename").map(|pair| &*pair[1]);
+    separate.chain(args.iter().filter_map(|arg| arg.strip_prefix("--filename=").or_else(|| arg.strip_prefix("-f="))))
+}
+
+/// Searches a manifest, or the manifests in a directory. A file that cannot be read makes its command fail later.
+fn path_has_process_image(path: &Path) -> bool {
+    let in_file = |path: &Path| std::fs::read_to_string(path).is_ok_and(|text| has_process_image(&text));
+    in_file(path) || std::fs::read_dir(path).into_iter().flatten().flatten().any(|entry| in_file(&entry.path()))
+}
+
+/// Returns whether YAML or JSON has an `image` field that names a real program.
+fn has_process_image(text: &str) -> bool {
+    let is_separator = |character: char| character.is_whitespace() || "\"':".contains(character);
+    text.match_indices(PROCESS_IMAGE).any(|(at, _)| text[..at].trim_end_matches(is_separator).ends_with("image"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn programs_are_found_in_steps_manifests_and_catalogs() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("real.yaml"), "containers:\n- image: 'process:./web'\n").unwrap();
+        std::fs::write(dir.path().join("plain.yaml"), "# One process: web\nimage: web\n").unwrap();
+        std::fs::write(dir.path().join("images.yaml"), "images: [{name: web, process: {command: [web]}}]").unwrap();
+        for (images, step, needs_processes) in [
+            ("null", "ctl: apply -f plain.yaml", false),
+            ("[{name: web}]", "sleep: 1s", false),
+            ("null", "ctl: apply -f real.yaml", true),
+            ("null", "ctl: apply --filename=.", true),
+            ("null", "ctl: 'set image deployment/web web=process:./web'", true),
+            ("null", "apply: {spec: {image: 'process:./web'}}", true),
+            ("null", "run: ./controller, as: controller", true),
+            ("images.yaml", "sleep: 1s", true),
+            ("[{name: web, process: {command: [web]}}]", "sleep: 1s", true),
+        ] {
+            let text =
+                format!("name: a\ntitle: t\nexplain: e\nimages: {images}\narms: [{{name: a, steps: [{{{step}}}]}}]");
+            let scenario = Scenario::read(&text, "x.yaml", dir.path()).unwrap();
+            assert_eq!(find(&scenario).is_some(), needs_processes, "{text}");
+        }
+    }
+}
