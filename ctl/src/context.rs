@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use squall_api::{Kind, Object};
 use squall_client::{Client, ClusterEntry, Kubeconfig};
 use squall_cluster::{Cluster, own_name};
+use squall_platform::{is_simulated, process};
 use tokio::sync::OnceCell;
 
 use crate::cli::{DirArgs, Global};
@@ -40,7 +41,7 @@ impl Context {
     pub async fn find(global: &Global) -> Result<Self, Failure> {
         let (path, mut config) = kubeconfig(global)?;
         request_log::config_loaded(global.verbosity, &path);
-        let external = if global.server.is_none() { rest::client(&config).await? } else { None };
+        let external = if global.server.is_none() && !is_simulated() { rest::client(&config).await? } else { None };
         let is_external = external.as_ref().is_some_and(|found| !found.is_squall);
         let (entry, mut client) = match external {
             Some(rest::Connection { client, .. }) => (external_entry(&config, &client), client),
@@ -100,7 +101,7 @@ impl Context {
 
     /// Returns the time from which ages are computed.
     pub fn now(&self) -> Timestamp {
-        self.past.map_or_else(Timestamp::now, |past| past.time)
+        self.past.map_or_else(squall_platform::time::now, |past| past.time)
     }
 
     /// Returns the custom resource kinds.
@@ -142,9 +143,10 @@ fn external_entry(config: &Kubeconfig, client: &Client) -> ClusterEntry {
 
 /// Returns the path of the first kubeconfig file and the merged kubeconfig.
 pub fn kubeconfig(global: &Global) -> Result<(PathBuf, Kubeconfig), Failure> {
-    let cwd = std::env::current_dir().map_err(anyhow::Error::from)?;
+    let cwd = std::env::current_dir().map_err(anyhow::Error::from)?.join(process::resolve(""));
     let explicit = global.kubeconfig.as_deref();
     let paths = Kubeconfig::find(explicit, from_environment(), &cwd).map_err(|_| no_cluster())?;
+    let paths: Vec<PathBuf> = paths.iter().map(process::resolve).collect();
     let (path, mut config) = Kubeconfig::read_all(&paths)?;
     if let Some(context) = &global.context {
         config = config.in_context(context)?;
@@ -163,7 +165,7 @@ fn no_cluster() -> Failure {
 
 /// Returns the files listed in `KUBECONFIG`.
 fn from_environment() -> Vec<PathBuf> {
-    let listed = std::env::var_os("KUBECONFIG").unwrap_or_default();
+    let listed = process::var("KUBECONFIG").unwrap_or_default();
     std::env::split_paths(&listed).filter(|path| !path.as_os_str().is_empty()).collect()
 }
 

@@ -3,6 +3,7 @@
 mod cli;
 mod commands;
 mod context;
+#[expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "a simulated command reads no URLs")]
 mod download;
 mod envtest;
 mod failure;
@@ -14,8 +15,10 @@ mod modify;
 mod output;
 mod point_in_time;
 mod request_log;
+#[expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "a simulation has no external clusters")]
 mod rest;
 mod selection;
+mod simulation;
 mod sorting;
 mod suggest;
 mod topology;
@@ -26,6 +29,7 @@ use clap::FromArgMatches;
 use tokio::runtime::Builder;
 
 use cli::{Cli, Command};
+pub use simulation::simulated;
 
 /// The number of worker threads for the commands that run many background tasks: `chaos`, `ui` and `watch`.
 const WORKER_THREADS: usize = 3;
@@ -42,10 +46,7 @@ pub fn main() -> ExitCode {
     let parsed = cli::command().try_get_matches().and_then(|matches| Cli::from_arg_matches(&matches));
     let cli = match parsed {
         Ok(cli) => cli,
-        Err(error) => {
-            let args: Vec<String> = std::env::args().skip(1).collect();
-            return output::report_usage(&cli::with_hint(error, &args));
-        }
+        Err(error) => return report_usage(error).into(),
     };
     // These commands use several threads. In `chaos`, fault injection must not delay the clients and recorders. In `ui`
     // and `watch`, polling the cluster must not delay the display.
@@ -59,8 +60,20 @@ pub fn main() -> ExitCode {
         Ok(runtime) => runtime.block_on(traced(commands::run(cli))),
         Err(error) => Err(failure::Failure::from(anyhow::Error::from(error))),
     };
+    exit_code(result).into()
+}
+
+/// Reports a command line that clap rejects, and returns the exit code.
+fn report_usage(error: clap::Error) -> u8 {
+    let args = squall_platform::process::args();
+    let args: Vec<String> = args.iter().skip(1).map(|arg| arg.to_string_lossy().into_owned()).collect();
+    output::report_usage(&cli::with_hint(error, &args))
+}
+
+/// Reports the failure of a command, if any, and returns the exit code.
+fn exit_code(result: Result<(), failure::Failure>) -> u8 {
     match result.and_then(|()| output::check_stdout()) {
-        Ok(()) => ExitCode::SUCCESS,
+        Ok(()) => 0,
         Err(failure) => output::report(&failure),
     }
 }

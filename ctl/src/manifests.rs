@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use squall_api::{Kind, Object, manifest};
 use squall_client::{Encoding, Manifest, ResourceRef, files};
+use squall_platform::is_simulated;
+use squall_platform::process::resolve;
 
 use crate::cli::ManifestArgs;
 use crate::context::Context;
@@ -122,7 +124,7 @@ pub fn validation(text: &str) -> Result<&'static str, Failure> {
 /// exact name exists, the name is not expanded.
 fn expand_paths(path: &Path) -> Vec<PathBuf> {
     match path.to_str() {
-        Some(text) if text.contains(',') && !path.exists() => {
+        Some(text) if text.contains(',') && !resolve(path).exists() => {
             text.split(',').map(Path::new).flat_map(expand_glob).collect()
         }
         _ => expand_glob(path),
@@ -132,9 +134,9 @@ fn expand_paths(path: &Path) -> Vec<PathBuf> {
 /// Expands `*` and `?` in the last path component, as a shell does. Returns the path itself if nothing matches.
 fn expand_glob(path: &Path) -> Vec<PathBuf> {
     let name = path.file_name().and_then(|name| name.to_str()).filter(|name| name.contains(['*', '?']));
-    let Some(pattern) = name.filter(|_| !path.exists()) else { return vec![path.to_owned()] };
+    let Some(pattern) = name.filter(|_| !resolve(path).exists()) else { return vec![path.to_owned()] };
     let dir = path.parent().unwrap_or(Path::new(""));
-    let listed = std::fs::read_dir(if dir.as_os_str().is_empty() { Path::new(".") } else { dir });
+    let listed = std::fs::read_dir(resolve(if dir.as_os_str().is_empty() { Path::new(".") } else { dir }));
     let names = listed.into_iter().flatten().flatten().filter_map(|entry| entry.file_name().into_string().ok());
     let mut found: Vec<PathBuf> = names.filter(|name| matches_glob(name, pattern)).map(|name| dir.join(name)).collect();
     found.sort();
@@ -173,30 +175,37 @@ fn matches_glob(name: &str, pattern: &str) -> bool {
 pub async fn read_files(path: &Path, depth: Depth) -> Result<Vec<(String, String)>, Failure> {
     let name = path.display().to_string();
     let unreadable = |error: std::io::Error| Failure::error(format!("reading {name}: {error}"));
+    let is_url = name.starts_with("http://") || name.starts_with("https://");
+    if (name == "-" || is_url) && is_simulated() {
+        return Err(Failure::error(format!("reading {name}: a command in a simulation can only read files")));
+    }
     if name == "-" {
         return Ok(vec![("STDIN".to_owned(), files::text_of(std::io::stdin()).map_err(unreadable)?)]);
     }
-    if name.starts_with("http://") || name.starts_with("https://") {
+    if is_url {
         return Ok(vec![(name.clone(), download::text(&name).await?)]);
     }
-    if !path.exists() {
+    if !resolve(path).exists() {
         return Err(Failure::error(format!("the path {name:?} does not exist")));
     }
-    if !path.is_dir() {
-        return Ok(vec![(name.clone(), files::text(path).map_err(unreadable)?)]);
+    if !resolve(path).is_dir() {
+        return Ok(vec![(name.clone(), files::text(resolve(path)).map_err(unreadable)?)]);
     }
     let mut paths = Vec::new();
     collect(path, depth, &mut paths).map_err(unreadable)?;
     paths.sort();
-    paths.into_iter().map(|file| Ok((file.display().to_string(), files::text(&file).map_err(unreadable)?))).collect()
+    paths
+        .into_iter()
+        .map(|file| Ok((file.display().to_string(), files::text(resolve(&file)).map_err(unreadable)?)))
+        .collect()
 }
 
 /// Collects the manifest files in a directory.
 fn collect(dir: &Path, depth: Depth, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
-    for entry in std::fs::read_dir(dir)? {
-        let path = entry?.path();
+    for entry in std::fs::read_dir(resolve(dir))? {
+        let path = dir.join(entry?.file_name());
         let extension = path.extension().and_then(|extension| extension.to_str());
-        if path.is_dir() && depth == Depth::Recursive {
+        if depth == Depth::Recursive && resolve(&path).is_dir() {
             collect(&path, depth, files)?;
         } else if matches!(extension, Some("yaml" | "yml" | "json")) {
             files.push(path);

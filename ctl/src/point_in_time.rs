@@ -38,7 +38,7 @@ pub async fn find(client: &Client, text: &str) -> Result<PointInTime, Failure> {
             "invalid --at value {text:?}: use a revision, a time (RFC 3339), or a duration ago, like 30s"
         ))
     };
-    let spec = parse(text, Timestamp::now()).ok_or_else(invalid)?;
+    let spec = parse(text, squall_platform::time::now()).ok_or_else(invalid)?;
     let mut journal = client.journal(if let Spec::Revision(revision) = spec { revision } else { 0 }, false);
     let mut last = None;
     while let Some(step) = journal.next().await? {
@@ -57,7 +57,7 @@ pub async fn find(client: &Client, text: &str) -> Result<PointInTime, Failure> {
         // The revision exists although no change was read. It is the revision at which a journal file starts, and
         // nothing has changed since.
         (Spec::Revision(revision), _) if journal.player().revision() == Some(revision) => {
-            Ok(PointInTime { revision, time: Timestamp::now() })
+            Ok(PointInTime { revision, time: squall_platform::time::now() })
         }
         (Spec::Time(_), Some(last)) => Ok(last),
         (Spec::Revision(revision), last) => {

@@ -3,7 +3,6 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use squall_api::Object;
 use squall_client::{Error, Exchange, Observer, RequestBody};
@@ -100,7 +99,7 @@ fn truncate(verbosity: u8, text: String) -> String {
 
 /// Prints a line in klog's format: level, date, time, PID and source location.
 fn print(location: &str, text: &str) {
-    let now = Timestamp::now().to_zoned_datetime(TimeZone::system());
+    let now = squall_platform::time::now().to_zoned_datetime(TimeZone::system());
     let stamp = now.strftime("%m%d %H:%M:%S%.6f");
     line_error(&format!("I{stamp} {:>7} {location}] {text}", std::process::id()));
 }

@@ -1,6 +1,7 @@
 //! The top-level help: commands to get started, followed by all commands grouped by purpose.
 
 use std::fmt::Write;
+use std::sync::LazyLock;
 
 use clap::{Command, CommandFactory};
 use squall_cluster::own_name;
@@ -44,6 +45,9 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Nodes", &["cordon", "uncordon", "drain", "taint"]),
     ("Other", &["auth", "config", "version", "completion", "help"]),
 ];
+
+/// The clap command without the help template, built once.
+pub static DEFINITION: LazyLock<Command> = LazyLock::new(Cli::command);
 
 /// Returns the clap command, with a help template that groups the subcommands.
 pub fn command() -> Command {

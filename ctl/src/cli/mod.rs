@@ -40,7 +40,10 @@ pub use bench::{
     BenchAllArgs, BenchArgs, BenchCommand, BenchFailoverArgs, BenchRolloutArgs, BenchScaleArgs, BenchSizeArgs,
     BenchStartupArgs, BenchStoreArgs,
 };
-pub use chaos::{ChaosCommand, ChaosListArgs, ChaosRandomArgs, ChaosRunArgs, MergeArgs, ReplayArgs, ReportArgs, Shard};
+pub use chaos::{
+    ChaosCommand, ChaosListArgs, ChaosRandomArgs, ChaosRunArgs, FaultNumber, MergeArgs, ReplayArgs, ReportArgs, Seeds,
+    Shard,
+};
 pub use cluster::{
     AddArgs, ClusterCommand, DirArgs, DownArgs, JoinArgs, LeaveArgs, LogsArgs, MemberArgs, MemberRole, PlanArgs,
     RemoveArgs, StatusArgs, TopologyArgs, UpArgs,
@@ -55,7 +58,7 @@ pub use data::{
 };
 pub use explore::{EnvtestArgs, ExploreArgs};
 pub use fault::{FaultCommand, FaultFlags, FaultListArgs, HealArgs, InjectArgs};
-pub use help::command;
+pub use help::{DEFINITION, command};
 pub use hints::with_hint;
 pub use lab::{LabArgs, SoakArgs, StatusOutput};
 pub use node::{CordonArgs, DrainArgs, TaintArgs};
@@ -69,7 +72,7 @@ pub use rollout::{
 };
 pub use set::{SetArgs, SetCommand, SetEnvArgs, SetResourcesArgs};
 pub use snapshot::{RestoreArgs, SaveArgs, SnapshotCommand, SummaryArgs};
-pub use test::{FailOn, TestArgs, TestOutput};
+pub use test::{FailOn, TestArgs, TestBackend, TestOutput};
 pub use top::{SortResource, TopCommand, TopNodeArgs, TopPodArgs};
 pub use ui::{UiArgs, WatchArgs};
 pub use write::{

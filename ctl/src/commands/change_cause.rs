@@ -1,12 +1,15 @@
 //! Records the cause of a revision in annotations, both automatically and for `--record`.
 
-use clap::{ArgAction, CommandFactory};
+use std::path::Path;
+
+use clap::ArgAction;
 use jiff::Timestamp;
 use serde_json::Value;
 use squall_api::{Kind, Object, manifest};
 use squall_cluster::own_name;
+use squall_platform::{is_simulated, process};
 
-use crate::cli::Cli;
+use crate::cli::DEFINITION;
 use crate::modify::has_revisions;
 use crate::output::line_error;
 
@@ -38,7 +41,7 @@ const MAX_COMMAND_LENGTH: usize = 1_000;
 /// Returns the command line in canonical form, with long flags after the positional arguments. An example is `squall
 /// create --filename=x.yaml --record=true`.
 pub fn command_line() -> String {
-    let full = canonical(std::env::args_os().skip(1).map(|arg| arg.to_string_lossy().into_owned()));
+    let full = canonical(process::args().iter().skip(1).map(|arg| arg.to_string_lossy().into_owned()));
     match full.char_indices().nth(MAX_COMMAND_LENGTH) {
         Some((end, _)) => format!("{}...", &full[..end]),
         None => full,
@@ -47,8 +50,9 @@ pub fn command_line() -> String {
 
 /// Returns the value of the [`CHANGE`] annotation: time, author and command.
 pub fn describe_change() -> String {
-    let user = std::env::var("USER").or_else(|_| std::env::var("LOGNAME")).unwrap_or_else(|_| "unknown".to_owned());
-    let now = Timestamp::from_second(Timestamp::now().as_second()).unwrap_or_default();
+    let user = ["USER", "LOGNAME"].into_iter().find_map(|name| process::var(name)?.into_string().ok());
+    let user = user.as_deref().unwrap_or("unknown");
+    let now = Timestamp::from_second(squall_platform::time::now().as_second()).unwrap_or_default();
     format!("{now} {user}: {}", command_line())
 }
 
@@ -90,8 +94,8 @@ pub fn record_change_in_manifest(kind: Kind, json: &mut Value, cause: Cause) {
 }
 
 fn canonical(arguments: impl Iterator<Item = String>) -> String {
-    let root = Cli::command();
-    let mut command = &root;
+    let root = &*DEFINITION;
+    let mut command = root;
     let mut positional = vec![own_name().to_owned()];
     let mut flags = Vec::new();
     let mut arguments = arguments.peekable();
@@ -100,7 +104,7 @@ fn canonical(arguments: impl Iterator<Item = String>) -> String {
             positional.extend(arguments);
             break;
         }
-        let Some((flag, value)) = read_flag(command, &root, &argument) else {
+        let Some((flag, value)) = read_flag(command, root, &argument) else {
             if let Some(next) = command.find_subcommand(&argument) {
                 command = next;
             }
@@ -112,10 +116,17 @@ fn canonical(arguments: impl Iterator<Item = String>) -> String {
             (None, true) => arguments.next().unwrap_or_default(),
             (None, false) => "true".to_owned(),
         };
-        flags.push(format!("--{}={value}", flag.get_long().unwrap_or_default()));
+        flags.push(format!("--{}={}", flag.get_long().unwrap_or_default(), recorded_value(&value)));
     }
     positional.extend(flags);
     positional.join(" ")
+}
+
+/// Returns the value of a flag as it is recorded. A simulation must store the same objects in any directory, so it
+/// records only the last component of an absolute path.
+fn recorded_value(value: &str) -> &str {
+    let is_shortened = is_simulated() && Path::new(value).is_absolute();
+    value.rsplit('/').next().filter(|_| is_shortened).unwrap_or(value)
 }
 
 /// Returns whether the next argument is the flag's value.

@@ -2,7 +2,6 @@
 
 use std::pin::pin;
 
-use jiff::Timestamp;
 use squall_api::core::v1::Event as HappenedEvent;
 use squall_api::kinds::{interval, last_seen};
 use squall_api::{Kind, Object};
@@ -101,7 +100,7 @@ fn headings(args: &EventsArgs) -> Vec<String> {
 }
 
 fn print(headings: Option<Vec<String>>, events: &[HappenedEvent], args: &EventsArgs) {
-    let now = Timestamp::now();
+    let now = squall_platform::time::now();
     let mut rows: Vec<Vec<String>> = headings.into_iter().collect();
     let namespace = |text: &str| args.all_namespaces.then(|| text.to_owned());
     rows.extend(events.iter().map(|event| {

@@ -2,7 +2,6 @@
 
 use std::pin::pin;
 
-use jiff::Timestamp;
 use squall_api::{Kind, Object};
 use squall_client::{Event, Selection, Watch};
 
@@ -176,7 +175,8 @@ impl Printer<'_> {
             return print_objects(&[object], PrintOptions { single: true, ..print_options(self.args) }, self.format);
         }
         self.table_options.event = self.args.output_watch_events.then_some(event);
-        self.table_options.widths = print_table(self.kind, &[object], &self.table_options, Timestamp::now());
+        self.table_options.widths =
+            print_table(self.kind, &[object], &self.table_options, squall_platform::time::now());
         self.table_options.no_headers = true;
         Ok(())
     }

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 use squall_api::{Object, manifest, patch};
 use squall_client::{ResourceRef, WriteOptions, files};
+use squall_platform::process;
 
 use super::change_cause::{CHANGE, CHANGE_CAUSE, Cause, command_line, describe_change, warn_record_deprecated};
 use crate::cli::{DryRun, PatchArgs, PatchType, Subresource};
@@ -18,9 +19,8 @@ pub async fn run(context: &Context, args: PatchArgs) -> Result<(), Failure> {
     let changes = Changes::of(&args.change)?;
     let text = match (&args.patch, &args.patch_file) {
         (Some(text), _) => text.clone(),
-        (None, Some(file)) => {
-            files::text(file).map_err(|error| Failure::error(format!("unable to read patch file: {error}")))?
-        }
+        (None, Some(file)) => files::text(process::resolve(file))
+            .map_err(|error| Failure::error(format!("unable to read patch file: {error}")))?,
         (None, None) => {
             return Err(Failure::error("must specify --patch or --patch-file containing the contents of the patch"));
         }

@@ -5,6 +5,7 @@
 //! store. The `flags` module parses the command lines of both binaries.
 
 mod apiserver;
+#[expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "a test suite starts this as a real process")]
 mod etcd;
 mod flags;
 
@@ -58,7 +59,7 @@ impl EnvtestBinary {
         let runtime = Builder::new_current_thread().enable_all().build().map_err(Failure::error);
         match runtime.and_then(|runtime| runtime.block_on(self.run(&flags))) {
             Ok(()) => ExitCode::SUCCESS,
-            Err(failure) => report(&failure),
+            Err(failure) => report(&failure).into(),
         }
     }
 

@@ -3,6 +3,7 @@
 use std::io::{IsTerminal, Write};
 
 use rustix::termios::tcgetwinsize;
+use squall_platform::is_simulated;
 
 use super::{escaped, line_error};
 
@@ -16,7 +17,7 @@ pub struct Live {
 impl Live {
     /// Creates a view on stderr, so that stdout stays free for results.
     pub fn new() -> Self {
-        Self { drawn: std::io::stderr().is_terminal().then_some(0), last: None }
+        Self { drawn: (!is_simulated() && std::io::stderr().is_terminal()).then_some(0), last: None }
     }
 
     /// Returns whether the view is drawn on a terminal.

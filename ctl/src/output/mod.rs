@@ -11,18 +11,19 @@ use std::borrow::Cow;
 use std::io::{self, ErrorKind, Write};
 use std::sync::OnceLock;
 
+use squall_platform::process::{self, ProcessLocal};
+
 pub use changes::Changes;
 pub use live::{Live, with_thousands_separators};
 pub use object::{Format, ManagedFields, PrintOptions, indented, json_of, list_of, named, print_objects};
-pub use report::interrupted_or_stdout_closed;
-pub use report::{report, report_usage};
+pub use report::{interrupted, interrupted_or_stdout_closed, report, report_usage};
 pub use table::{TableOptions, print_cells, print_table, rows_as_text};
 
 use crate::failure::Failure;
 
 /// The first error from writing to stdout. A command keeps running after such an error, so that it does not leave its
 /// changes half done.
-static STDOUT_ERROR: OnceLock<io::Error> = OnceLock::new();
+static STDOUT_ERROR: ProcessLocal<OnceLock<io::Error>> = ProcessLocal::new(OnceLock::new);
 
 /// Prints a line to stdout. Control characters are escaped, because the text may come from other users.
 pub fn line(text: &str) {
@@ -31,7 +32,7 @@ pub fn line(text: &str) {
 
 /// Prints a line without escaping. As in kubectl, this is used only for container logs.
 pub fn raw_line(text: &str) {
-    record_error(writeln!(io::stdout(), "{text}"));
+    record_error(writeln!(process::stdout(), "{text}"));
 }
 
 /// Escapes the control characters that a terminal would interpret, as kubectl does.
@@ -44,7 +45,7 @@ pub fn escaped(text: &str) -> Cow<'_, str> {
 
 /// Prints text to standard output, without a line break.
 pub fn text(text: &str) {
-    record_error(write!(io::stdout(), "{text}").and_then(|()| io::stdout().flush()));
+    record_error(write!(process::stdout(), "{text}").and_then(|()| process::stdout().flush()));
 }
 
 fn record_error(result: io::Result<()>) {
@@ -61,7 +62,7 @@ pub fn is_broken() -> bool {
 
 /// Returns the error of standard output, if any. A closed pipe is not a failure.
 pub fn check_stdout() -> Result<(), Failure> {
-    record_error(io::stdout().flush());
+    record_error(process::stdout().flush());
     match STDOUT_ERROR.get() {
         Some(error) if error.kind() != ErrorKind::BrokenPipe => {
             Err(Failure::error(format!("writing to standard output: {error}")))
@@ -73,7 +74,7 @@ pub fn check_stdout() -> Result<(), Failure> {
 /// Prints a line to standard error.
 pub fn line_error(text: &str) {
     // There is nowhere else to report a failure.
-    drop(writeln!(io::stderr(), "{}", escaped(text)));
+    drop(writeln!(process::stderr(), "{}", escaped(text)));
 }
 
 /// Prints the warnings of the server.

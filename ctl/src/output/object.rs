@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use squall_api::jsonpath::Path;
 use squall_api::{Object, manifest};
 use squall_client::files;
+use squall_platform::process;
 
 use super::jsonpath::{Template, text_of};
 use super::{line, print_cells, text};
@@ -66,7 +67,7 @@ impl Format {
 }
 
 fn read(file: &str) -> Result<String, Failure> {
-    files::text(file).map_err(|error| Failure::error(format!("reading {file}: {error}")))
+    files::text(process::resolve(file)).map_err(|error| Failure::error(format!("reading {file}: {error}")))
 }
 
 fn jsonpath(template: &str) -> Result<Template, Failure> {

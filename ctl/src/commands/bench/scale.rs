@@ -1,9 +1,9 @@
 //! `squall bench scale`: a cluster of thousands of nodes.
 
 use std::cell::RefCell;
-use std::time::Instant;
 
 use squall_bench::scale::{self, Objective, Progress, Report};
+use squall_platform::time::Instant;
 
 use super::ReportPrinter;
 use crate::cli::BenchScaleArgs;

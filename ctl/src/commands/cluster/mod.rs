@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader};
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use squall_checkers::agreement::{Comparison, compare};
 use squall_client::DIR;
@@ -16,6 +16,7 @@ use squall_cluster::{
     Cluster, Failed, Lifetime, MemberName, Options, Part, Role, ended, own_name, stop_all_in, stop_orphans_of,
     wait_until_usable,
 };
+use squall_platform::time::Instant;
 
 use crate::cli::{
     AddArgs, ClusterCommand, DirArgs, DownArgs, LogsArgs, MemberArgs, MemberRole, RemoveArgs, TopologyArgs, UpArgs,

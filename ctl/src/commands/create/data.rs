@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::Path;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::{Map, Value, json};
 use squall_api::names;
 use squall_client::files;
+use squall_platform::process;
 
 use super::object;
 use crate::cli::{
@@ -114,10 +114,10 @@ impl<'a> Entries<'a> {
             entries.add(key, value.into())?;
         }
         for file in &args.from_env_file {
-            if Path::new(file).is_dir() {
+            if process::resolve(file).is_dir() {
                 return Err(Failure::error("env config file cannot be a directory"));
             }
-            let text = files::text(file).map_err(|error| unreadable(file, &error))?;
+            let text = files::text(process::resolve(file)).map_err(|error| unreadable(file, &error))?;
             for (key, value) in parse_env_file(&text)? {
                 entries.add(&key, value.into_bytes())?;
             }
@@ -152,7 +152,7 @@ impl<'a> Entries<'a> {
             Some((key, "")) => return Err(Failure::error(format!("file path for key name {key} missing"))),
             Some((key, path)) => (Some(key), path),
         };
-        if !Path::new(path).is_dir() {
+        if !process::resolve(path).is_dir() {
             let last = path.rsplit('/').next().unwrap_or(path);
             return self.add(key.unwrap_or(last), read(path)?);
         }
@@ -180,7 +180,7 @@ impl<'a> Entries<'a> {
 /// Returns the sorted names of the regular files in a directory, skipping subdirectories and symlinks.
 fn file_names(dir: &str) -> io::Result<Vec<String>> {
     let mut names = Vec::new();
-    for entry in std::fs::read_dir(dir)? {
+    for entry in std::fs::read_dir(process::resolve(dir))? {
         let entry = entry?;
         if entry.file_type()?.is_file() {
             names.push(entry.file_name().to_string_lossy().into_owned());
@@ -191,7 +191,7 @@ fn file_names(dir: &str) -> io::Result<Vec<String>> {
 }
 
 fn read(path: &str) -> Result<Vec<u8>, Failure> {
-    files::bytes(path).map_err(|error| unreadable(path, &error))
+    files::bytes(process::resolve(path)).map_err(|error| unreadable(path, &error))
 }
 
 fn unreadable(path: &str, error: &io::Error) -> Failure {
@@ -216,7 +216,7 @@ fn parse_env_file(text: &str) -> Result<Vec<(String, String)>, Failure> {
                  'MY_ENV.NAME',  or 'MyEnvName1', regex used for validation is '[-._a-zA-Z][-._a-zA-Z0-9]*')"
             )));
         }
-        let value = value.map_or_else(|| std::env::var(key).unwrap_or_default(), str::to_owned);
+        let value = value.map(str::to_owned).or_else(|| process::var(key)?.into_string().ok()).unwrap_or_default();
         Ok((key.to_owned(), value))
     });
     pairs.collect()

@@ -9,8 +9,8 @@ use squall_api::Kind;
 use squall_api::core::v1::Pod;
 use squall_api::timing::later;
 use squall_client::{Error, LogsRequest, ResourceRef};
-use tokio::task::JoinSet;
-use tokio::time::Instant;
+use squall_platform::task::JoinSet;
+use squall_platform::time::Instant;
 
 use crate::cli::PodLogsArgs;
 use crate::context::Context;

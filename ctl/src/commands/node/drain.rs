@@ -1,12 +1,12 @@
 //! `squall drain`: cordons nodes and evicts their pods, respecting PodDisruptionBudgets.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use jiff::Timestamp;
 use squall_api::core::v1::Pod;
 use squall_api::{Kind, duration, meta};
 use squall_client::{Api, DeleteRequest, Error, Reason, ResourceRef, WriteOptions};
+use squall_platform::time::Instant;
 
 use super::filters::{self, DrainRules, Orphan, Selected, join_errors};
 use super::{cordon, nodes};
@@ -105,7 +105,7 @@ async fn select_pods(context: &Context, node: &ResourceRef, args: &DrainArgs) ->
         ignore_daemon_sets: args.ignore_daemonsets,
         delete_empty_dirs: args.delete_emptydir_data,
         skip_deleted_seconds: args.skip_wait_for_delete_timeout,
-        now: Timestamp::now(),
+        now: squall_platform::time::now(),
         orphans: orphans(context, &pods).await,
     };
     filters::select_pods(pods, &rules)
@@ -193,7 +193,7 @@ async fn wait_for_pod(context: &Context, resource: &ResourceRef, pod: &Pod, args
             Api::new(context.client.clone(), &resource.namespace).get(&resource.name).await.ok();
         match current_pod.and_then(|pod| pod.metadata.deletion_timestamp).filter(|_| skip > 0) {
             Some(deleted) => {
-                let overdue = Timestamp::now().duration_since(deleted.timestamp()).as_secs();
+                let overdue = squall_platform::time::now().duration_since(deleted.timestamp()).as_secs();
                 let remaining = skip.saturating_sub(overdue).saturating_add(1);
                 tokio::time::sleep(Duration::from_secs(u64::try_from(remaining).unwrap_or(0))).await;
             }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use squall_api::core::v1::ReplicationController;
-use tokio::time::Instant;
+use squall_platform::time::Instant;
 
 use super::controllers::{Controllers, clear_server_fields};
 use super::steps::Steps;
@@ -40,20 +40,20 @@ pub async fn clean_up(
             controller.metadata.annotations.remove(DESIRED);
         })
         .await?;
-    steps.complete("unmarked");
+    steps.complete("unmarked").await;
     wait_for_size(controllers, &plain, poll_interval).await?;
     let renamed = controllers.get(new).await?;
     match cleanup {
         Cleanup::Delete => {
             line(&format!("Update succeeded. Deleting {old}"));
             controllers.delete(old).await?;
-            steps.complete("deleted");
+            steps.complete("deleted").await;
             Ok(())
         }
         Cleanup::Rename => {
             line(&format!("Update succeeded. Deleting old controller: {old}"));
             controllers.delete(old).await?;
-            steps.complete("deleted");
+            steps.complete("deleted").await;
             line(&format!("Renaming {new} to {old}"));
             rename(controllers, renamed, old, steps).await
         }
@@ -90,7 +90,7 @@ async fn rename(
 ) -> Result<(), Failure> {
     let temporary = controller.metadata.name.clone();
     controllers.delete(&temporary).await?;
-    steps.complete("unnamed");
+    steps.complete("unnamed").await;
     let deadline = Instant::now() + RENAME_TIMEOUT;
     loop {
         tokio::time::sleep(RENAME_POLL).await;
@@ -105,7 +105,7 @@ async fn rename(
     clear_server_fields(&mut renamed.metadata);
     name.clone_into(&mut renamed.metadata.name);
     controllers.create(renamed).await?;
-    steps.complete("renamed");
+    steps.complete("renamed").await;
     Ok(())
 }
 

@@ -113,7 +113,7 @@ pub async fn run(context: &Context, args: RollingUpdateArgs) -> Result<(), Failu
         let annotations = new.metadata.annotations.clone();
         let new =
             controllers.change(new, |controller| controller.metadata.annotations.extend(annotations.clone())).await?;
-        steps.complete("turned");
+        steps.complete("turned").await;
         update.run(old, new, &mut steps).await?;
     } else {
         update.run(prepared.old, prepared.new, &mut steps).await?;

@@ -164,7 +164,7 @@ async fn point_to_next(
     };
     if old.spec.selector.contains_key(key) {
         let old = controllers.change(old, annotate).await?;
-        steps.complete("next");
+        steps.complete("next").await;
         return Ok(old);
     }
     let mut old = old;
@@ -177,19 +177,22 @@ async fn point_to_next(
             }
         })
         .await?;
-    steps.complete("template");
+    steps.complete("template").await;
     for pod in controllers.pods_of(&old).await? {
         let label = |pod: &mut Pod| drop(pod.metadata.labels.insert(key.to_owned(), value.to_owned()));
         match controllers.change_pod(pod, label).await {
             // The pod may belong to a controller that was just deleted, and be gone by now.
             Err(error) if error.is_not_found() => {}
-            labelled => labelled.map(|_| steps.complete("pod"))?,
+            labelled => {
+                labelled?;
+                steps.complete("pod").await;
+            }
         }
     }
     let old = controllers
         .change(old, |controller| drop(controller.spec.selector.insert(key.to_owned(), value.to_owned())))
         .await?;
-    steps.complete("selector");
+    steps.complete("selector").await;
     // kubectl now deletes pods that the controller created without the label in the meantime. This loop never finds
     // any, because the selector already requires the label, but it sends the same requests as kubectl.
     for pod in controllers.pods_of(&old).await? {

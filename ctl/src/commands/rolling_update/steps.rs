@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use rustix::process::{Signal, getpid, kill_process};
+use squall_platform::sim;
 
 use crate::output::line_error;
 
@@ -26,13 +27,17 @@ impl Steps {
 
     /// Records a completed step. If it is the step to stop after, this process sends itself SIGSTOP. A test can then
     /// inject a fault, kill the process, or resume it with SIGCONT.
-    pub fn complete(&mut self, name: &str) {
+    pub async fn complete(&mut self, name: &str) {
         let count = self.counts.entry(name.to_owned()).or_default();
         *count += 1;
         let current = (name.to_owned(), *count);
         if self.stop_after.as_ref() == Some(&current) {
             line_error(&format!("stopped after {name}:{count}"));
-            if let Err(error) = kill_process(getpid(), Signal::STOP) {
+            if let Some(process) = sim::current() {
+                process.pause();
+                // The pause takes effect when this task yields.
+                tokio::task::yield_now().await;
+            } else if let Err(error) = kill_process(getpid(), Signal::STOP) {
                 line_error(&format!("could not stop: {error}"));
             }
         }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use squall_api::core::v1::ReplicationController;
 use squall_api::error::Reason;
 use squall_api::kinds::is_pod_ready;
-use tokio::time::Instant;
+use squall_platform::time::Instant;
 
 use super::arithmetic::{Bounds, Sizes};
 use super::controllers::Controllers;
@@ -119,7 +119,7 @@ impl Update<'_> {
         new.spec.replicas = Some(0);
         let created = self.controllers.create(new).await?;
         line(&format!("Created {}", created.metadata.name));
-        steps.complete("created");
+        steps.complete("created").await;
         Ok(created)
     }
 
@@ -140,7 +140,7 @@ impl Update<'_> {
                 controller.metadata.annotations.insert(ORIGINAL.to_owned(), original.clone());
             })
             .await?;
-        steps.complete("original");
+        steps.complete("original").await;
         Ok(annotated)
     }
 
@@ -158,7 +158,7 @@ impl Update<'_> {
                 Err(error) => return Err(error.into()),
             }
         }
-        steps.complete(step);
+        steps.complete(step).await;
         loop {
             let (desired, actual) = self.controllers.sizes(name).await?;
             if desired != replicas || actual == replicas {

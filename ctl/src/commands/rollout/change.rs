@@ -1,6 +1,5 @@
 //! `squall rollout pause`, `resume` and `restart`.
 
-use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use squall_api::{Kind, Object};
 use squall_client::ResourceRef;
@@ -110,7 +109,9 @@ fn apply(object: &mut Object, change: RolloutChange, cause: Cause) -> Result<(),
 }
 
 fn now() -> String {
-    let now = Timestamp::now().to_zoned_datetime(TimeZone::system()).strftime("%Y-%m-%dT%H:%M:%S%:z").to_string();
+    // The time zone of the machine must not influence a simulation.
+    let zone = if squall_platform::is_simulated() { TimeZone::UTC } else { TimeZone::system() };
+    let now = squall_platform::time::now().to_zoned_datetime(zone).strftime("%Y-%m-%dT%H:%M:%S%:z").to_string();
     now.replace("+00:00", "Z")
 }
 

@@ -1,10 +1,10 @@
 //! A rollout on a terminal: a bar for each ReplicaSet that has pods, redrawn at each change.
 
 use std::collections::BTreeMap;
-use std::time::Instant;
 
 use squall_api::apps::v1::{Deployment, ReplicaSet};
 use squall_api::revision;
+use squall_platform::time::Instant;
 
 use crate::output::Live;
 

@@ -4,13 +4,13 @@
 use std::io::IsTerminal;
 use std::time::Duration;
 
-use jiff::Timestamp;
 use serde_json::json;
 use squall_api::Kind;
 use squall_api::apps::v1::{Deployment, ReplicaSet};
 use squall_api::revision::REVISION;
 use squall_client::{Event, ResourceRef, Selection, Watch};
 use squall_cluster::own_name;
+use squall_platform::is_simulated;
 
 use super::live::View;
 use super::progress::{OutputFormat, Progress};
@@ -19,7 +19,7 @@ use crate::cli::{DryRun, RolloutStatusArgs};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::has_revisions;
-use crate::output::{is_broken, line, line_error};
+use crate::output::{interrupted, is_broken, line, line_error};
 
 /// Waits for rollouts to finish.
 pub async fn run(context: &Context, args: RolloutStatusArgs) -> Result<(), Failure> {
@@ -82,7 +82,7 @@ async fn follow(
     let fields = format!("metadata.name={}", resource.name);
     let mut watch = Watch::new(context.client.clone(), selection(Kind::Deployment, fields));
     // Draw the live view only for text output on a terminal.
-    let live = std::io::stdout().is_terminal() && format == OutputFormat::Text;
+    let live = !is_simulated() && std::io::stdout().is_terminal() && format == OutputFormat::Text;
     let mut sets = live.then(|| Watch::new(context.client.clone(), selection(Kind::ReplicaSet, String::new())));
     let mut view = View::new(&first);
     let mut exists = false;
@@ -96,7 +96,7 @@ async fn follow(
                 }
                 continue;
             }
-            _ = tokio::signal::ctrl_c() => return Err(Failure::silent().with_code(130)),
+            () = interrupted() => return Err(Failure::silent().with_code(130)),
         };
         match event {
             Event::Applied(object, _) => {
@@ -181,7 +181,7 @@ fn event(deployment: &Deployment, progress: &Progress) -> String {
     let status = &deployment.status;
     let (state, message) = progress.state_and_message();
     json!({
-        "time": Timestamp::now().to_string(),
+        "time": squall_platform::time::now().to_string(),
         "deployment": deployment.metadata.name,
         "namespace": deployment.metadata.namespace,
         "resourceVersion": deployment.metadata.resource_version,

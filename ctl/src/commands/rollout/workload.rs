@@ -1,6 +1,5 @@
 //! Rollout progress and restarts for StatefulSets and DaemonSets.
 
-use jiff::Timestamp;
 use serde_json::{Value, json};
 use squall_api::kinds::SchemaDefinedObject;
 use squall_api::{Kind, Object};
@@ -69,7 +68,7 @@ fn event(object: &SchemaDefinedObject, progress: &Progress) -> String {
     let (state, message) = progress.state_and_message();
     let desired = number("spec.replicas").or_else(|| number("status.desiredNumberScheduled"));
     let mut event = json!({
-        "time": Timestamp::now().to_string(),
+        "time": squall_platform::time::now().to_string(),
         (kind.singular): object.metadata.name,
         "namespace": object.metadata.namespace,
         "resourceVersion": object.metadata.resource_version,
