@@ -17,6 +17,8 @@ const FAULT_DURATION_MS: std::ops::Range<u64> = 1_500..4_000;
 const PAUSE_MS: std::ops::Range<u64> = 500..3_000;
 /// The timeout for reaching the final state.
 const TIMEOUT: Duration = Duration::from_secs(90);
+/// The pause between the requests of a client in [`with_fewer_requests`]. Every fault still spans many requests.
+const LIGHT_LOAD_PAUSE: Duration = Duration::from_millis(100);
 
 /// Generates the scenario for `seed`, with user actions and faults that span `duration`.
 #[must_use]
@@ -72,16 +74,36 @@ pub fn scenario(seed: u64, duration: Duration) -> Scenario {
     }
 }
 
-/// Returns the scenario with only the faults whose indexes are in `kept`.
+/// Returns a generated scenario with the same actions and faults, but with clients that send fewer requests. The cost
+/// of a simulation is its CPU time, most of which goes to requests, and more seeds find more than more requests do.
+#[must_use]
+pub fn with_fewer_requests(mut scenario: Scenario) -> Scenario {
+    scenario.cluster = ClusterConfig { checkers: 1, readers: 1, watchers: 1, ..scenario.cluster };
+    for step in scenario.arms.iter_mut().flat_map(|arm| &mut arm.steps) {
+        if let Step::Load(start) = step {
+            start.load.pause = LIGHT_LOAD_PAUSE;
+        }
+    }
+    scenario
+}
+
+/// Returns the scenario with only the faults whose indexes are in `kept`. The steps that heal the other faults are
+/// removed too.
 #[must_use]
 pub fn with_faults(scenario: &Scenario, kept: &[usize]) -> Scenario {
     let mut scenario = scenario.clone();
     let mut index = 0;
     for arm in &mut scenario.arms {
+        let mut removed = Vec::new();
         arm.steps.retain(|step| {
-            let is_fault = step.fault().is_some();
-            let is_kept = !is_fault || kept.contains(&index);
-            index += usize::from(is_fault);
+            let Some(fault) = step.fault() else {
+                return !matches!(step, Step::Heal(heal) if removed.contains(&heal.fault));
+            };
+            let is_kept = kept.contains(&index);
+            index += 1;
+            if !is_kept {
+                removed.push(fault.name.clone());
+            }
             is_kept
         });
     }
@@ -167,6 +189,7 @@ fn user_actions(random: &mut Rng, duration: Duration) -> Vec<Step> {
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
+    use std::path::Path;
 
     use super::*;
 
@@ -197,5 +220,23 @@ mod tests {
         let names: Vec<String> = subset.faults().map(|(_, step)| step.name.clone()).collect();
         let all_names: Vec<String> = full.faults().map(|(_, step)| step.name.clone()).collect();
         assert_eq!(names, [all_names[0].clone(), all_names[2].clone()]);
+    }
+
+    #[test]
+    fn with_faults_removes_the_heal_steps_of_removed_faults() {
+        let text = "{name: a, title: a, explain: a, arms: [{name: a, steps: [
+            {fault: {kill: node-0}, name: first}, {fault: {kill: node-1}, name: second}, {heal: first}, {heal: second}]}]}";
+        let full = Scenario::read(text, "a.yaml", Path::new(".")).unwrap();
+        let steps = &with_faults(&full, &[1]).arms[0].steps;
+        assert!(matches!(&steps[..], [Step::Fault(_), Step::Heal(heal)] if heal.fault == "second"), "{steps:?}");
+    }
+
+    #[test]
+    fn saved_scenario_reads_back_unchanged() {
+        for seed in 0..50 {
+            let generated = with_fewer_requests(scenario(seed, Duration::from_secs(30)));
+            let read = Scenario::read(&generated.to_yaml(), "saved.yaml", Path::new("")).unwrap();
+            assert_eq!(format!("{read:?}"), format!("{generated:?}"));
+        }
     }
 }

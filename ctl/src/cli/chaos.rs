@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use squall_cluster::TimingProfile;
 use squall_lab::help::{examples, examples_below};
+use squall_lab::runner::Backend;
 
 use super::lab::StatusOutput;
 
@@ -28,6 +29,7 @@ pub enum ChaosCommand {
             "chaos run client-interrupted --report out.html",
             "chaos run my-scenario.yaml -o json",
             "chaos run --all --junit results.xml",
+            "chaos run node-isolated --backend simulation --seeds 1..100",
         ],
     ))]
     Run(ChaosRunArgs),
@@ -35,7 +37,7 @@ pub enum ChaosCommand {
     #[command(after_help = examples_below(
         "After a failure, the scenario is rerun with fewer faults to find the faults that cause the failure. A command \
          that reproduces the failure is then printed.",
-        &["chaos random --seed 7 --duration 30s", "chaos random --runs 20 --duration 20s"],
+        &["chaos random --seed 7 --duration 30s", "chaos random --runs 20 --duration 20s", "chaos random --backend simulation --seed 1 --runs 1000"],
     ))]
     Random(ChaosRandomArgs),
     /// Merge the results of several shards into one report
@@ -76,7 +78,13 @@ pub struct ReplayArgs {
 
 #[derive(Debug, Args)]
 pub struct ChaosRandomArgs {
-    /// Seed of the first scenario [default: random]
+    /// Where the cluster runs
+    ///
+    /// A simulation runs the whole cluster in one process on a virtual clock. The same seed then repeats a run exactly,
+    /// and several runs use all CPUs.
+    #[arg(long, value_enum, default_value_t = Backend::Processes)]
+    pub backend: Backend,
+    /// Seed of the first scenario, and of its simulation [default: random]
     #[arg(long)]
     pub seed: Option<u64>,
     /// Number of scenarios, with consecutive seeds
@@ -90,15 +98,18 @@ pub struct ChaosRandomArgs {
     /// Shards can be numbered from 0 (0/4 to 3/4) or from 1 (1/4 to 4/4). Use the same seed for every shard.
     #[arg(long, value_name = "INDEX/TOTAL", requires = "seed")]
     pub shard: Option<Shard>,
-    /// Inject only these faults of the generated scenario, like 0,3
+    /// Inject only these faults of the generated scenario, like 0,3 or none
     ///
     /// The scenario's faults are numbered from 0. After a failure, Squall prints a command that reproduces it. That
     /// command uses this flag to select the responsible faults.
     #[arg(long, value_delimiter = ',', value_name = "NUMBER")]
-    pub faults: Option<Vec<usize>>,
+    pub faults: Option<Vec<FaultNumber>>,
     /// Do not search for the faults that cause a failure
     #[arg(long)]
     pub no_shrink: bool,
+    /// Keep the cluster directory and its logs after the run
+    #[arg(long)]
+    pub keep: bool,
     #[command(flatten)]
     pub outputs: ReportArgs,
     /// Disable one safety mechanism, to verify that the checks then fail
@@ -133,6 +144,32 @@ pub struct ChaosRunArgs {
     /// cluster.
     #[arg(long, value_name = "NAME")]
     pub arm: Option<String>,
+    /// Where the cluster runs
+    ///
+    /// A simulation runs the whole cluster in one process on a virtual clock. The same seed then repeats a run exactly,
+    /// and several runs use all CPUs.
+    #[arg(long, value_enum, default_value_t = Backend::Processes)]
+    pub backend: Backend,
+    /// Seed of the simulation [default: 1]
+    #[arg(long)]
+    pub seed: Option<u64>,
+    /// Simulate each scenario under every seed of a range, like 1..100 (both ends are included)
+    #[arg(long, value_name = "FIRST..LAST", conflicts_with = "seed")]
+    pub seeds: Option<Seeds>,
+    /// Run only one shard of the scenarios and seeds, like 1/4
+    ///
+    /// Shards can be numbered from 0 (0/4 to 3/4) or from 1 (1/4 to 4/4).
+    #[arg(long, value_name = "INDEX/TOTAL")]
+    pub shard: Option<Shard>,
+    /// Inject only these faults of the scenario, like 0,3 or none
+    ///
+    /// The faults are numbered from 0, in the order in which "chaos explain" lists them. With --arm, only the faults of
+    /// that arm are numbered.
+    #[arg(long, value_delimiter = ',', value_name = "NUMBER", conflicts_with = "all")]
+    pub faults: Option<Vec<FaultNumber>>,
+    /// Do not search for the faults that cause the failure of a simulation
+    #[arg(long)]
+    pub no_shrink: bool,
     #[command(flatten)]
     pub outputs: ReportArgs,
     /// Disable one safety mechanism, to verify that the checks then fail
@@ -199,5 +236,48 @@ impl FromStr for Shard {
         parse().filter(|shard| shard.total > 0 && shard.number <= shard.total).ok_or_else(|| {
             format!("invalid shard {text:?}: expected INDEX/TOTAL, like 1/4 (numbered 0/4 to 3/4, or 1/4 to 4/4)")
         })
+    }
+}
+
+/// A range of seeds that includes both ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Seeds {
+    pub first: u64,
+    pub last: u64,
+}
+
+impl FromStr for Seeds {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let parse = || {
+            let (first, last) = text.split_once("..")?;
+            Some(Self { first: first.parse().ok()?, last: last.parse().ok()? })
+        };
+        parse()
+            .filter(|seeds| seeds.first <= seeds.last)
+            .ok_or_else(|| "expected FIRST..LAST with the lower seed first, like 1..100".to_owned())
+    }
+}
+
+/// One value of `--faults`: the index of a fault, or the word `none`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FaultNumber(Option<usize>);
+
+impl FaultNumber {
+    /// Returns the indexes of the selected faults.
+    pub fn indexes(numbers: &[Self]) -> Vec<usize> {
+        numbers.iter().filter_map(|number| number.0).collect()
+    }
+}
+
+impl FromStr for FaultNumber {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        if text == "none" {
+            return Ok(Self(None));
+        }
+        text.parse().map(|index| Self(Some(index))).map_err(|error| format!("{error}; expected a number or \"none\""))
     }
 }

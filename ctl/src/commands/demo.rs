@@ -1,9 +1,9 @@
 //! `squall demo`: runs the demo with a live view and a summary.
 
 use std::path::PathBuf;
-use std::time::Instant;
 
 use squall_lab::demo::{self, Summary, View};
+use squall_platform::time::Instant;
 use tokio::sync::watch;
 
 use crate::cli::{LabArgs, StatusOutput};

@@ -50,6 +50,9 @@ pub struct ScenarioFile {
     /// mutant, and the scenario must then fail.
     #[serde(default, deserialize_with = "known_mutant")]
     mutant: Option<String>,
+    /// Whether a fault may have no effect without making the run inconclusive.
+    #[serde(default)]
+    faults_may_miss: bool,
     /// Simulated images in addition to the built-in images.
     images: Option<Images>,
     /// The arms of the scenario. Each arm is a list of steps, and all arms run concurrently.
@@ -128,7 +131,7 @@ fn validate_scenario(file: ScenarioFile, dir: &Path) -> Result<Scenario, Located
         settle: file.settle,
         mutant: file.mutant,
         arms,
-        faults_may_miss: false,
+        faults_may_miss: file.faults_may_miss,
         images: file.images,
         dir: dir.to_owned(),
     })

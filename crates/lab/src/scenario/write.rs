@@ -17,6 +17,7 @@ impl Scenario {
             "limit": duration::format(self.limit),
             "settle": duration::format(self.settle),
             "mutant": self.mutant,
+            "faultsMayMiss": self.faults_may_miss.then_some(true),
             "images": self.images,
             "arms": self.arms.iter().map(arm).collect::<Vec<_>>(),
         });

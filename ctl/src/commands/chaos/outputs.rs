@@ -4,9 +4,10 @@ use std::path::{Path, PathBuf};
 
 use squall_lab::report::{Summary, html, junit};
 use squall_lab::runner::Record;
+use squall_referee::history::History;
 use squall_referee::verdict::Outcome;
 
-use crate::cli::ReportArgs;
+use crate::cli::{ReportArgs, StatusOutput};
 use crate::failure::Failure;
 use crate::output::{line, line_error, print_cells};
 
@@ -25,21 +26,60 @@ fn check_writable(path: &Path) -> Result<(), Failure> {
     opened.map(drop).map_err(|error| Failure::error(format!("writing {}: {error}", path.display())))
 }
 
-/// Writes the results. A scenario that could not run counts as inconclusive.
-pub fn finish(records: &[Record], failures: Vec<Failure>, args: &ReportArgs, as_json: bool) -> Result<(), Failure> {
-    if as_json {
-        line(&serde_json::to_string_pretty(records).map_err(Failure::error)?);
+/// The results of the runs so far.
+pub struct Results<'a> {
+    args: &'a ReportArgs,
+    runs: Vec<Summary>,
+    /// The complete records, if the output is JSON.
+    records: Option<Vec<Record>>,
+    failures: Vec<Failure>,
+}
+
+impl<'a> Results<'a> {
+    pub fn new(args: &'a ReportArgs, output: Option<StatusOutput>) -> Self {
+        Self { args, runs: Vec::new(), records: output.map(|StatusOutput::Json| Vec::new()), failures: Vec::new() }
     }
-    let failed: Vec<Summary> = failures.iter().map(|failure| Summary::incomplete(failure.text())).collect();
-    if let Err(failure) = Failure::all(failures) {
-        line_error(&failure.text());
+
+    /// Returns whether standard output is reserved for JSON.
+    pub const fn is_json(&self) -> bool {
+        self.records.is_some()
     }
-    let runs: Vec<Summary> = records.iter().map(Summary::from_record).chain(failed).collect();
-    if !as_json && runs.len() > 1 {
-        print_table(&runs);
+
+    /// Adds a run. Only what the outputs need is kept, because there may be thousands of runs.
+    pub fn add(&mut self, label: String, record: Record) {
+        let needs_html = self.args.report.is_some() || self.args.results.is_some();
+        self.runs.push(Summary {
+            scenario: label,
+            seconds: record.seconds,
+            outcome: record.verdict.outcome,
+            reasons: record.verdict.reasons.clone(),
+            section: if needs_html { html::section(&record) } else { String::new() },
+        });
+        if let Some(records) = &mut self.records {
+            records.push(Record { history: History::default(), ..record });
+        }
     }
-    write_files(&runs, args)?;
-    verdict(&runs)
+
+    /// Adds a scenario that could not run, which counts as inconclusive.
+    pub fn add_failure(&mut self, failure: Failure) {
+        self.runs.push(Summary::incomplete(failure.text()));
+        self.failures.push(failure);
+    }
+
+    /// Writes the results.
+    pub fn finish(self) -> Result<(), Failure> {
+        if let Some(records) = &self.records {
+            line(&serde_json::to_string_pretty(records).map_err(Failure::error)?);
+        }
+        if let Err(failure) = Failure::all(self.failures) {
+            line_error(&failure.text());
+        }
+        if self.records.is_none() && self.runs.len() > 1 {
+            print_table(&self.runs);
+        }
+        write_files(&self.runs, self.args)?;
+        verdict(&self.runs)
+    }
 }
 
 /// Writes the output files requested by the flags.
