@@ -1,12 +1,16 @@
 //! Tests of the commands that inject faults: `squall chaos`, `fault`, `demo`, `soak` and `test`.
 
+mod backends;
 mod chaos;
 mod demo;
 mod fault_command;
 mod manifests;
+mod mutants;
 mod planted;
 mod repositories;
+mod runs;
 mod scenarios;
+mod seeds;
 mod soak;
 
 use tokio::sync::Mutex;

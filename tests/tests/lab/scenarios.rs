@@ -3,17 +3,15 @@
 //!
 //! A scenario has one or more arms: lists of steps that run in parallel, each in its own namespace.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
-
-use std::time::Instant;
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use serde_json::{Value, json};
 use squall_cluster::{Cluster, Lifetime};
 use squall_lab::faults::{Commands, Fault, FaultContext};
-use squall_tests::{Ctl, Lab, Output, Rest};
-use tempfile::TempDir;
+use squall_tests::{Ctl, Lab, Rest};
 
 use crate::SERIAL;
+use crate::runs::{Runs, Workdir, outcome, reasons};
 
 /// Returns the steps that create a Deployment with the given spec, expose it as a Service and put it under load.
 fn app(spec: &str) -> String {
@@ -57,46 +55,22 @@ fn scenario(steps: &str, expect: &str) -> String {
     )
 }
 
-struct Run {
-    outcome: String,
-    reasons: String,
-    output: Output,
-    _dir: TempDir,
+/// Returns a working directory with the scenario in `mine.yaml`.
+fn workdir_with(text: &str) -> Workdir {
+    let workdir = Workdir::new();
+    std::fs::write(workdir.path().join("mine.yaml"), text).unwrap();
+    workdir
 }
 
-/// The maximum number of runs of a scenario. A run is repeated if it is inconclusive, for example because the machine
-/// is too busy.
-const MAX_ATTEMPTS: usize = 3;
-
-/// Runs a scenario, and repeats it while it is inconclusive. Returns the last run.
-async fn run(text: &str) -> Run {
-    for _ in 1..MAX_ATTEMPTS {
-        let run = run_once(text).await;
-        if run.outcome != "inconclusive" {
-            return run;
-        }
-    }
-    run_once(text).await
+async fn simulate(text: &str) -> Runs {
+    workdir_with(text).simulate("chaos run mine.yaml").await
 }
 
-async fn run_once(text: &str) -> Run {
-    let dir = tempfile::tempdir().unwrap();
-    std::fs::write(dir.path().join("mine.yaml"), text).unwrap();
-    let ctl = Ctl::in_dir(dir.path()).unwrap();
-    let output = ctl.run("chaos run mine.yaml -o json").await.unwrap();
-    let records: Value = serde_json::from_str(&output.stdout).unwrap_or_else(|_| panic!("no JSON: {output:?}\n{text}"));
-    let verdict = &records[0]["verdict"];
-    let reasons = verdict["reasons"].as_array().unwrap().iter();
-    let reasons: Vec<&str> = reasons.filter_map(|reason| reason["text"].as_str()).collect();
-    let outcome = verdict["outcome"].as_str().unwrap().to_owned();
-    let reasons = reasons.join("\n");
-    Run { outcome, reasons, output, _dir: dir }
-}
-
-fn assert_verdict(run: &Run, outcome: &str, parts: &[&str]) {
-    assert_eq!(run.outcome, outcome, "{}\n{}", run.reasons, run.output.stderr);
+fn assert_verdict(run: &Runs, expected: &str, parts: &[&str]) {
+    let reasons = reasons(&run.records[0]);
+    assert_eq!(outcome(&run.records[0]), expected, "{reasons}\n{}", run.output.stderr);
     for part in parts {
-        assert!(run.reasons.contains(part), "no {part:?} in:\n{}", run.reasons);
+        assert!(reasons.contains(part), "no {part:?} in:\n{reasons}");
     }
 }
 
@@ -107,7 +81,7 @@ async fn single_replica_rollout_without_surge_is_degraded() {
     let strategy = "{rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}";
     let steps = app(&spec(1, strategy, &pod("web:v1", "")))
         + "  - ctl: set image deployment web app=web:v2\n  - await: {rolledOut: {deployment: web, image: \"web:v2\"}}\n";
-    let run = run(&scenario(&steps, "")).await;
+    let run = simulate(&scenario(&steps, "")).await;
     assert_verdict(
         &run,
         "degraded",
@@ -124,7 +98,7 @@ async fn outage_from_drains_without_budget_is_charged_to_the_drains() {
         + &app(&spec(2, "{}", &pod("web:v1", probe)))
         + "  - ctl: uncordon node-2\n  - drain: node-0\n  - drain: node-1\n  - await: {rolledOut: {deployment: web}}\n";
     let expect = "  neverFewer:\n  - {ready: 1, labels: {app: web}}\n";
-    let run = run(&scenario(&steps, expect)).await;
+    let run = simulate(&scenario(&steps, expect)).await;
     let parts = [
         "web had no ready endpoint for",
         "attributed to the step \"drain node-1\"",
@@ -141,7 +115,7 @@ async fn service_that_selects_no_pod_fails_and_names_the_label() {
     let steps = app(&spec(2, "{}", &pod("web:v1", "")))
         + &format!("  - apply: {{apiVersion: apps/v1, kind: Deployment, metadata: {{name: web}}, spec: {without}}}\n")
         + "  - await: {rolledOut: {deployment: web, image: \"web:v2\"}}\n  - await: {endpoints: {service: web, ready: 0}}\n";
-    let run = run(&scenario(&steps, "")).await;
+    let run = simulate(&scenario(&steps, "")).await;
     let parts = [
         "its selector matches no pod: none has the label tier=front",
         "attributed to the step \"apply Deployment/web\"",
@@ -157,7 +131,7 @@ async fn slow_start_restarts_are_attributed_to_the_liveness_probe() {
         + "  - ctl: set image deployment web app=web:slow\n  - await: {restarts: {labels: {app: web}, count: '>=2'}}\n"
         + "  - await: {events: {reason: BackOff}}\n";
     let expect = "  expect:\n  - that: {rolledOut: {deployment: web, image: \"web:slow\"}}\n    within: 1s\n";
-    let run = run(&scenario(&steps, expect)).await;
+    let run = simulate(&scenario(&steps, expect)).await;
     let parts =
         ["deployment.apps/web is waiting for a new pod", "failed liveness probe, will be restarted (Liveness probe"];
     assert_verdict(&run, "fail", &parts);
@@ -171,12 +145,11 @@ async fn lost_requests_are_charged_to_dead_node_not_to_graceful_pods() {
     let steps = app(&spec(3, "{rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}", &pod("web:v1", probe)))
         + "  - fault: {kill: node-1}\n    name: death\n    for: 4s\n  - ctl: set image deployment web app=web:v2\n"
         + "  - await: {rolledOut: {deployment: web, image: \"web:v2\"}}\n";
-    let run = run(&scenario(&steps, "  expect:\n  - that: {failedRequests: 0}\n")).await;
+    let run = simulate(&scenario(&steps, "  expect:\n  - that: {failedRequests: 0}\n")).await;
     assert_verdict(&run, "fail", &["can no longer hold", "attributed to the fault death (kill node-1)"]);
-    let records: Value = serde_json::from_str(&run.output.stdout).unwrap();
-    let lost = records[0]["arms"][0]["requests"]["failures"].as_array().unwrap();
+    let lost = run.records[0]["arms"][0]["requests"]["failures"].as_array().unwrap();
     let charged_to_fault = lost.iter().filter(|lost| lost["chargedTo"].as_str().unwrap().contains("death")).count();
-    assert!(charged_to_fault * 10 >= lost.len() * 9, "{charged_to_fault} of {}:\n{}", lost.len(), run.reasons);
+    assert!(charged_to_fault * 10 >= lost.len() * 9, "{charged_to_fault} of {}: {lost:?}", lost.len());
 }
 
 /// Each arm reaches its Service in a different way. The last arm runs a program that exits immediately.
@@ -212,10 +185,10 @@ async fn load_reaches_every_service_type_and_exited_program_fails_its_arm() {
         app("clusterIP: None, "),
         app(""),
     );
-    let run = run(&text).await;
+    let run = workdir_with(&text).run_on_processes("chaos run mine.yaml").await;
     assert_verdict(&run, "fail", &["dead: a step failed: the program mine exited with 3: no settings"]);
-    assert!(!run.reasons.contains("plain") && !run.reasons.contains("headless"), "{}", run.reasons);
-    assert!(!run.reasons.contains("ingress"), "{}", run.reasons);
+    let reasons = reasons(&run.records[0]);
+    assert!(["plain", "headless", "ingress"].iter().all(|arm| !reasons.contains(arm)), "{reasons}");
 }
 
 /// The test also limits the duration. If the arm continued after the failed step, it would wait for a minute.
@@ -224,12 +197,12 @@ async fn failed_step_stops_its_arm_and_is_reported_with_its_last_line() {
     let _serial = SERIAL.lock().await;
     let steps = "  - ctl: create -f nowhere.yaml\n  - rest: 60s\n";
     let expect = "  expect:\n  - that: {rolledOut: {deployment: web}}\n";
-    let start = Instant::now();
-    let run = run(&scenario(steps, expect)).await;
+    let run = simulate(&scenario(steps, expect)).await;
     let parts = ["arm: a step failed: $ squall create -f nowhere.yaml exited with 1: error: the path \"nowhere.yaml\""];
     assert_verdict(&run, "fail", &parts);
-    assert!(!run.reasons.contains("expected that"), "{}", run.reasons);
-    assert!(start.elapsed().as_secs() < 50, "it took {:?}", start.elapsed());
+    let record = &run.records[0];
+    assert!(!reasons(record).contains("expected that"), "{}", reasons(record));
+    assert!(record["seconds"].as_f64().unwrap() < 50.0, "it took {} simulated seconds", record["seconds"]);
 }
 
 #[tokio::test]
@@ -258,7 +231,7 @@ async fn example_runs_as_a_file_from_another_directory() {
     let dir = tempfile::tempdir().unwrap();
     let ctl = Ctl::in_dir(dir.path()).unwrap();
     let example = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/chaos/late-endpoints.yaml");
-    let output = ctl.run(&format!("chaos run {example}")).await.unwrap();
+    let output = ctl.run(&format!("chaos run {example} --backend simulation")).await.unwrap();
     assert_eq!(output.code, 0, "{}\n{}", output.stdout, output.stderr);
 }
 
