@@ -11,13 +11,9 @@ use squall_lab::scenario::WorkloadKind;
 
 use crate::model::{Model, Role, Strategy, Workload, items};
 
-/// The range of dead-node tolerations, in seconds, for which the `node-lost` check is skipped. These tolerations take
-/// too long to wait for, and are no longer than Kubernetes' default.
-const SKIPPED_TOLERATION_SECONDS: std::ops::RangeInclusive<i64> = 31..=300;
-
-/// Declares [`Check`] with the name, title, duration and description of each variant.
+/// Declares [`Check`] with the name, title and description of each variant.
 macro_rules! checks {
-    ($($variant:ident { $name:literal, $title:literal, $seconds:literal, $description:literal })*) => {
+    ($($variant:ident { $name:literal, $title:literal, $description:literal })*) => {
         /// An event that a workload is tested against.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Check {
@@ -45,54 +41,48 @@ macro_rules! checks {
             pub const fn description(self) -> &'static str {
                 match self { $(Self::$variant => $description),* }
             }
-
-            /// Returns the approximate duration in seconds, which is used to balance checks across clusters.
-            #[must_use]
-            pub const fn estimated_seconds(self) -> u32 {
-                match self { $(Self::$variant => $seconds),* }
-            }
         }
     };
 }
 
 checks! {
-    Rollout { "rollout", "rollout without faults", 7,
+    Rollout { "rollout", "rollout without faults",
         "A new version that behaves like the current one is rolled out." }
-    NeverReady { "never-ready", "new version never ready", 3,
+    NeverReady { "never-ready", "new version never ready",
         "The new version runs but never listens. The rollout is undone after 20 seconds." }
-    Crash { "crash", "new version crashes", 4,
+    Crash { "crash", "new version crashes",
         "The new version listens, and exits after eight seconds each time. \
          The rollout is undone after 30 seconds." }
-    Errors { "errors", "new version returns errors", 4,
+    Errors { "errors", "new version returns errors",
         "The new version passes its probes and fails every other request. The rollout is undone after 20 seconds." }
-    NoImage { "no-image", "new image does not exist", 3,
+    NoImage { "no-image", "new image does not exist",
         "The new image was never pushed. The rollout is undone after 20 seconds." }
-    SlowStart { "slow-start", "new version starts slowly", 15,
+    SlowStart { "slow-start", "new version starts slowly",
         "The new version takes 40 seconds to start listening. \
-         The rollout is undone 30 seconds after its first pod is ready." }
-    Undo { "undo", "undone in the middle", 2,
+         The rollout is undone once its first pod is ready, or 30 seconds later if no probe tells when that is." }
+    Undo { "undo", "undone in the middle",
         "The rollout is undone while it is in progress." }
-    Scale { "scale", "scaled in the middle", 8,
+    Scale { "scale", "scaled in the middle",
         "Two pods are added during a rollout, and removed afterwards." }
-    Drain { "drain", "each node is drained", 10,
+    Drain { "drain", "each node is drained",
         "Each node is drained in turn, as in a cluster upgrade. \
          Then all are drained at once, as when new nodes replace them." }
-    Failover { "failover", "control plane fails over", 7,
+    Failover { "failover", "control plane fails over",
         "The leading apiserver and the leading controller-manager are killed during a rollout." }
-    NodeDies { "node-dies", "node dies in the rollout", 13,
+    NodeDies { "node-dies", "node dies in the rollout",
         "The node with the most pods loses power during a rollout, and returns after 70 seconds." }
-    NodeLost { "node-lost", "node stays dead", 15,
-        "The node with the most pods loses power for 140 seconds. \
-         It applies to pods that tolerate a dead node for more than five minutes, or for at most 30 seconds." }
-    Zone { "zone", "a zone fails", 8,
+    NodeLost { "node-lost", "node stays dead",
+        "A node loses power, and stays down until its pods are replaced. \
+         By default, Kubernetes replaces them after almost six minutes." }
+    Zone { "zone", "a zone fails",
         "One of three zones, with two of four nodes, loses power for 65 seconds." }
-    BackEnd { "back-end", "back ends are down", 9,
+    BackEnd { "back-end", "back ends are down",
         "The databases and queues that a workload connects to are down for a minute." }
-    Webhook { "webhook", "webhooks are down", 7,
+    Webhook { "webhook", "webhooks are down",
         "The admission webhooks do not respond during a rollout." }
-    Quota { "quota", "the quota is full", 8,
+    Quota { "quota", "the quota is full",
         "A new version is rolled out while the namespace may not have any more pods." }
-    Autoscaler { "autoscaler", "applied while autoscaled", 7,
+    Autoscaler { "autoscaler", "applied while autoscaled",
         "An autoscaler has added pods, and the same manifests are applied again." }
 }
 
@@ -119,10 +109,8 @@ impl Check {
             }
             Self::Drain | Self::NodeDies => true,
             Self::NodeLost => {
-                let is_unusual =
-                    |seconds: Option<i64>| seconds.is_none_or(|seconds| !SKIPPED_TOLERATION_SECONDS.contains(&seconds));
-                let tolerates = workload.dead_node_toleration().is_some_and(|(_, seconds)| is_unusual(seconds));
-                tolerates && workload.kind == WorkloadKind::Deployment && !is_singleton
+                let tolerates = workload.dead_node_toleration().is_some() && workload.kind == WorkloadKind::Deployment;
+                (tolerates && !is_singleton) || (has_users && workload.has_one_pod())
             }
             Self::Zone => has_users,
             Self::BackEnd => !workload.dependencies.is_empty(),
@@ -136,6 +124,18 @@ impl Check {
     #[must_use]
     pub const fn is_routine(self) -> bool {
         matches!(self, Self::Rollout | Self::Undo | Self::Scale | Self::Drain | Self::Failover | Self::Autoscaler)
+    }
+
+    /// Returns whether nodes fail in the check, so that its result depends on where the pods run.
+    #[must_use]
+    pub const fn is_node_failure(self) -> bool {
+        matches!(self, Self::NodeDies | Self::NodeLost | Self::Zone)
+    }
+
+    /// Returns whether the check rolls out a version that does not work properly.
+    #[must_use]
+    pub const fn has_broken_version(self) -> bool {
+        matches!(self, Self::NeverReady | Self::Crash | Self::Errors | Self::NoImage | Self::SlowStart)
     }
 }
 

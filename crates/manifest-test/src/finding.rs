@@ -1,5 +1,7 @@
 //! Findings: what is wrong, the evidence for it, and the remedy.
 
+use std::collections::BTreeSet;
+
 use schemars::JsonSchema;
 use serde::Serialize;
 use squall_referee::evidence::CauseKind;
@@ -67,7 +69,7 @@ pub enum Status {
 pub enum Remedy {
     /// There is no remedy beyond the message.
     None,
-    /// A safe change, which a second run must verify.
+    /// A safe change, which further runs must verify.
     Fix(Fix),
     /// A choice that only the user can make. Squall never applies it.
     Decision {
@@ -87,7 +89,7 @@ pub struct Fix {
     pub trade_off: Option<String>,
     /// The symptom that the fix must remove.
     pub symptom: Symptom,
-    /// The result of the second run.
+    /// The result of the runs with the fix.
     pub verification: Verification,
 }
 
@@ -119,13 +121,17 @@ pub enum Symptom {
     Unreachable,
 }
 
-/// Whether one fix worked, according to a second run in which all fixes were applied.
+/// Whether one fix worked, according to the runs in which it was applied.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Verification {
-    /// The symptom before and after the fixes, for each check that was repeated.
+    /// The symptom before and after the fixes, for the checks that exposed it.
     pub comparisons: Vec<Comparison>,
-    /// What got worse for the workload.
+    /// What got worse for the workload, or for a workload that it affects.
     pub regressions: Vec<String>,
+    /// The checks that apply, but did not finish with the fix.
+    pub unfinished: BTreeSet<Check>,
+    /// The number of checks that finished with the fix.
+    pub checks: usize,
 }
 
 /// A symptom before and after the fixes.
@@ -166,7 +172,13 @@ impl Verification {
     #[must_use]
     pub fn is_verified(&self) -> bool {
         let is_gone = self.comparisons.iter().all(|comparison| comparison.after == Some(0));
-        !self.comparisons.is_empty() && is_gone && self.regressions.is_empty()
+        !self.comparisons.is_empty() && is_gone && self.is_harmless()
+    }
+
+    /// Whether every check so far finished, and nothing got worse.
+    #[must_use]
+    pub fn is_harmless(&self) -> bool {
+        self.regressions.is_empty() && self.unfinished.is_empty()
     }
 }
 

@@ -7,10 +7,10 @@
 //!
 //! 1. [`project`] reads `squall.yaml`, and [`sources`] turns paths into [`target`]s.
 //! 2. [`model`] validates the documents of a target and builds its typed model.
-//! 3. [`plan`] turns a model and some [`Check`]s into a scenario for the crash lab (`squall_lab`). `runner` runs the
-//!    scenario, and `observation` reads the record of the run.
-//! 4. `rules` derives findings and proposes fixes. The checks then run again with the fixes applied, and `verification`
-//!    compares the two runs.
+//! 3. `schedule` splits the [`Check`]s into runs, and [`plan`] turns each into a scenario for the crash lab
+//!    (`squall_lab`). `runner` runs the scenario, and `observation` reads the record of the run.
+//! 4. `rules` derives findings and proposes fixes. `verification` has all checks run again with the fixes applied, and
+//!    `comparison` compares the results.
 //! 5. [`Baseline`] marks the known findings, and [`report`] writes the result in every format.
 //!
 //! [`test()`] drives steps 3 and 4. Only `sources`, `project` and `runner` do any I/O. [`manual`] renders the
@@ -19,6 +19,7 @@
 mod baseline;
 mod change;
 mod check;
+mod comparison;
 mod engine;
 mod escape;
 mod finding;

@@ -16,16 +16,22 @@ use squall_referee::verdict::Outcome;
 
 use crate::check::Check;
 use crate::model::{Model, Workload};
-use crate::plan::{Plan, Window, WorkloadArm, ZONES, has_impossible_request, node_name};
+use crate::plan::{Plan, Window, WorkloadArm, ZONES, has_impossible_request, node_name, skipped_toleration};
 use crate::timeline::{PodState, Timeline};
+
+/// Requests that fail in a row although the Service has ready pods count as an outage from this duration on. A shorter
+/// series can happen by chance while only some of the pods are broken.
+const MIN_OUTAGE: Duration = Duration::from_secs(5);
 
 /// The observed behavior of one workload, across one or more runs.
 #[derive(Debug, Clone, Default)]
 pub struct Behavior {
     /// Why the workload never reached its first check.
     pub start_failure: Option<StartFailure>,
-    /// What happened in each check.
+    /// What happened in each check, with the seed that did the most harm.
     pub observations: BTreeMap<Check, Observation>,
+    /// What happened with each seed, for the checks that ran with several.
+    pub by_seed: BTreeMap<Check, Vec<Observation>>,
     /// What happened in the checks that were repeated with clients that retry.
     pub with_retries: BTreeMap<Check, Observation>,
 }
@@ -44,6 +50,10 @@ pub enum StartFailure {
 pub struct Observation {
     /// The number of requests.
     pub requests: usize,
+    /// The number of requests per second.
+    pub rate: u32,
+    /// The longest time in which every request failed.
+    pub outage: Duration,
     /// The causes of failed requests, most frequent first.
     pub causes: Vec<Cause>,
     /// What kept a step from finishing.
@@ -58,6 +68,8 @@ pub struct Observation {
     pub pods: usize,
     /// The minimum number of those original pods that were ready during the check.
     pub surviving_pods: usize,
+    /// Whether there was a moment without any ready pod.
+    pub had_no_ready_pod: bool,
     /// The peak number of ready pods minus the final number.
     pub shrunk: usize,
     /// The number of container restarts.
@@ -93,6 +105,8 @@ pub struct Cause {
 pub struct Evidence {
     /// The number of the run, starting at 1.
     pub run: usize,
+    /// The seed of the run, if it was simulated.
+    pub seed: Option<u64>,
     /// The first and the last revision of the store.
     pub revisions: [u64; 2],
     /// The start time, from the start of the run.
@@ -110,11 +124,43 @@ pub struct Evidence {
 pub struct RunResult {
     /// The behavior of each observed workload, by index.
     pub behaviors: BTreeMap<usize, Behavior>,
+    /// The time until each workload's Service first responded, by index.
+    pub serving_after: BTreeMap<usize, Duration>,
     /// What went wrong with the test cluster, as opposed to the manifests.
     pub warnings: Vec<String>,
 }
 
+impl Behavior {
+    /// Adds what happened in a check with one more seed.
+    pub fn add(&mut self, check: Check, observation: Observation) {
+        let Some(worst) = self.observations.get_mut(&check) else {
+            self.observations.insert(check, observation);
+            return;
+        };
+        self.by_seed.entry(check).or_insert_with(|| vec![worst.clone()]).push(observation.clone());
+        let harm = |one: &Observation| (one.eviction_rejected, one.stall.is_some(), one.outage, one.lost());
+        if harm(&observation) > harm(worst) {
+            *worst = observation;
+        }
+    }
+
+    /// Returns what happened in a check with each seed; nothing if the check did not run.
+    #[must_use]
+    pub fn trials(&self, check: Check) -> &[Observation] {
+        match self.by_seed.get(&check) {
+            Some(trials) => trials,
+            None => self.observations.get(&check).map(std::slice::from_ref).unwrap_or_default(),
+        }
+    }
+}
+
 impl Observation {
+    /// Whether a request failed or something did not finish.
+    #[must_use]
+    pub fn has_failure(&self) -> bool {
+        self.lost() > 0 || self.stall.is_some() || self.eviction_rejected
+    }
+
     /// Returns the number of failed requests.
     #[must_use]
     pub fn lost(&self) -> usize {
@@ -145,10 +191,10 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
         let workload = &model.workloads[workload_arm.workload];
         let arm = &record.arms[workload_arm.arm];
         let timeline = timelines.remove(workload.title.as_str()).unwrap_or_default();
-        let reader = Reader { plan, record, arm, timeline, run };
-        let observations =
-            workload_arm.windows.iter().filter_map(|window| Some((window.check, reader.observe(*window)?)));
-        let mut behavior = Behavior { observations: observations.collect(), ..Behavior::default() };
+        let reader = Reader { plan, record, workload, arm, timeline, run };
+        let observations = workload_arm.window.and_then(|window| Some((plan.check, reader.observe(window)?)));
+        result.serving_after.extend(arm.load.as_ref().map(|load| (workload_arm.workload, load.from)));
+        let mut behavior = Behavior { observations: observations.into_iter().collect(), ..Behavior::default() };
         if let Some(problem) = &arm.stopped {
             behavior.start_failure = start_failure(workload, workload_arm, arm).filter(|_| is_reliable);
             if behavior.start_failure.is_none() {
@@ -198,6 +244,7 @@ pub const fn describe_cause_kind(cause_kind: CauseKind) -> &'static str {
 struct Reader<'a> {
     plan: &'a Plan,
     record: &'a Record,
+    workload: &'a Workload,
     arm: &'a ArmRecord,
     timeline: Timeline,
     run: usize,
@@ -223,22 +270,35 @@ impl Reader<'_> {
         let revisions = changes.map(|change| change.revision);
         Some(Observation {
             requests: self.arm.requests.all.iter().filter(|request| span.contains(&request.at)).count(),
+            rate: self.plan.rate,
+            outage: self.outage(failures.clone().collect()),
             causes: causes(failures, &self.record.logs),
             stall: steps.iter().find_map(|step| step.obstacle.clone()),
             eviction_rejected: self.is_eviction_rejected(&span),
             deadline_exceeded: self.timeline.deadlines.iter().any(|at| span.contains(at)),
-            is_concentrated: is_concentrated(&original, window.check),
+            is_concentrated: is_concentrated(&original, self.plan.check),
             pods: original.len(),
             surviving_pods: states.iter().map(survivors).min().unwrap_or(0),
+            had_no_ready_pod: states.iter().any(Vec::is_empty),
             shrunk: peak.saturating_sub(states.last().map_or(0, Vec::len)),
             restarts: self.timeline.restarts.iter().filter(|at| span.contains(*at)).count(),
             evidence: Evidence {
                 run: self.run,
+                seed: self.record.seed,
                 revisions: [revisions.clone().min().unwrap_or(0), revisions.max().unwrap_or(0)],
                 from: span.start,
                 to: span.end,
             },
         })
+    }
+
+    /// Returns the length of the longest outage, including any wait that the test cluster skipped.
+    fn outage(&self, failures: Vec<&FailedRequest>) -> Duration {
+        let has_waited =
+            self.plan.check == Check::NodeLost && failures.iter().any(|one| one.cause_kind == CauseKind::Gap);
+        let skipped =
+            if has_waited { skipped_toleration(self.workload, self.plan.setup.backend) } else { Duration::ZERO };
+        longest_outage(failures, self.plan.rate) + skipped
     }
 
     /// Whether a drain timed out while a pod on the drained node had not even started to terminate. A pod that only
@@ -253,6 +313,18 @@ impl Reader<'_> {
             has_timed_out && self.timeline.at(record.to).values().any(|pod| pod.node == drain.node)
         })
     }
+}
+
+/// Returns the longest time in which every request failed. Requests are evenly spaced at `rate` per second.
+fn longest_outage(mut failures: Vec<&FailedRequest>, rate: u32) -> Duration {
+    let interval = Duration::from_secs(1) / rate.max(1);
+    failures.sort_by_key(|failure| failure.at);
+    let series = failures.chunk_by(|earlier, later| later.at.saturating_sub(earlier.at) < interval * 3 / 2);
+    let outages = series.filter_map(|series| {
+        let length = interval * u32::try_from(series.len()).ok()?;
+        (length >= MIN_OUTAGE || series.iter().any(|failure| failure.cause_kind == CauseKind::Gap)).then_some(length)
+    });
+    outages.max().unwrap_or_default()
 }
 
 fn is_concentrated(pods: &[PodState], check: Check) -> bool {
@@ -291,11 +363,40 @@ pub mod fixtures {
     pub fn losing(breaker: CauseKind, lost: usize) -> Observation {
         let cause =
             Cause { breaker, lost, first: String::new(), error: String::new(), at: Duration::ZERO, log: Vec::new() };
-        Observation { requests: 1_000, causes: Vec::from_iter((lost > 0).then_some(cause)), ..Observation::default() }
+        Observation {
+            requests: 1_000,
+            rate: 10,
+            causes: Vec::from_iter((lost > 0).then_some(cause)),
+            ..Observation::default()
+        }
     }
 
     /// Returns a behavior with some observations.
     pub fn behavior(observations: impl IntoIterator<Item = (Check, Observation)>) -> Behavior {
-        Behavior { observations: observations.into_iter().collect(), ..Behavior::default() }
+        let mut behavior = Behavior::default();
+        observations.into_iter().for_each(|(check, observation)| behavior.add(check, observation));
+        behavior
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn outage_is_the_longest_series_of_failures_that_is_no_coincidence() {
+        let outage = |series: &[(Range<u64>, CauseKind)]| {
+            let failures = series.iter().flat_map(|(ticks, cause_kind)| {
+                ticks.clone().map(|tick| FailedRequest {
+                    at: Duration::from_millis(100 * tick),
+                    cause_kind: *cause_kind,
+                    ..FailedRequest::default()
+                })
+            });
+            longest_outage(failures.collect::<Vec<_>>().iter().collect(), 10).as_millis()
+        };
+        assert_eq!(outage(&[(0..8, CauseKind::EarlyEnd), (9..12, CauseKind::EarlyEnd)]), 0);
+        assert_eq!(outage(&[(0..8, CauseKind::EarlyEnd), (8..30, CauseKind::Gap), (31..40, CauseKind::Gap)]), 3_000);
+        assert_eq!(outage(&[(0..500, CauseKind::Fault)]), 50_000);
     }
 }

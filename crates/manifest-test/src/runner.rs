@@ -1,5 +1,7 @@
 //! Runs plans on several clusters in parallel. This is the only module that starts clusters.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -7,26 +9,30 @@ use anyhow::{Context as _, ensure};
 use futures_util::stream::{self, StreamExt};
 use squall_cluster::TimingProfile;
 use squall_lab::report::Summary;
-use squall_lab::runner::{self, Note, NoteKind, Observer, Record, RunOptions};
+use squall_lab::runner::{self, Backend, Observer, Record, RunOptions};
 
 use crate::check::Check;
-use crate::model::{Model, ProgramPolicy};
+use crate::engine::Options;
 use crate::observation::{self, Observation, RunResult};
-use crate::plan::{Batch, Plan, Variant, real_time};
+use crate::plan::{Plan, Variant};
+use crate::schedule::Job;
 
+/// The default number of clusters of real processes for each CPU. They mostly wait, so several fit on one CPU.
+const PROCESS_CLUSTERS_PER_CPU: usize = 4;
+const MAX_PROCESS_CLUSTERS: usize = 16;
 /// The free disk space that a run needs to start. If less than [`SPACE_TO_FINISH`] is free after a run, its files may
 /// be incomplete.
 const SPACE_TO_START: u64 = 32 << 20;
 const SPACE_TO_FINISH: u64 = 1 << 20;
 
-/// A progress event of a running test.
+/// A progress event of a running test. The order of events does not depend on which run finishes first.
 #[derive(Debug)]
 pub enum Progress<'a> {
     /// The Service of a workload responds.
     Serving {
         /// The title of the workload.
         workload: &'a str,
-        /// The time since the workload was deployed, converted to the time on a real cluster.
+        /// The time since the workload was deployed.
         after: Duration,
     },
     /// A check has finished for a workload.
@@ -35,6 +41,8 @@ pub enum Progress<'a> {
         workload: &'a str,
         /// The check.
         check: Check,
+        /// The seed, if it is not the first seed of the check.
+        further_seed: Option<u64>,
         /// What happened.
         observation: &'a Observation,
     },
@@ -45,98 +53,148 @@ pub enum Progress<'a> {
 /// Called with each [`Progress`].
 pub type ProgressCallback = fn(Progress<'_>);
 
-/// Checks to run on one cluster.
-pub struct Job<'a> {
-    /// The index of the target.
-    pub target: usize,
-    pub model: &'a Model,
-    pub batch: Batch,
-    pub checks: Vec<Check>,
-    pub variant: Variant,
+/// What the results of jobs are needed for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Purpose {
+    /// The report shows the results, and refers to the files of the runs.
+    Report,
+    /// The results are only compared with earlier ones.
+    Verification,
 }
 
 /// Runs jobs, and numbers the runs of a whole test.
 pub struct Runner<'a> {
-    /// The number of clusters to run in parallel.
-    pub clusters: usize,
-    /// The directory for the files of the runs.
-    pub directory: &'a Path,
-    pub programs: &'a ProgramPolicy,
-    /// The number and HTML section of each run; `None` if no report needs them.
-    pub timelines: Option<Vec<(usize, String)>>,
+    options: &'a Options,
+    progress: ProgressCallback,
     /// The number of runs so far.
-    pub runs: usize,
+    runs: usize,
+    /// The number and HTML section of each reported run, if a report needs them.
+    pub timelines: Vec<(usize, String)>,
+    /// The hash of the histories of the reported runs.
+    pub histories: DefaultHasher,
 }
 
-impl Runner<'_> {
+/// What remains of a run after its record has been read.
+#[derive(Default)]
+struct FinishedRun {
+    result: RunResult,
+    timeline: Option<String>,
+    history_hash: String,
+}
+
+impl<'a> Runner<'a> {
+    pub fn new(options: &'a Options, progress: ProgressCallback) -> Self {
+        Self { options, progress, runs: 0, timelines: Vec::new(), histories: DefaultHasher::new() }
+    }
+
     /// Runs jobs, and returns their results in the same order. A run that fails has a warning and no behaviors.
-    pub async fn run(&mut self, jobs: &[Job<'_>], progress: ProgressCallback) -> Vec<RunResult> {
-        let runner = &*self;
-        let runs = jobs.iter().zip(self.runs + 1..).map(|(job, number)| async move {
-            let (result, timeline) = runner.run_one(job, number, progress).await.unwrap_or_else(|error| {
-                (
-                    RunResult { warnings: vec![format!("the test cluster failed: {error:#}")], ..RunResult::default() },
-                    None,
-                )
-            });
-            (number, result, timeline)
-        });
-        let mut finished: Vec<_> = stream::iter(runs).buffer_unordered(self.clusters.max(1)).collect().await;
-        finished.sort_by_key(|(number, ..)| *number);
+    pub async fn run(&mut self, jobs: &[Job<'_>], purpose: Purpose) -> Vec<RunResult> {
+        let options = self.options;
+        let first_number = self.runs + 1;
         self.runs += jobs.len();
-        let mut results = Vec::new();
-        for (number, result, timeline) in finished {
-            if let (Some(timelines), Some(timeline)) = (&mut self.timelines, timeline) {
-                timelines.push((number, timeline));
+        let is_reported = |job: &Job<'_>| purpose == Purpose::Report && job.setup.variant == Variant::Usual;
+        let mut finished = BTreeMap::new();
+        // The backends take turns, because simulations use all CPUs and would disturb the timing of real processes.
+        for backend in [Backend::Simulation, Backend::Processes] {
+            let own = jobs.iter().zip(first_number..).filter(|(job, _)| job.setup.backend == backend);
+            let mut unannounced = own.clone().filter(|(job, _)| is_reported(job)).peekable();
+            let runs = own.map(|(job, number)| async move {
+                let run = run_job(options, job, number, is_reported(job)).await.unwrap_or_else(|error| {
+                    let warnings = vec![format!("the test cluster failed: {error:#}")];
+                    FinishedRun { result: RunResult { warnings, ..RunResult::default() }, ..FinishedRun::default() }
+                });
+                if !is_reported(job) {
+                    remove_run(&options.directory, number);
+                }
+                (number, run)
+            });
+            let mut runs = stream::iter(runs).buffer_unordered(parallelism(options, backend));
+            while let Some((number, run)) = runs.next().await {
+                finished.insert(number, run);
+                while let Some((job, number)) = unannounced.next_if(|(_, number)| finished.contains_key(number)) {
+                    self.announce(job, &finished[&number].result);
+                }
             }
-            results.push(result);
+        }
+        let mut results = Vec::new();
+        for (number, run) in finished {
+            self.timelines.extend(run.timeline.map(|timeline| (number, timeline)));
+            if purpose == Purpose::Report {
+                run.history_hash.hash(&mut self.histories);
+            }
+            results.push(run.result);
         }
         results
     }
 
-    async fn run_one(
-        &self,
-        job: &Job<'_>,
-        number: usize,
-        progress: ProgressCallback,
-    ) -> anyhow::Result<(RunResult, Option<String>)> {
-        let mut plan = Plan::new(job.model, &job.batch, &job.checks, job.variant);
-        let is_reported = job.variant == Variant::Usual;
-        let announces = is_reported && job.checks.first() == Some(&Check::Rollout);
-        ensure_space(self.directory, SPACE_TO_START)?;
-        plan.scenario.dir = run_directory(self.directory, number);
-        let record = self.record(&plan, if announces { progress } else { |_| {} }).await;
-        // Check the disk first: a full disk explains any other failure.
-        ensure_space(self.directory, SPACE_TO_FINISH)?;
-        let record = record?;
-        let result = observation::read(job.model, &plan, &record, number);
-        for (index, behavior) in result.behaviors.iter().filter(|_| is_reported) {
-            let workload = &job.model.workloads[*index].title;
-            behavior
-                .observations
-                .iter()
-                .for_each(|(check, observation)| progress(Progress::Observed { workload, check: *check, observation }));
-        }
-        Ok((result, self.timelines.as_ref().map(|_| Summary::from_record(&record).section)))
+    /// Removes the files and the timelines of all runs but those with the given numbers.
+    pub fn keep_only(&mut self, numbers: &BTreeSet<usize>) {
+        self.timelines.retain(|(number, _)| numbers.contains(number));
+        let others = (1..=self.runs).filter(|number| !numbers.contains(number));
+        others.for_each(|number| remove_run(&self.options.directory, number));
     }
 
-    async fn record(&self, plan: &Plan, progress: ProgressCallback) -> anyhow::Result<Record> {
-        let directory = &plan.scenario.dir;
-        plan.write_files(directory)?;
-        let options = RunOptions {
-            process_images: self.programs.mode,
-            program_directory: Some(self.programs.project.clone()),
-            ..RunOptions::new(TimingProfile::Fast, None, directory.clone())
-        };
-        let on_note = move |note: &Note| {
-            if note.kind == NoteKind::LoadStarted {
-                progress(Progress::Serving { workload: &note.arm, after: real_time(note.at) });
+    fn announce(&self, job: &Job<'_>, result: &RunResult) {
+        let further_seed = (job.trial > 0).then(|| seed(self.options, job));
+        for (index, behavior) in &result.behaviors {
+            let workload = &job.model.workloads[*index].title;
+            if let Some(after) = result.serving_after.get(index).filter(|_| job.check == Check::Rollout) {
+                (self.progress)(Progress::Serving { workload, after: *after });
             }
-        };
-        let mut record = runner::run(&plan.scenario, &options, Observer::for_notes(on_note)).await?;
-        record.journal = Some(directory.join(JOURNAL));
-        Ok(record)
+            if let Some(observation) = behavior.observations.get(&job.check) {
+                (self.progress)(Progress::Observed { workload, check: job.check, further_seed, observation });
+            }
+        }
     }
+}
+
+fn parallelism(options: &Options, backend: Backend) -> usize {
+    let cpus = std::thread::available_parallelism().map_or(1, usize::from);
+    let default = match backend {
+        Backend::Simulation => cpus,
+        Backend::Processes => cpus.saturating_mul(PROCESS_CLUSTERS_PER_CPU).min(MAX_PROCESS_CLUSTERS),
+    };
+    options.clusters.unwrap_or(default).max(1)
+}
+
+fn seed(options: &Options, job: &Job<'_>) -> u64 {
+    options.seed.wrapping_add(job.trial)
+}
+
+async fn run_job(options: &Options, job: &Job<'_>, number: usize, is_reported: bool) -> anyhow::Result<FinishedRun> {
+    let mut plan = Plan::new(job.model, &job.batch, job.check, job.setup);
+    ensure_space(&options.directory, SPACE_TO_START)?;
+    plan.scenario.dir = run_directory(&options.directory, number);
+    let record = record(options, &plan, seed(options, job)).await;
+    // Check the disk first: a full disk explains any other failure.
+    ensure_space(&options.directory, SPACE_TO_FINISH)?;
+    let record = record?;
+    Ok(FinishedRun {
+        result: observation::read(job.model, &plan, &record, number),
+        timeline: (is_reported && options.keeps_timelines).then(|| Summary::from_record(&record).section),
+        history_hash: record.history_hash,
+    })
+}
+
+async fn record(options: &Options, plan: &Plan, seed: u64) -> anyhow::Result<Record> {
+    let directory = &plan.scenario.dir;
+    plan.write_files(directory)?;
+    let programs = &options.context.programs;
+    let run_options = RunOptions {
+        backend: plan.setup.backend,
+        seed,
+        process_images: programs.mode,
+        program_directory: Some(programs.project.clone()),
+        ..RunOptions::new(TimingProfile::K8s, None, directory.clone())
+    };
+    let mut record = runner::run(&plan.scenario, &run_options, Observer::for_notes(|_| {})).await?;
+    record.journal = Some(directory.join(JOURNAL));
+    Ok(record)
+}
+
+fn remove_run(directory: &Path, run: usize) {
+    // The run may be gone already. Whatever remains is removed with the directory of the whole test.
+    std::fs::remove_dir_all(run_directory(directory, run)).ok();
 }
 
 /// The path of a run's journal (the apiserver's record of every change), relative to the run's directory.

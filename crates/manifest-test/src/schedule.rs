@@ -1,36 +1,114 @@
-//! Distributes checks across clusters so that the clusters finish at about the same time.
+//! Splits a test into jobs. Each job runs one check with one seed on a fresh cluster, so no check can affect another.
+//! The split depends only on the manifests and the selected checks, never on the machine.
+
+use std::collections::BTreeSet;
+
+use squall_lab::runner::Backend;
+use squall_lab::scenario::WorkloadKind;
 
 use crate::check::Check;
+use crate::model::{Model, Workload};
+use crate::plan::{Batch, Setup, batches};
 
-/// Splits checks into at most `clusters` groups of similar duration. Within a group, the checks are in report order.
-pub fn distribute(checks: &[Check], clusters: usize) -> Vec<Vec<Check>> {
-    let mut groups: Vec<Vec<Check>> = vec![Vec::new(); clusters.max(1)];
-    let mut longest_first = checks.to_vec();
-    longest_first.sort_by_key(|check| std::cmp::Reverse(check.estimated_seconds()));
-    for check in longest_first {
-        let duration = |group: &&mut Vec<Check>| group.iter().map(|check| check.estimated_seconds()).sum::<u32>();
-        if let Some(shortest) = groups.iter_mut().min_by_key(duration) {
-            shortest.push(check);
+/// The number of seeds for a check whose result depends on where the pods run.
+const PLACEMENT_SEEDS: u64 = 3;
+
+/// One check to run on one cluster.
+pub struct Job<'a> {
+    /// The index of the [`Subject`] that the job belongs to.
+    pub subject: usize,
+    pub model: &'a Model,
+    pub batch: Batch,
+    pub check: Check,
+    pub setup: Setup,
+    /// Counts the seeds of the check, from zero.
+    pub trial: u64,
+}
+
+/// Workloads to observe, in one version of a target's manifests.
+pub struct Subject<'a> {
+    /// The manifests to deploy, possibly with fixes.
+    pub model: &'a Model,
+    /// The manifests without fixes. They decide the batches and the seeds, so that runs with fixes are comparable.
+    pub original: &'a Model,
+    /// The indexes of the workloads.
+    pub workloads: BTreeSet<usize>,
+    pub checks: &'a [Check],
+    pub setup: Setup,
+}
+
+/// Returns the jobs of all subjects, in the order in which they are reported.
+pub fn jobs<'a>(subjects: &[Subject<'a>]) -> Vec<Job<'a>> {
+    let mut jobs = Vec::new();
+    for (index, subject) in subjects.iter().enumerate() {
+        for batch in batches(subject.original) {
+            let workloads: Vec<usize> = batch.observed.intersection(&subject.workloads).copied().collect();
+            jobs.extend(subject.checks.iter().flat_map(|check| subject.jobs(index, &workloads, *check)));
         }
     }
-    groups.retain(|group| !group.is_empty());
-    groups.iter_mut().for_each(|group| group.sort());
-    groups.sort();
-    groups
+    jobs
+}
+
+impl<'a> Subject<'a> {
+    fn jobs(&self, subject: usize, workloads: &[usize], check: Check) -> Vec<Job<'a>> {
+        let model = self.model;
+        let applicable = workloads.iter().copied().filter(|index| check.applies(model, &model.workloads[*index]));
+        let (apart, others): (Vec<usize>, Vec<usize>) =
+            applicable.partition(|index| runs_apart(check, model, &model.workloads[*index]));
+        let mut jobs = Vec::new();
+        for group in [others, apart] {
+            for trial in 0..PLACEMENT_SEEDS {
+                let takes_part = |index: &usize| trial < seeds(check, &self.original.workloads[*index], self.setup);
+                let observed: BTreeSet<usize> = group.iter().copied().filter(takes_part).collect();
+                if !observed.is_empty() {
+                    jobs.push(Job {
+                        subject,
+                        model,
+                        batch: Batch::of(model, observed),
+                        check,
+                        setup: self.setup,
+                        trial,
+                    });
+                }
+            }
+        }
+        jobs
+    }
+}
+
+/// Whether a workload needs different steps in a check than most workloads do. A drain that is known to be blocked is
+/// given up early, and a workload's only pod is placed on the node that fails.
+fn runs_apart(check: Check, model: &Model, workload: &Workload) -> bool {
+    (check == Check::Drain && model.blocking_budget(workload).is_some())
+        || (check == Check::NodeLost && workload.has_one_pod())
+}
+
+/// Returns the number of seeds. There is only one way to place a single pod or the pods of a DaemonSet, and real
+/// processes have no seed.
+fn seeds(check: Check, workload: &Workload, setup: Setup) -> u64 {
+    let may_differ = workload.kind != WorkloadKind::DaemonSet && workload.replicas > 1;
+    let depends_on_placement = check == Check::Drain || check.is_node_failure();
+    if may_differ && depends_on_placement && setup.backend == Backend::Simulation { PLACEMENT_SEEDS } else { 1 }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::fixtures::{GOOD, edited, model};
+
+    fn planned(model: &Model, original: &Model) -> Vec<(Check, u64)> {
+        let checks = [Check::Rollout, Check::Drain, Check::NodeLost];
+        let subject = Subject { model, original, workloads: [0].into(), checks: &checks, setup: Setup::default() };
+        jobs(&[subject]).iter().map(|job| (job.check, job.trial)).collect()
+    }
 
     #[test]
-    fn every_check_runs_exactly_once_and_the_rollout_comes_first() {
-        for clusters in [0, 1, 4, 40] {
-            let groups = distribute(Check::ALL, clusters);
-            let mut all = groups.concat();
-            assert_eq!((all[0], groups.len()), (Check::Rollout, clusters.clamp(1, Check::ALL.len())));
-            all.sort();
-            assert_eq!(all, Check::ALL);
-        }
+    fn only_several_pods_get_several_seeds_and_fixes_keep_the_seeds() {
+        let three = model(GOOD);
+        let one = model(&edited(&[["replicas: 3", "replicas: 1"]]));
+        let rollout = (Check::Rollout, 0);
+        assert_eq!(planned(&three, &three), [rollout, (Check::Drain, 0), (Check::Drain, 1), (Check::Drain, 2)]);
+        assert_eq!(planned(&one, &one), [rollout, (Check::Drain, 0), (Check::NodeLost, 0)]);
+        assert_eq!(planned(&three, &one), [rollout, (Check::Drain, 0)]);
     }
 }

@@ -1,20 +1,37 @@
-//! Decides which checks to repeat after the fixes are applied, and whether each fix worked.
+//! Decides which sets of fixes to try, and judges each fix by the results.
+//!
+//! Each fix is first tried alone, where it must make nothing worse. The fixes that pass are then tried together, where
+//! again nothing may get worse. The symptom has to be gone only in that last run, because some fixes need each other: a
+//! second pod survives a drain only with a PodDisruptionBudget.
 
 use std::collections::BTreeSet;
 
-use squall_referee::evidence::CauseKind;
-
 use crate::check::Check;
-use crate::finding::{Comparison, Finding, Fix, Symptom, Verification};
-use crate::model::{Model, Workload};
-use crate::observation::{Behavior, Observation};
+use crate::comparison;
+use crate::finding::{Finding, Fix, Remedy, Verification};
+use crate::model::Model;
+use crate::observation::Behavior;
+use crate::plan::Variant;
+use crate::rule::Rule;
 use crate::target::Target;
 
-/// The number of checks that are repeated for one fix.
-const CHECKS_PER_FIX: usize = 2;
-/// A margin for noise. The second run may lose 50% more requests than the first run, plus this number, before it counts
-/// as a regression.
-const LOSS_TOLERANCE: usize = 5;
+/// Fixes that are applied to the same copy of the manifests. All numbers are indexes of findings.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Experiment {
+    /// The findings whose fixes are applied.
+    pub applied: Vec<usize>,
+    /// The findings whose fixes are judged by the result.
+    pub judged: Vec<usize>,
+}
+
+/// The two stages of verification.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Stage {
+    /// Each fix is tried without any fix that could affect the same pods.
+    Alone,
+    /// All fixes that did no harm alone are tried at once.
+    Together,
+}
 
 /// Returns a target with some fixes applied.
 pub fn apply<'a>(target: &Target, fixes: impl IntoIterator<Item = &'a Fix>) -> Target {
@@ -23,84 +40,191 @@ pub fn apply<'a>(target: &Target, fixes: impl IntoIterator<Item = &'a Fix>) -> T
     target
 }
 
-/// Returns the checks to repeat for a finding. Its fix is verified if the symptom is gone in all of them. `workload`
-/// belongs to the model `fixed`, which has the fixes applied.
-pub fn deciding_checks(finding: &Finding, fixed: &Model, workload: &Workload, selected: &[Check]) -> Vec<Check> {
-    if finding.checks.is_empty() {
-        return selected.iter().copied().find(|check| check.applies(fixed, workload)).into_iter().collect();
-    }
-    // Avoid checks in which a node fails, because it is random which pods are affected.
-    let is_repeatable = |check: &Check| !matches!(check, Check::NodeDies | Check::Zone);
-    let repeatable: Vec<Check> = finding.checks.iter().copied().filter(is_repeatable).collect();
-    let checks = if repeatable.is_empty() { &finding.checks } else { &repeatable };
-    checks.iter().copied().take(CHECKS_PER_FIX).collect()
-}
-
-/// Returns the checks that are always repeated, because any fix may make them worse. These are the rollout and, if the
-/// user has selected it, the drain.
-pub fn guard_checks(selected: &[Check]) -> BTreeSet<Check> {
-    selected.iter().copied().filter(|check| *check == Check::Drain).chain([Check::Rollout]).collect()
-}
-
-/// Compares the behavior of a workload before and after the fixes.
-pub fn compare(symptom: Symptom, checks: &[Check], before: &Behavior, after: &Behavior) -> Verification {
-    let comparison = |check: &Check| Comparison {
-        check: *check,
-        before: before.observations.get(check).map_or(1, |observation| symptom.measure(observation)),
-        after: after.observations.get(check).map(|observation| symptom.measure(observation)),
+/// Returns the experiments of a stage for the findings of one target.
+pub fn experiments(stage: Stage, model: &Model, findings: &[Finding]) -> Vec<Experiment> {
+    let is_candidate = |index: &usize| findings[*index].fix().is_some_and(|fix| fix.verification.is_harmless());
+    let candidates: Vec<usize> = (0..findings.len()).filter(is_candidate).collect();
+    let interact = |first: usize, second: usize| {
+        let workloads = findings[first].workload.zip(findings[second].workload);
+        workloads.is_some_and(|(one, other)| affects(model, one, other) || affects(model, other, one))
     };
-    let not_run = Observation::default();
-    let pairs = after.observations.iter().filter(|(check, _)| check.is_routine());
-    let regressions = pairs.filter_map(|(check, new)| {
-        Some(format!("{check}: {}", regression(before.observations.get(check).unwrap_or(&not_run), new)?))
-    });
-    let broken = after.start_failure.iter().map(|_| "the pods do not start".to_owned());
-    Verification {
-        comparisons: checks.iter().map(comparison).collect(),
-        regressions: broken.chain(regressions).collect(),
+    match stage {
+        Stage::Alone => {
+            let mut rounds: Vec<Vec<usize>> = Vec::new();
+            for index in candidates {
+                match rounds.iter_mut().find(|round| round.iter().all(|other| !interact(index, *other))) {
+                    Some(round) => round.push(index),
+                    None => rounds.push(vec![index]),
+                }
+            }
+            rounds.into_iter().map(|round| Experiment { judged: round.clone(), applied: round }).collect()
+        }
+        Stage::Together => {
+            // For a fix that interacts with no other, the first stage has already given the result.
+            let has_company = |index: &usize| candidates.iter().any(|other| other != index && interact(*index, *other));
+            let judged: Vec<usize> = candidates.iter().copied().filter(has_company).collect();
+            Vec::from_iter((!judged.is_empty()).then_some(Experiment { applied: candidates, judged }))
+        }
     }
 }
 
-fn regression(old: &Observation, new: &Observation) -> Option<String> {
-    // The length of an outage depends on how often a pod happens to be moved, so only a new outage counts.
-    let has_new_outage = old.requests > 0 && old.lost_to(CauseKind::Gap) == 0 && new.lost_to(CauseKind::Gap) > 0;
-    let other_losses = |observation: &Observation| observation.lost() - observation.lost_to(CauseKind::Gap);
-    // Losses are comparable only if requests were sent and pods were replaced both times.
-    let is_comparable = old.requests > 0 && !old.eviction_rejected;
-    let loses_more = is_comparable && other_losses(new) > old.lost() + old.lost() / 2 + LOSS_TOLERANCE;
-    if new.stall.is_some() && old.stall.is_none() {
-        Some("the rollout is stuck".to_owned())
-    } else if new.eviction_rejected && !old.eviction_rejected {
-        Some("the drain is blocked".to_owned())
-    } else if new.deadline_exceeded && !old.deadline_exceeded {
-        Some("the rollout exceeds its deadline".to_owned())
-    } else if has_new_outage || loses_more {
-        Some(format!("{} requests fail instead of {}", new.lost(), old.lost()))
-    } else {
-        None
+/// Whether a change to the workload `changed` can affect the workload `other`: they are the same, `other` depends on
+/// `changed`, or they share a Service or a budget.
+fn affects(model: &Model, changed: usize, other: usize) -> bool {
+    let (first, second) = (&model.workloads[changed], &model.workloads[other]);
+    changed == other
+        || second.dependencies.contains(&changed)
+        || first.services.iter().any(|service| second.services.contains(service))
+        || first.budgets.iter().any(|budget| second.budgets.contains(budget))
+}
+
+/// Returns the workloads that the fix of a finding can affect.
+fn affected(model: &Model, finding: &Finding) -> Vec<usize> {
+    let is_affected = |other: &usize| finding.workload.is_some_and(|changed| affects(model, changed, *other));
+    (0..model.workloads.len()).filter(is_affected).collect()
+}
+
+impl Experiment {
+    /// Returns the manifests with the fixes.
+    pub fn target(&self, model: &Model, findings: &[Finding]) -> Target {
+        apply(&model.target, self.applied.iter().filter_map(|index| findings[*index].fix()))
+    }
+
+    /// Returns the workloads to observe.
+    pub fn workloads(&self, model: &Model, findings: &[Finding]) -> BTreeSet<usize> {
+        self.judged.iter().flat_map(|index| affected(model, &findings[*index])).collect()
+    }
+
+    /// Returns the kind of cluster. A wrong spread constraint does its harm only if a node is tainted.
+    pub fn variant(&self, findings: &[Finding]) -> Variant {
+        match self.judged.iter().any(|index| findings[*index].rule == Rule::Spread) {
+            true => Variant::TaintedNode,
+            false => Variant::Usual,
+        }
+    }
+}
+
+/// The result of an [`Experiment`].
+pub struct Results<'a> {
+    pub stage: Stage,
+    /// The selected checks.
+    pub checks: &'a [Check],
+    /// The model and the behavior of each workload without fixes.
+    pub original: &'a Model,
+    pub before: &'a [Behavior],
+    /// The model with the fixes; `None` if they make an object invalid.
+    pub fixed: Option<&'a Model>,
+    /// The behavior of each workload with the fixes.
+    pub after: &'a [Behavior],
+}
+
+impl Results<'_> {
+    /// Records in the fix of a finding what the experiment showed.
+    pub fn judge(&self, finding: &mut Finding) {
+        let affected = affected(self.original, finding);
+        let (Some(index), Remedy::Fix(fix)) = (finding.workload, &mut finding.remedy) else { return };
+        let Some(fixed) = self.fixed else {
+            fix.verification.regressions = vec!["the manifests become invalid".to_owned()];
+            return;
+        };
+        let mut verification = Verification {
+            comparisons: comparison::symptoms(fix.symptom, &finding.checks, &self.before[index], &self.after[index]),
+            checks: self.after[index].observations.len(),
+            ..Verification::default()
+        };
+        let company = if self.stage == Stage::Together { " together with the other fixes" } else { "" };
+        for other in affected {
+            let (workload, after) = (&fixed.workloads[other], &self.after[other]);
+            let whose = if other == index { String::new() } else { format!("{}: ", workload.title) };
+            let regressions = comparison::regressions(&self.before[other], after);
+            verification.regressions.extend(regressions.iter().map(|text| format!("{whose}{text}{company}")));
+            let is_unfinished = |check: &&Check| {
+                after.start_failure.is_none() && check.applies(fixed, workload) && after.trials(**check).is_empty()
+            };
+            verification.unfinished.extend(self.checks.iter().filter(is_unfinished));
+        }
+        fix.verification = verification;
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use squall_referee::evidence::CauseKind;
+
     use super::*;
+    use crate::fixtures::{edited, model};
     use crate::observation::fixtures::{behavior, losing};
+    use crate::observation::{Observation, StartFailure};
+    use crate::rules;
+
+    /// Returns two unrelated workloads, each of which needs a second pod and a budget, and their behavior in a drain.
+    fn two_lone_workloads() -> (Model, Vec<Behavior>) {
+        let text = edited(&[["replicas: 3", "replicas: 1"]]);
+        let web = text.rsplit_once("---").unwrap().0;
+        let model = model(&format!("{web}---\n{}", web.replace("web", "cart")));
+        (model, drained(losing(CauseKind::Gap, 50)))
+    }
+
+    fn drained(observation: Observation) -> Vec<Behavior> {
+        vec![behavior([(Check::Drain, observation)]); 2]
+    }
+
+    /// Runs both stages. `simulate` returns the behaviors for the rules whose fixes are applied.
+    fn verified(simulate: fn(&[Rule]) -> Vec<Behavior>) -> Vec<(Rule, bool)> {
+        let (model, before) = two_lone_workloads();
+        let mut findings = rules::find(&model, &before);
+        for stage in [Stage::Alone, Stage::Together] {
+            for experiment in experiments(stage, &model, &findings) {
+                let applied: Vec<Rule> = experiment.applied.iter().map(|index| findings[*index].rule).collect();
+                let after = simulate(&applied);
+                let checks = &[Check::Drain];
+                let results =
+                    Results { stage, checks, original: &model, before: &before, fixed: Some(&model), after: &after };
+                experiment.judged.iter().for_each(|index| results.judge(&mut findings[*index]));
+            }
+        }
+        let own = findings.iter().filter(|finding| finding.workload == Some(0));
+        own.filter_map(|finding| Some((finding.rule, finding.fix()?.verification.is_verified()))).collect()
+    }
 
     #[test]
-    fn fix_is_verified_only_if_symptom_is_gone_and_nothing_regresses() {
-        let early = |lost| losing(CauseKind::EarlyEnd, lost);
-        let blocked = Observation { eviction_rejected: true, ..early(0) };
-        let before = behavior([(Check::Rollout, early(22)), (Check::Drain, early(4))]);
-        for (after, expected) in [
-            (behavior([(Check::Rollout, early(0)), (Check::Drain, early(0))]), true),
-            (behavior([(Check::Rollout, early(19))]), false),
-            (behavior([(Check::Drain, early(0))]), false),
-            (behavior([(Check::Rollout, early(0)), (Check::Drain, blocked)]), false),
-            (behavior([(Check::Rollout, early(0)), (Check::Drain, early(40))]), false),
-            (behavior([(Check::Rollout, losing(CauseKind::Gap, 3))]), false),
-        ] {
-            let verification = compare(Symptom::Lost(CauseKind::EarlyEnd), &[Check::Rollout], &before, &after);
-            assert_eq!(verification.is_verified(), expected, "{verification:?}");
-        }
+    fn unrelated_workloads_share_the_runs_of_single_fixes() {
+        let (model, before) = two_lone_workloads();
+        let findings = rules::find(&model, &before);
+        let sizes = |stage| {
+            let experiments = experiments(stage, &model, &findings);
+            experiments.iter().map(|experiment| experiment.applied.len()).collect::<Vec<_>>()
+        };
+        assert_eq!((sizes(Stage::Alone), sizes(Stage::Together)), (vec![2, 2], vec![4]));
+    }
+
+    #[test]
+    fn fixes_that_need_each_other_are_verified() {
+        let results = verified(|rules| {
+            let has_both = rules.contains(&Rule::Replicas) && rules.contains(&Rule::Budget);
+            drained(losing(CauseKind::Gap, if has_both { 0 } else { 50 }))
+        });
+        assert_eq!(results, [(Rule::Replicas, true), (Rule::Budget, true)]);
+    }
+
+    #[test]
+    fn fix_that_does_harm_alone_is_withheld_and_left_out() {
+        let results = verified(|rules| match rules.contains(&Rule::Replicas) {
+            true => {
+                let start_failure = Some(StartFailure::NoResponse(String::new()));
+                vec![Behavior { start_failure, ..Behavior::default() }; 2]
+            }
+            false => drained(losing(CauseKind::Gap, 0)),
+        });
+        assert_eq!(results, [(Rule::Replicas, false), (Rule::Budget, true)]);
+    }
+
+    #[test]
+    fn fixes_that_do_harm_together_are_withheld() {
+        let results = verified(|rules| {
+            let eviction_rejected = rules.contains(&Rule::Replicas) && rules.contains(&Rule::Budget);
+            drained(Observation { eviction_rejected, ..losing(CauseKind::Gap, 0) })
+        });
+        assert_eq!(results, [(Rule::Replicas, false), (Rule::Budget, false)]);
     }
 }

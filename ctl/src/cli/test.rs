@@ -49,9 +49,20 @@ pub struct TestArgs {
     /// Generate a squall.yaml project file for the manifests that are found, and exit
     #[arg(long, conflicts_with_all = ["explain", "export"])]
     pub init: bool,
-    /// Number of clusters to run in parallel [default: two per CPU, at most 8]
-    #[arg(long, value_parser = clap::value_parser!(u8).range(1..=16))]
+    /// Number of clusters to run in parallel [default: one per CPU; on real processes, four per CPU and at most 16]
+    ///
+    /// The result of a simulation does not depend on this number.
+    #[arg(long, value_parser = clap::value_parser!(u8).range(1..))]
     pub clusters: Option<u8>,
+    /// How to run the test clusters
+    #[arg(long, value_enum, default_value_t = TestBackend::Auto)]
+    pub backend: TestBackend,
+    /// Seed of the simulation
+    ///
+    /// The same manifests and the same seed give the same result. Checks that depend on the placement of pods also use
+    /// the next two seeds.
+    #[arg(long, default_value_t = 0)]
+    pub seed: u64,
 
     /// Namespace for Helm releases and for objects without a namespace [default: default]
     #[arg(short, long, help_heading = INPUT)]
@@ -116,6 +127,17 @@ pub struct TestArgs {
     /// Write all objects to a new file, with the verified fixes applied
     #[arg(long, alias = "mended", value_name = "FILE", help_heading = OUTPUT)]
     pub fixed: Option<PathBuf>,
+}
+
+/// How the test clusters run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum TestBackend {
+    /// Real processes for targets with real programs, and a simulation for all others
+    Auto,
+    /// Each cluster runs in one process on a virtual clock. Real programs cannot take part
+    Simulation,
+    /// Each cluster runs as separate processes in real time, which takes minutes
+    Processes,
 }
 
 /// The findings that cause exit code 1.

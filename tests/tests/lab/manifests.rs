@@ -142,7 +142,7 @@ async fn real_process_is_tested_and_its_log_is_shown_with_lost_requests() {
     let manifest = std::fs::read_to_string(format!("{examples}/web.yaml")).unwrap();
     let manifest = manifest.replace("process:./web", "shop/web:1").replace("metadata: {labels: {app: web}}", annotated);
     // The program ignores SIGTERM, so it is killed after the grace period.
-    let manifest = manifest.replace("      containers:", "      terminationGracePeriodSeconds: 5\n      containers:");
+    let manifest = manifest.replace("      containers:", "      terminationGracePeriodSeconds: 2\n      containers:");
     std::fs::write(dir.path().join("web.yaml"), manifest).unwrap();
     let output = Ctl::in_dir(dir.path()).unwrap().run("test web.yaml --only rollout --report out.html").await.unwrap();
     assert!(output.code == 1 && output.stdout.contains("new pods get requests before they listen"), "{output:?}");
@@ -152,6 +152,95 @@ async fn real_process_is_tested_and_its_log_is_shown_with_lost_requests() {
     );
     let page = std::fs::read_to_string(dir.path().join("out.html")).unwrap();
     assert!(page.contains("» client error: ") && page.contains("s  listening"));
+}
+
+#[tokio::test]
+async fn real_program_that_starts_slowly_survives_its_probes() {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
+    let source = include_str!("../../../examples/processes/server.rs");
+    assert!(source.contains("from_millis(300)"));
+    std::fs::write(dir.path().join("server.rs"), source.replace("from_millis(300)", "from_secs(4)")).unwrap();
+    let built = std::process::Command::new("rustc")
+        .args(["--edition=2024", "-o", "web", "server.rs"])
+        .current_dir(dir.path())
+        .status();
+    assert!(built.unwrap().success());
+    let probes = "readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 1}
+        livenessProbe: {tcpSocket: {port: 8080}, periodSeconds: 5}";
+    let manifest = include_str!("../../../examples/processes/web.yaml")
+        .replace("replicas: 3", "replicas: 1")
+        .replace("env: [{name: FIXED, value: \"\"}]", probes)
+        .replace("      containers:", "      terminationGracePeriodSeconds: 3\n      containers:");
+    std::fs::write(dir.path().join("web.yaml"), manifest).unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap();
+    let refused = ctl.run("test web.yaml --backend simulation").await.unwrap();
+    assert!(refused.code == 2 && refused.stderr.contains("--process-images off"), "{refused:?}");
+    let output = ctl.run("test web.yaml --only rollout").await.unwrap();
+    assert!(output.code == 0 && output.stdout.contains("METHOD  real processes"), "{output:?}");
+}
+
+/// A Deployment with one pod and none of the recommended settings, and its Service.
+const BARE: &str = "
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  replicas: 1
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers:
+      - {name: web, image: 'shop/web:1', ports: [{containerPort: 8080}]}
+---
+{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 8080}]}}
+";
+
+#[tokio::test]
+async fn output_does_not_depend_on_the_number_of_clusters() {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("web.yaml"), BARE.replace("replicas: 1", "replicas: 2")).unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap().with_env("TMPDIR", dir.path().to_str().unwrap());
+    let mut outputs = Vec::new();
+    for clusters in [1, 2, 7] {
+        let output = ctl.run(&format!("test web.yaml --only rollout,drain --clusters {clusters}")).await.unwrap();
+        assert!(output.code == 1 && output.stdout.contains("of 3 seeds"), "{output:?}");
+        let (without_elapsed_time, _) = output.stdout.rsplit_once(" (").unwrap();
+        outputs.push(format!("{}{without_elapsed_time}", output.stderr));
+    }
+    assert_eq!(outputs[0], outputs[1]);
+    assert_eq!(outputs[0], outputs[2]);
+}
+
+#[tokio::test]
+async fn only_pod_on_a_dead_node_is_down_for_the_whole_toleration() {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("web.yaml"), BARE).unwrap();
+    let output = Ctl::in_dir(dir.path()).unwrap().run("test web.yaml --only node-lost -o json").await.unwrap();
+    let report: Value = serde_json::from_str(&output.stdout).unwrap();
+    let outage = report["apps"][0]["rows"][0]["outageSeconds"].as_f64().unwrap();
+    assert!((340.0..375.0).contains(&outage), "{report:#}");
+}
+
+#[tokio::test]
+async fn fix_that_breaks_another_check_is_withheld() {
+    let _serial = SERIAL.lock().await;
+    let dir = tempfile::tempdir().unwrap();
+    // A second pod would survive the drain, but would use the quota that a rollout needs for its surge pod.
+    let quota = "{apiVersion: v1, kind: ResourceQuota, metadata: {name: pods}, spec: {hard: {pods: '2'}}}";
+    std::fs::write(dir.path().join("web.yaml"), format!("{BARE}---\n{quota}")).unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap();
+    let output = ctl.run("test web.yaml --only rollout,drain -o json --fixed fixed.yaml").await.unwrap();
+    let report: Value = serde_json::from_str(&output.stdout).unwrap();
+    let findings = report["findings"].as_array().unwrap();
+    let finding = findings.iter().find(|finding| finding["rule"] == "replicas").unwrap();
+    let decision = finding["decision"]["text"].as_str().unwrap_or_default();
+    assert!(finding["fix"].is_null() && decision.contains("rollout: the rollout is stuck"), "{report:#}");
+    let fixed = std::fs::read_to_string(dir.path().join("fixed.yaml")).unwrap();
+    assert!(fixed.contains("replicas: 1") && fixed.contains("preStop"), "{fixed}");
 }
 
 /// A workload that follows all recommendations. The first `@` is a placeholder for pod fields. The second `@` is a

@@ -4,7 +4,8 @@
 use std::path::Path;
 
 use anyhow::Context;
-use serde_json::Value;
+use futures_util::future::try_join_all;
+use serde_json::{Value, json};
 use squall_api::manifest;
 use squall_tests::Ctl;
 
@@ -72,8 +73,41 @@ async fn report(dir: &Path, text: &str, flags: &str) -> anyhow::Result<(i32, Val
     Ok((output.code, serde_json::from_str(&output.stdout).with_context(|| format!("{output:?}"))?))
 }
 
+/// A mistake in [`GOOD`], and what must be reported about it.
+struct Planted {
+    rule: String,
+    only: String,
+    severity: String,
+    remedy: String,
+    edits: Vec<[String; 2]>,
+}
+
+impl Planted {
+    fn all() -> anyhow::Result<Vec<Self>> {
+        let read = |entry: &Value| {
+            let [rule, only, severity, remedy] = ["rule", "only", "severity", "remedy"]
+                .map(|field| entry[field].as_str().unwrap_or_default().to_owned());
+            Ok(Self { rule, only, severity, remedy, edits: serde_json::from_value(entry["edits"].clone())? })
+        };
+        manifest::parse(PLANTED)
+            .map_err(anyhow::Error::msg)?
+            .as_array()
+            .context("expected a list")?
+            .iter()
+            .map(read)
+            .collect()
+    }
+
+    fn manifests(&self) -> String {
+        let text = self.edits.iter().fold(GOOD.to_owned(), |text, [from, to]| {
+            assert!(text.contains(from), "{}: {from}", self.rule);
+            text.replacen(from, to, 1)
+        });
+        if self.only == "back-end" { format!("{text}---\n{CACHE}") } else { text }
+    }
+}
+
 #[tokio::test]
-#[ignore = "takes minutes; ./check full runs it"]
 async fn each_planted_fault_is_found_with_its_remedy() {
     let _serial = SERIAL.lock().await;
     let dir = tempfile::tempdir().unwrap();
@@ -83,25 +117,60 @@ async fn each_planted_fault_is_found_with_its_remedy() {
         "{good:#}"
     );
     let mut mismatches = Vec::new();
-    for planted in manifest::parse(PLANTED).unwrap().as_array().unwrap() {
-        let [rule, only, severity, remedy] =
-            ["rule", "only", "severity", "remedy"].map(|field| planted[field].as_str().unwrap());
-        let mut text = GOOD.to_owned();
-        for edit in planted["edits"].as_array().unwrap() {
-            let [from, to] = [0, 1].map(|side| edit[side].as_str().unwrap());
-            assert!(text.contains(from), "{rule}: {from}");
-            text = text.replacen(from, to, 1);
-        }
-        if only == "back-end" {
-            text = format!("{text}---\n{CACHE}");
-        }
-        let (code, result) = report(dir.path(), &text, &format!("--only {only}")).await.unwrap();
-        let is_expected =
-            |finding: &Value| finding["rule"] == rule && finding["severity"] == severity && finding[remedy].is_object();
+    for planted in Planted::all().unwrap() {
+        let Planted { rule, only, severity, remedy, .. } = &planted;
+        let (code, result) = report(dir.path(), &planted.manifests(), &format!("--only {only}")).await.unwrap();
+        let is_expected = |finding: &Value| {
+            finding["rule"] == *rule && finding["severity"] == *severity && finding[remedy].is_object()
+        };
         if code != i32::from(severity == "error") || !result["findings"].as_array().unwrap().iter().any(is_expected) {
             mismatches
                 .push(format!("{rule}, {only}: exit code {code}, {}\n{}", result["sentence"], result["findings"]));
         }
     }
     assert!(mismatches.is_empty(), "{}", mismatches.join("\n"));
+}
+
+/// Returns the verdict, and the rule, cause and remedy of each error.
+async fn errors(text: &str, only: &str, backend: &str) -> anyhow::Result<Value> {
+    let dir = tempfile::tempdir()?;
+    let (_, result) = report(dir.path(), text, &format!("--only {only} --backend {backend}")).await?;
+    anyhow::ensure!(result["targets"][0]["backend"] == backend, "{result:#}");
+    let findings = result["findings"].as_array().into_iter().flatten();
+    let errors = findings.filter(|finding| finding["severity"] == "error");
+    let errors: Vec<Value> = errors.map(|error| json!([error["id"], error["fix"].is_object()])).collect();
+    Ok(json!({"verdict": result["verdict"], "errors": errors}))
+}
+
+/// Fails unless both backends report the same errors for each pair of manifests and check.
+async fn compare_backends(cases: &[(String, &str)]) -> anyhow::Result<()> {
+    // The process backend mostly waits, so the cases run side by side.
+    let real = try_join_all(cases.iter().map(|(text, only)| errors(text, only, "processes"))).await?;
+    for ((text, only), real) in cases.iter().zip(real) {
+        let simulated = errors(text, only, "simulation").await?;
+        anyhow::ensure!(simulated == real, "{only}: simulation: {simulated}, processes: {real}\n{text}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn both_backends_agree_on_a_sample_of_planted_faults() {
+    let _serial = SERIAL.lock().await;
+    let all = Planted::all().unwrap();
+    let quick = |rule: &str| {
+        let text = all.iter().find(|planted| planted.rule == rule).unwrap().manifests();
+        (text.replace("minReadySeconds: 10", "minReadySeconds: 0").replace("replicas: 3", "replicas: 1"), "rollout")
+    };
+    compare_backends(&["pre-stop", "selector"].map(quick)).await.unwrap();
+}
+
+#[tokio::test]
+#[ignore = "runs in real time for many minutes; ./check full runs it"]
+async fn both_backends_agree_on_all_planted_faults() {
+    let _serial = SERIAL.lock().await;
+    let all = Planted::all().unwrap();
+    let cases: Vec<(String, &str)> = all.iter().map(|planted| (planted.manifests(), planted.only.as_str())).collect();
+    for group in cases.chunks(5) {
+        compare_backends(group).await.unwrap();
+    }
 }

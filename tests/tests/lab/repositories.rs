@@ -153,8 +153,10 @@ async fn untestable_input_is_reported_without_starting_a_cluster() {
 async fn exported_scenario_runs() {
     let _serial = SERIAL.lock().await;
     let (_directory, ctl) = repository(&[("web.yaml", WEB)]);
-    ctl.succeed("test web.yaml --only undo --keep out").await.unwrap();
-    ctl.succeed("chaos run out/undo.yaml").await.unwrap();
+    let exported = ctl.succeed("test web.yaml --only undo --keep out").await.unwrap();
+    let command = "chaos run out/undo.yaml --timing k8s --backend simulation";
+    assert!(exported.stdout.contains(command), "{exported:?}");
+    ctl.succeed(command).await.unwrap();
 }
 
 #[tokio::test]
@@ -169,7 +171,7 @@ async fn sigterm_stops_the_run_and_cleans_up() {
         let entries = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
         entries.filter(|path| path.file_name().unwrap().to_string_lossy().starts_with("squall-test-")).collect()
     };
-    let cluster = runs(&temporary)[0].join("run-1/cluster");
+    let cluster = runs(&temporary).remove(0);
     send_signal(child.id(), Signal::TERM).unwrap();
     assert_eq!(child.wait().await.unwrap().code(), Some(1));
     wait_for_no_processes_in(&cluster).await.unwrap();

@@ -145,13 +145,13 @@ const NODE_DIES: CheckText = CheckText {
 };
 
 const NODE_LOST: CheckText = CheckText {
-    applies_to: "Deployments with their own toleration for a dead node, except singletons",
-    problem: "Pods on a dead node are replaced only when their toleration expires. A long toleration \
-        leaves the workload with fewer pods.",
+    applies_to: "workloads with users and a single pod, and Deployments with their own toleration for a dead node",
+    problem: "Pods on a dead node are replaced only when their toleration expires. Until then, \
+        the workload has fewer pods, and a workload with a single pod is down.",
     example: Rule::DeadNode,
     rules: &[Rule::DeadNode],
-    limits: "Tolerations from 31 to 300 seconds are not tested: they take too long to wait for, and do \
-        not exceed the default.",
+    limits: "The node returns if a pod is not replaced after the default toleration of 300 seconds, so a longer \
+        outage is cut short. On real processes, Squall skips most of the toleration and adds it to the outage.",
 };
 
 const ZONE: CheckText = CheckText {

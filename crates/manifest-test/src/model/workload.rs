@@ -340,6 +340,12 @@ impl Workload {
         (!self_terms.is_empty() || ports.any(|port| port.host_port != 0 || pod.host_network)).then_some(Exclusion::Node)
     }
 
+    /// Whether the workload runs a single pod in the whole cluster.
+    #[must_use]
+    pub fn has_one_pod(&self) -> bool {
+        self.kind != WorkloadKind::DaemonSet && self.replicas == 1
+    }
+
     /// Finds the toleration that keeps the pods on a dead node. Returns its index and its duration in seconds. A
     /// duration of `None` means forever.
     #[must_use]

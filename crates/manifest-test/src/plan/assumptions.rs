@@ -2,6 +2,7 @@
 
 use super::references::{AUTOMATIC, Reference, References, collect_references};
 use super::size::tested_replicas;
+use super::timing::{self, MAX_DELAY_SECONDS};
 use crate::model::{Model, PreStop, Workload};
 
 /// Returns the assumptions that the test makes about a target, one sentence each.
@@ -31,6 +32,10 @@ fn workload_assumptions(workload: &Workload) -> Vec<String> {
             "tested with {tested} of its {} pods, which is what fits the test cluster",
             workload.replicas
         ));
+    }
+    if timing::is_capped(workload) {
+        assumptions
+            .push(format!("its hooks, grace period and readiness delays are shortened to {MAX_DELAY_SECONDS} s"));
     }
     let affinity = pod.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
     let mut limits = workload.running_containers().flat_map(|container| container.resources.limits.keys());

@@ -1,5 +1,5 @@
-//! The simulated images of the workloads. Each workload has an image for its current version, and one for each version
-//! that a check rolls out.
+//! The simulated images of the workloads. Each workload has an image for its current version, and one for the version
+//! that the check rolls out.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,7 +8,6 @@ use serde_json::{Map, Value, json};
 use squall_api::duration;
 
 use super::Batch;
-use super::timing::{lab_seconds, lab_time};
 use crate::check::Check;
 use crate::model::{Model, Program, Shutdown, Workload, images};
 
@@ -21,7 +20,7 @@ pub const CURRENT: &str = "current";
 /// The assumed startup time of an app, in seconds.
 const START_SECONDS: u64 = 1;
 /// The assumed startup time of a new version without a readiness probe. If this were as short as the endpoint
-/// propagation delay, requests would be lost in some runs but not in others.
+/// propagation delay, requests would be lost with some seeds but not with others.
 const UNPROBED_START_SECONDS: u64 = 3;
 /// The startup time of the slow version, in seconds.
 pub const SLOW_START_SECONDS: u64 = 40;
@@ -41,7 +40,7 @@ pub fn for_check(workload: &Workload, check: Check) -> String {
 }
 
 /// Returns the entries of the image catalog.
-pub fn catalog(model: &Model, batch: &Batch, checks: &[Check]) -> Vec<Map<String, Value>> {
+pub fn catalog(model: &Model, batch: &Batch, check: Check) -> Vec<Map<String, Value>> {
     let mut entries = vec![json!({"name": SIDECAR}), json!({"name": TASK, "nature": "shell"})];
     // Add an entry for each `process:` image. The program policy has already allowed these programs, but the runtime
     // applies stricter rules to an image that has no catalog entry.
@@ -52,8 +51,7 @@ pub fn catalog(model: &Model, batch: &Batch, checks: &[Check]) -> Vec<Map<String
     );
     for workload in batch.workloads(model) {
         entries.push(entry(workload, None));
-        entries
-            .extend(checks.iter().filter(|check| **check != Check::NoImage).map(|check| entry(workload, Some(*check))));
+        entries.extend((check != Check::NoImage).then(|| entry(workload, Some(check))));
     }
     entries.into_iter().filter_map(|entry| entry.as_object().cloned()).collect()
 }
@@ -61,7 +59,7 @@ pub fn catalog(model: &Model, batch: &Batch, checks: &[Check]) -> Vec<Map<String
 /// Returns the entry for the version that a check rolls out, or for the current version.
 fn entry(workload: &Workload, check: Option<Check>) -> Value {
     let tag = check.map_or(CURRENT, Check::name);
-    let is_broken = matches!(check, Some(Check::NeverReady | Check::Crash | Check::Errors | Check::SlowStart));
+    let is_broken = check.is_some_and(Check::has_broken_version);
     // The user has no broken build of a real program, so a simulated one stands in for it.
     if let Some(program) = workload.program().filter(|_| !is_broken) {
         return json!({"name": name(workload, tag), "process": program});
@@ -78,9 +76,8 @@ fn entry(workload: &Workload, check: Option<Check>) -> Value {
     let assumed_shutdown = if workload.settings.delays_shutdown { Shutdown::Drain } else { Shutdown::Immediate };
     let mut entry = json!({
         "name": name(workload, tag),
-        "pullTime": duration::format(lab_seconds(PULL_SECONDS)),
-        "startTime": duration::format(lab_time(start)),
-        // The response time is not scaled by the speed of the test cluster.
+        "pullTime": duration::format(Duration::from_secs(PULL_SECONDS)),
+        "startTime": duration::format(start),
         "answerTime": duration::format(facts.answers_in.unwrap_or_default()),
         "answer": {"status": 200, "body": format!("This is {tag} running in pod {{pod}}\n")},
         "shutdown": facts.on_sigterm.unwrap_or(assumed_shutdown),
@@ -88,7 +85,7 @@ fn entry(workload: &Workload, check: Option<Check>) -> Value {
     });
     match check {
         Some(Check::Crash) => {
-            entry["exitAfter"] = duration::format(lab_seconds(CRASH_SECONDS)).into();
+            entry["exitAfter"] = duration::format(Duration::from_secs(CRASH_SECONDS)).into();
             entry["exitCode"] = 1.into();
         }
         Some(Check::Errors) => {

@@ -1,4 +1,4 @@
-//! Turns a model and some checks into a [`Scenario`] for the crash lab, which runs it on a test cluster. A scenario
+//! Turns a model and a check into a [`Scenario`] for the crash lab, which runs it on a test cluster. A scenario
 //! consists of arms: lists of steps that run in parallel.
 //!
 //! The user's objects are adapted before they are deployed:
@@ -27,12 +27,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use squall_lab::runner::Backend;
 use squall_lab::scenario::{Arm, ClusterConfig, Images, Scenario};
 
 pub use assumptions::assumptions;
 pub use pods::{WORKLOAD_ANNOTATION, has_impossible_request};
 pub use size::tested_replicas;
-pub use timing::real_time;
+pub use timing::skipped_toleration;
 
 use crate::check::Check;
 use crate::model::{Model, Workload};
@@ -42,9 +43,18 @@ pub const ZONES: [&str; 4] = ["zone-a", "zone-a", "zone-b", "zone-c"];
 /// The maximum number of observed workloads on one cluster. Their dependencies do not count.
 const BATCH_SIZE: usize = 12;
 /// The timeout of a whole scenario. Each step has its own timeout, so this is only a safety net.
-const SCENARIO_TIMEOUT: Duration = Duration::from_secs(60 * 60);
-/// How long the cluster may take to recover after the last check.
-const SETTLE_TIME: Duration = Duration::from_secs(20);
+const SCENARIO_TIMEOUT: Duration = Duration::from_secs(12 * 60 * 60);
+/// How long the cluster may take to recover after the check.
+const SETTLE_TIME: Duration = Duration::from_secs(15);
+/// The requests per second to each workload. Nodes drop an endpoint one second late, so a pod that exits too early
+/// loses several requests.
+const RATE: u32 = 10;
+/// The rate for a target with more than [`FEW_WORKLOADS`] workloads, where requests are most of the cost. The `rollout`
+/// check keeps the full rate, so that it cannot miss such a pod.
+const REDUCED_RATE: u32 = 4;
+const FEW_WORKLOADS: usize = 3;
+/// The total rate for a target with real programs, whose races may last only a fraction of a second.
+const PROGRAM_RATE: u32 = 100;
 
 /// Workloads of one target that share a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -67,11 +77,32 @@ pub enum Variant {
     TaintedNode,
 }
 
+/// The kind of cluster that runs a plan.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Setup {
+    /// How the cluster differs from the usual one.
+    pub variant: Variant,
+    /// Whether the cluster is simulated.
+    pub backend: Backend,
+}
+
+impl Default for Setup {
+    fn default() -> Self {
+        Self { variant: Variant::Usual, backend: Backend::Simulation }
+    }
+}
+
 /// A scenario, its files, and the meaning of its steps.
 #[derive(Debug, Clone)]
 pub struct Plan {
     /// The scenario. Its directory is not set.
     pub scenario: Scenario,
+    /// The check that the scenario runs.
+    pub check: Check,
+    /// The kind of cluster.
+    pub setup: Setup,
+    /// The number of requests per second to each observed workload.
+    pub rate: u32,
     /// The files that the scenario's commands use, by name.
     pub files: BTreeMap<String, String>,
     /// The arms of the observed workloads.
@@ -88,17 +119,15 @@ pub struct WorkloadArm {
     pub workload: usize,
     /// The index of the arm in the scenario.
     pub arm: usize,
-    /// The steps of each check that applies to the workload.
-    pub windows: Vec<Window>,
-    /// The number of steps before the first check.
+    /// The steps of the check; `None` if it does not apply to the workload.
+    pub window: Option<Window>,
+    /// The number of steps before the check.
     pub setup_steps: usize,
 }
 
-/// The range of steps in a [`WorkloadArm`] that belongs to one check. `start` and `end` are step indexes.
+/// The range of steps in a [`WorkloadArm`] that belongs to the check. `start` and `end` are step indexes.
 #[derive(Debug, Clone, Copy)]
 pub struct Window {
-    /// The check.
-    pub check: Check,
     /// The barrier step after which the check starts.
     pub start: usize,
     /// The last step, after the workload has recovered.
@@ -115,17 +144,21 @@ pub fn batches(model: &Model) -> Vec<Batch> {
 }
 
 impl Batch {
-    /// Returns the batch that observes the given workloads. Workloads that share a budget or a Service with them are
-    /// deployed too.
+    /// Returns the batch that observes the given workloads. Workloads that share a budget, a Service or a quota with
+    /// them are deployed too.
     #[must_use]
     pub fn of(model: &Model, observed: BTreeSet<usize>) -> Self {
         let related = observed.iter().map(|index| &model.workloads[*index]).flat_map(|workload| {
             let covered = workload.budgets.iter().flat_map(|budget| &model.budgets[*budget].workloads);
             let services = workload.entry.iter().flat_map(|entry| &model.services[entry.service].workloads);
-            workload.dependencies.iter().chain(covered).chain(services).take(BATCH_SIZE)
+            let namespace = &workload.object.namespace;
+            let with_quota = if model.quota_namespaces.contains(namespace) { model.workloads.len() } else { 0 };
+            let same_quota =
+                (0..with_quota).filter(move |index| model.workloads[*index].object.namespace == *namespace);
+            workload.dependencies.iter().chain(covered).chain(services).copied().chain(same_quota).take(BATCH_SIZE)
         });
         let deployed = match model.programs.is_empty() {
-            true => observed.iter().chain(related).copied().collect(),
+            true => observed.iter().copied().chain(related).collect(),
             false => (0..model.workloads.len()).collect(),
         };
         Self { observed, deployed }
@@ -144,11 +177,12 @@ impl Batch {
 }
 
 impl Plan {
-    /// Plans to deploy a batch and to run the checks on it, one after the other.
+    /// Plans to deploy a batch and to run a check on it.
     #[must_use]
-    pub fn new(model: &Model, batch: &Batch, checks: &[Check], variant: Variant) -> Self {
-        let deployment = objects::ClusterManifests::new(model, batch);
-        let script = steps::Script { model, batch, checks, variant, deployment: &deployment };
+    pub fn new(model: &Model, batch: &Batch, check: Check, setup: Setup) -> Self {
+        let deployment = objects::ClusterManifests::new(model, batch, check, setup.backend);
+        let rate = rate(model, check);
+        let script = steps::Script { model, batch, check, setup, rate, deployment: &deployment };
         let mut arms: Vec<Arm> = script.namespace_arms();
         let namespace_arms = arms.len();
         let mut workloads = Vec::new();
@@ -157,27 +191,40 @@ impl Plan {
             workloads.extend(batch.observed.contains(index).then_some(workload_arm));
             arms.push(arm);
         }
-        let describe = |text: fn(Check) -> &'static str| checks.iter().copied().map(text).collect::<Vec<_>>();
+        let single = ClusterConfig { apiservers: 1, controller_managers: 1, ..ClusterConfig::default() };
+        let control_plane = if check == Check::Failover { ClusterConfig::default() } else { single };
         let scenario = Scenario {
-            name: describe(Check::name).join("-"),
-            title: describe(Check::title).join("; "),
-            explain: describe(Check::description).join(" "),
+            name: check.name().to_owned(),
+            title: check.title().to_owned(),
+            explain: check.description().to_owned(),
             cluster: ClusterConfig {
                 links: false,
-                nodes: ZONES.len() + usize::from(variant == Variant::TaintedNode),
+                nodes: ZONES.len() + usize::from(setup.variant == Variant::TaintedNode),
                 late_services: true,
-                retry_backends: variant == Variant::Retries,
-                ..ClusterConfig::default()
+                retry_backends: setup.variant == Variant::Retries,
+                ..control_plane
             },
             limit: SCENARIO_TIMEOUT,
             settle: SETTLE_TIME,
             mutant: None,
             arms,
             faults_may_miss: false,
-            images: Some(Images::Inline(images::catalog(model, batch, checks))),
+            images: Some(Images::Inline(images::catalog(model, batch, check))),
             dir: PathBuf::new(),
         };
-        Self { scenario, files: deployment.files, workloads, namespace_arms }
+        Self { scenario, check, setup, rate, files: deployment.files, workloads, namespace_arms }
+    }
+}
+
+/// Returns the requests per second to each workload. No fix changes the rate, so runs with fixes are comparable.
+fn rate(model: &Model, check: Check) -> u32 {
+    let workloads = model.workloads.len();
+    if !model.programs.is_empty() {
+        (PROGRAM_RATE / u32::try_from(workloads.max(1)).unwrap_or(u32::MAX)).max(RATE)
+    } else if workloads <= FEW_WORKLOADS || check == Check::Rollout {
+        RATE
+    } else {
+        REDUCED_RATE
     }
 }
 

@@ -5,12 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use squall_api::core::v1::Volume;
 use squall_api::manifest;
+use squall_lab::runner::Backend;
 use squall_lab::scenario::WorkloadKind;
 
 use super::references::{AUTOMATIC, Reference, References, claim_spec, collect_references, with_keys_if_empty};
 use super::size::{self, tested_replicas};
-use super::{Batch, pods, timing};
-use crate::model::{Budget, Model, Object, Service, Workload, items, text};
+use super::{Batch, node_name, pods, timing};
+use crate::check::Check;
+use crate::model::{Budget, HOSTNAME_LABEL, Model, Object, Service, Workload, items, text};
 
 /// The file with the cluster-scoped objects.
 pub const CLUSTER_FILE: &str = "cluster.yaml";
@@ -43,9 +45,17 @@ pub fn workload_file(workload: &Workload) -> String {
 }
 
 impl ClusterManifests {
-    /// Returns the manifests of a batch.
-    pub fn new(model: &Model, batch: &Batch) -> Self {
-        let workloads: Vec<Value> = batch.workloads(model).map(|workload| adapted_workload(model, workload)).collect();
+    /// Returns the manifests of a batch for a check.
+    pub fn new(model: &Model, batch: &Batch, check: Check, backend: Backend) -> Self {
+        let adapted = |index: &usize| {
+            let workload = &model.workloads[*index];
+            let mut object = adapted_workload(model, workload);
+            if check == Check::NodeLost && batch.observed.contains(index) {
+                prepare_for_lost_node(&mut object["spec"]["template"]["spec"], workload, backend);
+            }
+            object
+        };
+        let workloads: Vec<Value> = batch.deployed.iter().map(adapted).collect();
         let mut objects = supporting_objects(model, batch, &workloads);
         let deploys_all = !model.programs.is_empty();
         let services: BTreeSet<usize> = match deploys_all {
@@ -187,6 +197,25 @@ fn adapted_workload(model: &Model, workload: &Workload) -> Value {
             json!({"maxSurge": scaled(limits.max_surge), "maxUnavailable": scaled(limits.max_unavailable)});
     }
     object
+}
+
+/// Steers a workload's only pod to the node that will fail, and shortens the toleration if it would take real time.
+fn prepare_for_lost_node(pod: &mut Value, workload: &Workload, backend: Backend) {
+    if workload.has_one_pod() {
+        let is_first_node = json!({"key": HOSTNAME_LABEL, "operator": "In", "values": [node_name(0)]});
+        pod["affinity"]["nodeAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"] =
+            json!([{"weight": 100, "preference": {"matchExpressions": [is_first_node]}}]);
+    }
+    if !timing::skipped_toleration(workload, backend).is_zero() {
+        let short = json!({
+            "key": "node.kubernetes.io/unreachable",
+            "operator": "Exists",
+            "effect": "NoExecute",
+            "tolerationSeconds": timing::SHORT_TOLERATION.as_secs(),
+        });
+        // The first toleration that matches a taint applies.
+        pod["tolerations"] = [short].into_iter().chain(items(pod, "/tolerations").cloned()).collect();
+    }
 }
 
 /// Returns a Service without the addresses, node ports and load balancer of the user's cluster.

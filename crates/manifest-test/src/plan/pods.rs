@@ -63,7 +63,7 @@ pub fn template(model: &Model, workload: &Workload) -> PodTemplateSpec {
     }
     if workload.program().is_none() {
         pod.security_context = None;
-        pod.termination_grace_period_seconds = Some(workload.grace_seconds().min(timing::MAX_GRACE_SECONDS));
+        pod.termination_grace_period_seconds = Some(workload.grace_seconds().min(timing::MAX_DELAY_SECONDS.into()));
     }
     template
 }

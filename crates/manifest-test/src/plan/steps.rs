@@ -2,13 +2,14 @@
 //!
 //! Steps are grouped into arms, which run in parallel. Each namespace has an arm that deploys its objects, and the
 //! first of these arms also injects the faults. Each workload has an arm that sends requests to the workload and rolls
-//! it out. All arms synchronize at a barrier before and after each check.
+//! it out. All arms synchronize at a barrier before and after the check.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde_json::json;
 use squall_lab::faults::{Fault, Kill, Victim};
+use squall_lab::runner::Backend;
 use squall_lab::scenario::{
     ALL_NODES, Apply, Arm, Await, Barrier, Condition, Count, Ctl, Drain, Exit, FaultStep, Healing, Load, Objects, Port,
     Rollout, StartLoad, Step, Trigger, WorkloadKind,
@@ -16,21 +17,22 @@ use squall_lab::scenario::{
 
 use super::objects::{CLUSTER_FILE, ClusterManifests, WEBHOOKS_FILE, namespace_file, workload_file};
 use super::size::{self, ADDED_REPLICAS, tested_replicas};
-use super::timing::{self, lab_seconds};
-use super::{Batch, Variant, Window, WorkloadArm, ZONES, images, node_name};
+use super::{Batch, Setup, Variant, Window, WorkloadArm, ZONES, images, node_name, timing};
 use crate::check::Check;
 use crate::model::{HOSTNAME_LABEL, Model, Strategy, Workload, ZONE_LABEL, is_zone_label};
 
-/// The total number of clients, which is divided among the workloads of a cluster. Each workload gets at least two.
-const CLIENTS: usize = 4;
-/// The base delay between two requests of a client. [`REQUEST_DELAY_PER_WORKLOAD`] is added for each workload in the
-/// cluster.
-const REQUEST_DELAY: Duration = Duration::from_millis(10);
-const REQUEST_DELAY_PER_WORKLOAD: Duration = Duration::from_millis(2);
 /// How long a Service may take to respond once its pods are ready.
-const LOAD_TIMEOUT: Duration = Duration::from_secs(15);
+const LOAD_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long to try a drain that a budget is known to block.
-const BLOCKED_DRAIN_TIMEOUT: Duration = Duration::from_secs(4);
+const BLOCKED_DRAIN_TIMEOUT: Duration = Duration::from_secs(6);
+/// How long requests continue after a workload has recovered. By then, every node has dropped the old endpoints.
+const AFTERMATH_SECONDS: u64 = 2;
+/// The time after which Kubernetes has certainly marked a dead node as not ready, in seconds.
+const DETECTION_SECONDS: u64 = 60;
+/// The longest time for which a check stops a node or a leader during a rollout, in seconds.
+const NODE_OUTAGE_SECONDS: u64 = 70;
+/// The fault of the check `node-lost`.
+const LOST_NODE: &str = "lost-node";
 /// The ResourceQuota of the check `quota`.
 const FULL_QUOTA: &str = "squall-test-full";
 
@@ -38,8 +40,10 @@ const FULL_QUOTA: &str = "squall-test-full";
 pub struct Script<'a> {
     pub model: &'a Model,
     pub batch: &'a Batch,
-    pub checks: &'a [Check],
-    pub variant: Variant,
+    pub check: Check,
+    pub setup: Setup,
+    /// The number of requests per second to each observed workload.
+    pub rate: u32,
     pub deployment: &'a ClusterManifests,
 }
 
@@ -55,19 +59,11 @@ impl Script<'_> {
                 apply(&namespace_file(namespace)),
                 barrier("all is deployed"),
             ]);
-            for check in self.checks {
-                steps.push(barrier(check.name()));
-                steps.extend(self.in_namespace(*check, namespace));
-                steps.extend(self.in_cluster(*check).into_iter().filter(|_| is_first));
-                steps.push(barrier_after(*check));
-                match check {
-                    Check::Webhook if is_first => {
-                        steps.push(ctl(&["delete", "--ignore-not-found", "-f", WEBHOOKS_FILE]));
-                    }
-                    Check::Quota => steps.push(ctl(&["delete", "quota", FULL_QUOTA])),
-                    _ => {}
-                }
-            }
+            steps.push(barrier(self.check.name()));
+            steps.extend(self.in_namespace(namespace));
+            steps.extend(self.in_cluster().into_iter().filter(|_| is_first));
+            steps.push(barrier_after(self.check));
+            steps.extend((is_first && self.check == Check::NodeLost).then(|| Step::heal(LOST_NODE)));
             // Workload names cannot contain a plus sign, so this name is unique.
             arm(format!("namespace+{namespace}"), namespace, steps)
         });
@@ -88,7 +84,7 @@ impl Script<'_> {
                 .concat())
         };
         let mut steps: Vec<Step> = ZONES.iter().enumerate().map(|(index, zone)| label(index, zone)).collect();
-        if self.variant == Variant::TaintedNode {
+        if self.setup.variant == Variant::TaintedNode {
             steps.push(label(ZONES.len(), ZONES[0]));
             steps.push(ctl(&[
                 "taint",
@@ -101,12 +97,16 @@ impl Script<'_> {
         steps
     }
 
-    /// Returns the steps of a check that run in each namespace.
-    fn in_namespace(&self, check: Check, namespace: &str) -> Vec<Step> {
+    fn observed(&self) -> impl Iterator<Item = &Workload> {
+        self.batch.observed.iter().map(|index| &self.model.workloads[*index])
+    }
+
+    /// Returns the steps of the check that run in each namespace.
+    fn in_namespace(&self, namespace: &str) -> Vec<Step> {
         let workloads = self.batch.workloads(self.model);
-        match check {
+        match self.check {
             Check::Drain => {
-                let is_blocked = workloads.clone().any(|workload| self.model.blocking_budget(workload).is_some());
+                let is_blocked = self.observed().all(|workload| self.model.blocking_budget(workload).is_some());
                 let longest = workloads.map(timing::rollout_timeout).max().unwrap_or_default();
                 drains(if is_blocked { BLOCKED_DRAIN_TIMEOUT } else { longest })
             }
@@ -120,26 +120,36 @@ impl Script<'_> {
                     "spec": {"hard": {"pods": pods.to_string()}},
                 });
                 let objects = Objects::One(quota.as_object().cloned().unwrap_or_default());
-                vec![Step::Apply(Apply { objects }), barrier_in_effect(check)]
+                vec![Step::Apply(Apply { objects }), barrier_in_effect(self.check)]
             }
             _ => Vec::new(),
         }
     }
 
-    /// Returns the steps of a check that run once for the whole cluster.
-    fn in_cluster(&self, check: Check) -> Vec<Step> {
+    /// Returns the steps of the check that run once for the whole cluster.
+    fn in_cluster(&self) -> Vec<Step> {
+        let check = self.check;
         match check {
             Check::Failover => vec![
                 kill("raft-leader", Victim::RaftLeader, 2, 20),
                 kill("controller-leader", Victim::ControllerLeader, 2, 20),
                 pause(3),
             ],
-            Check::NodeDies => vec![kill("dead-node", Victim::BusiestNode, 3, 70), pause(80)],
-            Check::NodeLost => vec![kill("lost-node", Victim::BusiestNode, 0, 140), pause(145)],
+            Check::NodeDies => {
+                vec![kill("dead-node", Victim::BusiestNode, 3, NODE_OUTAGE_SECONDS), pause(NODE_OUTAGE_SECONDS + 4)]
+            }
+            Check::NodeLost => {
+                let victim =
+                    if self.observed().any(Workload::has_one_pod) { Victim::Node(0) } else { Victim::BusiestNode };
+                let fault = Fault::Kill(Kill::of(victim));
+                let step =
+                    FaultStep { name: LOST_NODE.to_owned(), fault, trigger: Trigger::Now, healing: Healing::AtEnd };
+                vec![Step::Fault(Box::new(step))]
+            }
             Check::Zone => vec![
                 kill("zone-node-0", Victim::Node(0), 0, 65),
                 kill("zone-node-1", Victim::Node(1), 0, 65),
-                pause(75),
+                pause(66),
             ],
             Check::Webhook => vec![apply(WEBHOOKS_FILE), barrier_in_effect(check)],
             _ => Vec::new(),
@@ -153,52 +163,45 @@ impl Script<'_> {
         let started =
             Await { condition: rolled_out(workload, None), within: timeout, optional: false, fail_fast: true };
         let mut steps = vec![barrier("all is deployed"), Step::Await(started)];
-        steps.extend(self.load(workload));
-        let mut workload_arm =
-            WorkloadArm { workload: index, arm: position, windows: Vec::new(), setup_steps: steps.len() };
-        let is_dependency = self.batch.workloads(self.model).any(|other| other.dependencies.contains(&index));
-        for check in self.checks.iter().copied() {
-            let applies = check.applies(self.model, workload);
-            let start = steps.len();
-            steps.push(barrier(check.name()));
-            if applies {
-                steps.extend(workload_steps(check, workload));
-            } else if check == Check::BackEnd && is_dependency {
-                steps.extend([
-                    scale(workload, 0),
-                    barrier_in_effect(check),
-                    pause(60),
-                    scale(workload, tested_replicas(workload)),
-                ]);
-            }
-            steps.push(barrier_after(check));
-            steps.push(wait(rolled_out(workload, None), timeout));
-            // Let the last old pods terminate before the next check starts.
-            steps.push(Step::sleep(
-                timing::hook_time(workload.container()).map_or(Duration::ZERO, timing::lab_time) + lab_seconds(3),
-            ));
-            workload_arm.windows.extend(applies.then_some(Window { check, start, end: steps.len() - 1 }));
+        let is_observed = self.batch.observed.contains(&index);
+        steps.extend(self.load(workload).filter(|_| is_observed));
+        let check = self.check;
+        let applies = check.applies(self.model, workload);
+        let start = steps.len();
+        steps.push(barrier(check.name()));
+        if check == Check::BackEnd && !applies && self.observed().any(|other| other.dependencies.contains(&index)) {
+            let restore = scale(workload, tested_replicas(workload));
+            steps.extend([scale(workload, 0), barrier_in_effect(check), pause(60), restore]);
+        } else if applies && is_observed {
+            steps.extend(workload_steps(check, workload, self.setup.backend));
         }
+        steps.push(barrier_after(check));
+        // These checks have already waited for their result, and the cluster is not used again.
+        let is_decided = matches!(check, Check::Rollout | Check::Failover | Check::Webhook | Check::Quota);
+        if applies && is_observed {
+            steps.extend((!is_decided).then(|| wait(rolled_out(workload, None), timeout)));
+            steps.push(pause(AFTERMATH_SECONDS));
+        }
+        let window = applies.then_some(Window { start, end: steps.len() - 1 });
+        let workload_arm = WorkloadArm { workload: index, arm: position, window, setup_steps: start };
         (arm(workload.title.clone(), &workload.object.namespace, steps), workload_arm)
     }
 
     fn load(&self, workload: &Workload) -> Option<Step> {
         let entry = workload.entry.as_ref().filter(|entry| entry.container_port.is_some())?;
-        let count = self.batch.deployed.len();
         let load = Load {
-            service: self.model.services[entry.service].object.name.clone(),
             port: u16::try_from(entry.port.port).ok().map(Port::Number),
             host: entry.host.clone(),
             path: entry.path.clone(),
-            clients: (CLIENTS / count).max(2),
-            pause: REQUEST_DELAY + REQUEST_DELAY_PER_WORKLOAD.saturating_mul(u32::try_from(count).unwrap_or(u32::MAX)),
+            rate: Some(self.rate),
+            ..Load::new(&self.model.services[entry.service].object.name, 1)
         };
         Some(Step::Load(StartLoad { load, within: LOAD_TIMEOUT }))
     }
 }
 
 /// Returns the steps that a workload's arm runs during a check. The check must apply to the workload.
-fn workload_steps(check: Check, workload: &Workload) -> Vec<Step> {
+fn workload_steps(check: Check, workload: &Workload, backend: Backend) -> Vec<Step> {
     let kind = workload.object.kind.info().singular;
     let name = workload.object.name.as_str();
     let image = images::for_check(workload, check);
@@ -217,18 +220,23 @@ fn workload_steps(check: Check, workload: &Workload) -> Vec<Step> {
     let recorded = (workload.strategy == Strategy::Recreate).then(|| wait(created, first_pod_timeout));
     let then_undo =
         |steps: Vec<Step>| steps.into_iter().chain(recorded).chain([ctl(&["rollout", "undo", kind, name])]).collect();
+    let is_probed = workload.container().readiness_probe.is_some() || workload.container().startup_probe.is_some();
     let mut steps = match check {
         Check::Rollout => {
-            vec![roll, Step::Await(Await { condition: finished, within: timeout, optional: true, fail_fast: true })]
+            let within = timing::stuck_timeout(workload, backend);
+            vec![roll, Step::Await(Await { condition: finished, within, optional: true, fail_fast: true })]
         }
         Check::NodeDies if workload.strategy == Strategy::Manual => Vec::new(),
-        Check::Failover | Check::NodeDies => vec![roll, wait(finished, timeout)],
+        Check::Failover | Check::NodeDies => {
+            vec![roll, wait(finished, timeout + Duration::from_secs(NODE_OUTAGE_SECONDS))]
+        }
         Check::NeverReady | Check::Errors | Check::NoImage => then_undo(vec![roll, pause(20)]),
         Check::Crash => then_undo(vec![roll, pause(30)]),
         Check::SlowStart => then_undo(vec![
             roll,
-            wait(first_pod, first_pod_timeout + lab_seconds(images::SLOW_START_SECONDS)),
-            pause(30),
+            wait(first_pod, first_pod_timeout + Duration::from_secs(images::SLOW_START_SECONDS)),
+            // Without a probe, the pod counts as ready while it is still starting.
+            pause(if is_probed { AFTERMATH_SECONDS } else { 30 }),
         ]),
         Check::Undo => then_undo(vec![roll, pause(5)]),
         Check::Scale => {
@@ -240,7 +248,10 @@ fn workload_steps(check: Check, workload: &Workload) -> Vec<Step> {
                 scale(workload, replicas),
             ]
         }
-        Check::NodeLost => vec![pause(70), wait(rolled_out(workload, None), lab_seconds(60))],
+        Check::NodeLost => vec![
+            pause(DETECTION_SECONDS),
+            wait(rolled_out(workload, None), timing::replacement_timeout(workload, backend)),
+        ],
         Check::BackEnd => vec![barrier_in_effect(check), pause(60)],
         Check::Webhook | Check::Quota => {
             vec![barrier_in_effect(check), allow_failure(roll), wait(first_pod, first_pod_timeout)]
@@ -267,7 +278,7 @@ fn workload_steps(check: Check, workload: &Workload) -> Vec<Step> {
             .unwrap_or(0);
         let last = format!("{name}-{}", first.saturating_add(replicas - 1));
         steps.extend([
-            wait(rolled_out(workload, None), lab_seconds(50)),
+            wait(rolled_out(workload, None), Duration::from_secs(50)),
             ctl(&["delete", "pod", &last, "--ignore-not-found"]),
         ]);
     }
@@ -288,7 +299,7 @@ fn drains(within: Duration) -> Vec<Step> {
             barrier(&format!("{node} is back")),
         ]
     });
-    each.chain([drain(ALL_NODES, lab_seconds(20))]).collect()
+    each.chain([drain(ALL_NODES, Duration::from_secs(20))]).collect()
 }
 
 fn topology_keys(workload: &Workload) -> Vec<&str> {
@@ -343,9 +354,8 @@ fn barrier_after(check: Check) -> Step {
     barrier(&format!("{check} is over"))
 }
 
-/// Sleeps for the equivalent of `seconds` on a real cluster.
 fn pause(seconds: u64) -> Step {
-    Step::sleep(lab_seconds(seconds))
+    Step::sleep(Duration::from_secs(seconds))
 }
 
 fn wait(condition: Condition, within: Duration) -> Step {
@@ -356,13 +366,12 @@ fn rolled_out(workload: &Workload, image: Option<String>) -> Condition {
     Condition::RolledOut(Rollout { workload_kind: workload.kind, name: workload.object.name.clone(), image })
 }
 
-/// Kills a node or a leader after a delay, and restarts it after an outage. Both durations are in seconds on a real
-/// cluster.
+/// Kills a node or a leader after a delay, and restarts it after an outage.
 fn kill(name: &str, victim: Victim, delay_seconds: u64, outage_seconds: u64) -> Step {
     Step::Fault(Box::new(FaultStep {
         name: name.to_owned(),
         fault: Fault::Kill(Kill::of(victim)),
-        trigger: if delay_seconds == 0 { Trigger::Now } else { Trigger::After(lab_seconds(delay_seconds)) },
-        healing: Healing::After(lab_seconds(outage_seconds)),
+        trigger: if delay_seconds == 0 { Trigger::Now } else { Trigger::After(Duration::from_secs(delay_seconds)) },
+        healing: Healing::After(Duration::from_secs(outage_seconds)),
     }))
 }

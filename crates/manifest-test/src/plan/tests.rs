@@ -11,7 +11,7 @@ use crate::fixtures::{DATABASE, GOOD, edited, model, yaml};
 /// Returns the objects of the namespace `default`, after checking that they are valid.
 fn deployed(edits: &[[&str; 2]]) -> Vec<Value> {
     let user = model(&edited(edits));
-    let text = &Plan::new(&user, &batches(&user)[0], &[Check::Rollout], Variant::Usual).files["in-default.yaml"];
+    let text = &Plan::new(&user, &batches(&user)[0], Check::Rollout, Setup::default()).files["in-default.yaml"];
     model(text);
     manifest::documents(text).unwrap()
 }
@@ -24,9 +24,9 @@ fn pod(edits: &[[&str; 2]]) -> Value {
 fn scenario_of_every_check_round_trips() {
     let model =
         model(&edited(&[["+", DATABASE], ["image: shop/web:1", "image: '${IMAGE}'\n        args: ['db:5432']"]]));
-    let singles = Check::ALL.iter().map(std::slice::from_ref);
-    for checks in singles.chain([Check::ALL]) {
-        let plan = Plan::new(&model, &batches(&model)[0], checks, Variant::TaintedNode);
+    for check in Check::ALL {
+        let setup = Setup { variant: Variant::TaintedNode, ..Setup::default() };
+        let plan = Plan::new(&model, &batches(&model)[0], *check, setup);
         let text = plan.scenario.to_yaml();
         let read =
             Scenario::read(&text, "scenario.yaml", Path::new(".")).unwrap_or_else(|error| panic!("{error}\n{text}"));
@@ -46,6 +46,28 @@ fn container_listens_wherever_services_and_probes_point() {
         yaml("[{containerPort: 3000, protocol: TCP}, {containerPort: 8080, protocol: TCP}]")
     );
     assert_eq!(container.get("command"), None);
+}
+
+#[test]
+fn delays_are_kept_unless_they_are_absurd() {
+    for (declared, tested, notes) in [("120", "120", 0), ("86400", "600", 1)] {
+        let edits = [
+            ["seconds: 5}}}", &format!("seconds: {declared}}}}}}}")],
+            ["      containers:", "      terminationGracePeriodSeconds: 86400\n      containers:"],
+        ];
+        assert_eq!(pod(&edits)["containers"][0]["lifecycle"]["preStop"]["exec"]["command"][1], tested);
+        assert_eq!(assumptions(&model(&edited(&edits))).len(), notes);
+    }
+}
+
+#[test]
+fn toleration_is_shortened_only_in_real_time() {
+    let user = model(&edited(&[["replicas: 3", "replicas: 1"]]));
+    for (backend, skipped) in [(Backend::Simulation, 0), (Backend::Processes, 295)] {
+        let plan = Plan::new(&user, &batches(&user)[0], Check::NodeLost, Setup { backend, ..Setup::default() });
+        assert_eq!(plan.files["in-default.yaml"].contains("tolerationSeconds"), skipped > 0);
+        assert_eq!(skipped_toleration(&user.workloads[0], backend).as_secs(), skipped);
+    }
 }
 
 #[test]

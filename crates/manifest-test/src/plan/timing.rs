@@ -1,70 +1,69 @@
 //! Derives the timeouts of a workload's steps from the workload's settings, so that a slow rollout is not mistaken for
-//! a stuck one.
-//!
-//! The test cluster runs ten times faster than a real cluster. Names with `lab` refer to time on the test cluster.
+//! a stuck one. A step ends as soon as its condition holds, so a generous timeout costs nothing in a healthy run.
 
 use std::time::Duration;
 
 use squall_api::core::v1::{Container, Probe};
+use squall_lab::runner::Backend;
 
-use super::size::tested_replicas;
+use super::size::{ADDED_REPLICAS, tested_replicas};
 use crate::model::{PreStop, Shutdown, Workload};
 
-/// The speed of the test cluster relative to a real cluster.
-const SPEED: u32 = 10;
-/// The longest `preStop` sleep of a simulated container. A longer sleep would change nothing, because every node has
-/// dropped the endpoint by then.
-pub const MAX_HOOK: Duration = Duration::from_secs(10);
+/// The longest hook, grace period, readiness delay, readiness period and `minReadySeconds` of a simulated pod, in
+/// seconds. Every simulated second costs CPU, so an absurd value must not be waited for.
+pub const MAX_DELAY_SECONDS: i32 = 600;
+/// [`MAX_DELAY_SECONDS`] as a duration.
+pub const MAX_DELAY: Duration = Duration::from_secs(MAX_DELAY_SECONDS.unsigned_abs() as u64);
+/// The toleration of a dead node that replaces a longer one when the cluster runs in real time.
+pub const SHORT_TOLERATION: Duration = Duration::from_secs(5);
+/// How long Kubernetes leaves a pod on a dead node by default.
+const DEFAULT_TOLERATION: Duration = Duration::from_secs(300);
+/// Kubernetes' default progress deadline.
+const DEFAULT_DEADLINE: Duration = Duration::from_secs(600);
 /// How long a `preStop` hook is assumed to take if its duration is unknown.
 const ASSUMED_HOOK: Duration = Duration::from_secs(5);
-/// The longest grace period of a simulated pod, in seconds.
-pub const MAX_GRACE_SECONDS: i64 = 30;
-/// The longest readiness delay, readiness period and `minReadySeconds` of a simulated pod, in seconds.
-const MAX_WAIT_SECONDS: i32 = 30;
-/// Kubernetes' default progress deadline, in seconds.
-const DEFAULT_DEADLINE_SECONDS: i32 = 600;
 /// The time for scheduling a pod, pulling its images and starting it.
 const POD_OVERHEAD: Duration = Duration::from_secs(10);
-/// The margin that is added to every timeout, in test cluster time. It allows for a busy machine and for the start of a
-/// real program.
-const MARGIN: Duration = Duration::from_secs(20);
-/// The maximum timeout of a step, in test cluster time.
-const MAX_TIMEOUT: Duration = Duration::from_secs(10 * 60);
+/// The margin of a rollout's timeout. It allows for restart delays, and for the start of a real program.
+const MARGIN: Duration = Duration::from_secs(90);
+/// The margin of a timeout that is expected to expire.
+const SHORT_MARGIN: Duration = Duration::from_secs(20);
+/// The maximum timeout of a step.
+const MAX_TIMEOUT: Duration = Duration::from_secs(3 * 60 * 60);
 
-/// Converts a time on a real cluster to the time on the test cluster.
-pub fn lab_time(real: Duration) -> Duration {
-    Duration::from_millis(u64::try_from((real / SPEED).as_millis()).unwrap_or(u64::MAX).max(1))
-}
-
-/// Converts a time on the test cluster to the time on a real cluster.
-#[must_use]
-pub fn real_time(lab: Duration) -> Duration {
-    lab.saturating_mul(SPEED)
-}
-
-/// Converts seconds on a real cluster to the time on the test cluster.
-pub fn lab_seconds(real: u64) -> Duration {
-    lab_time(Duration::from_secs(real))
-}
-
-/// Caps a delay whose only effect is to slow a rollout, such as `minReadySeconds`. The delay is not capped for a real
-/// program, or for a workload whose progress deadline is shorter than the default.
+/// Limits a delay of a simulated pod, such as `minReadySeconds`, to [`MAX_DELAY_SECONDS`].
 pub fn capped_delay(workload: &Workload, seconds: i32) -> i32 {
-    let is_tight = workload.progress_deadline_seconds.is_some_and(|deadline| deadline < DEFAULT_DEADLINE_SECONDS);
-    if is_tight || workload.program().is_some() { seconds } else { seconds.min(MAX_WAIT_SECONDS) }
+    if workload.program().is_some() { seconds } else { seconds.min(MAX_DELAY_SECONDS) }
+}
+
+/// Whether the test shortens a delay that the workload would really wait for.
+pub fn is_capped(workload: &Workload) -> bool {
+    let has_long_delay = workload.running_containers().any(|container| {
+        let mut probes = container.readiness_probe.iter();
+        probes.any(|probe| probe.initial_delay_seconds.max(probe.period_seconds) > MAX_DELAY_SECONDS)
+            || declared_hook_time(container).is_some_and(|time| time > MAX_DELAY)
+    });
+    let uses_long_grace =
+        workload.facts.on_sigterm == Some(Shutdown::Ignore) && seconds(workload.grace_seconds()) > MAX_DELAY;
+    workload.program().is_none()
+        && (has_long_delay || uses_long_grace || workload.min_ready_seconds > MAX_DELAY_SECONDS)
 }
 
 /// Returns how long the simulated `preStop` hook of a container sleeps; `None` if it has no hook.
 pub fn hook_time(container: &Container) -> Option<Duration> {
+    declared_hook_time(container).map(|time| time.min(MAX_DELAY))
+}
+
+fn declared_hook_time(container: &Container) -> Option<Duration> {
     match PreStop::of(container) {
         PreStop::None => None,
-        PreStop::Sleep { time, .. } | PreStop::Brief { sleeps: time } => Some(time.min(MAX_HOOK)),
-        PreStop::Opaque { sleeps } => Some(sleeps.clamp(ASSUMED_HOOK, MAX_HOOK)),
+        PreStop::Sleep { time, .. } | PreStop::Brief { sleeps: time } => Some(time),
+        PreStop::Opaque { sleeps } => Some(sleeps.max(ASSUMED_HOOK)),
     }
 }
 
-/// Returns how long one pod takes from its creation until it is ready, on the test cluster.
-pub fn start_time(workload: &Workload) -> Duration {
+/// Returns how long one pod takes from its creation until it is available.
+fn start_time(workload: &Workload) -> Duration {
     let probe_time = |probe: &Probe, shorten: &dyn Fn(i32) -> i32| {
         let periods = i64::from(shorten(probe.period_seconds)) * i64::from(probe.success_threshold.max(1));
         seconds(i64::from(shorten(probe.initial_delay_seconds)) + periods)
@@ -76,28 +75,68 @@ pub fn start_time(workload: &Workload) -> Duration {
         startup.unwrap_or_default().saturating_add(readiness.unwrap_or_default())
     };
     let probes = workload.running_containers().map(container_time).max().unwrap_or_default();
-    lab_time(probes.saturating_add(workload.facts.starts_in.unwrap_or_default()).saturating_add(POD_OVERHEAD))
+    probes.saturating_add(workload.facts.starts_in.unwrap_or_default()).saturating_add(POD_OVERHEAD)
 }
 
-/// Returns how long one pod takes to terminate, on the test cluster.
-pub fn stop_time(workload: &Workload) -> Duration {
-    lab_time(match workload.facts.on_sigterm {
-        _ if workload.program().is_some() => seconds(workload.grace_seconds()),
-        Some(Shutdown::Ignore) => seconds(MAX_GRACE_SECONDS),
-        _ => MAX_HOOK,
-    })
+/// Returns how long one pod may take to terminate.
+fn stop_time(workload: &Workload) -> Duration {
+    let grace = seconds(workload.grace_seconds());
+    match workload.facts.on_sigterm {
+        _ if workload.program().is_some() => grace,
+        Some(Shutdown::Ignore) => grace.min(MAX_DELAY),
+        _ => workload.running_containers().filter_map(hook_time).sum::<Duration>().min(grace) + POD_OVERHEAD,
+    }
 }
 
-/// Returns how long to wait until all pods of a workload have been replaced, one at a time.
+fn min_ready_time(workload: &Workload) -> Duration {
+    seconds(capped_delay(workload, workload.min_ready_seconds).into())
+}
+
+/// Returns how long to wait until all pods of a workload have been replaced, one at a time. This includes the pods that
+/// a check may add.
 pub fn rollout_timeout(workload: &Workload) -> Duration {
-    let min_ready = lab_time(seconds(capped_delay(workload, workload.min_ready_seconds).into()));
-    let one_pod = start_time(workload).saturating_add(stop_time(workload)).saturating_add(min_ready);
-    one_pod.saturating_mul(tested_replicas(workload).unsigned_abs()).saturating_add(MARGIN).min(MAX_TIMEOUT)
+    let one_pod = start_time(workload).saturating_add(stop_time(workload)).saturating_add(min_ready_time(workload));
+    let pods = tested_replicas(workload).saturating_add(ADDED_REPLICAS).unsigned_abs();
+    one_pod.saturating_mul(pods).saturating_add(MARGIN).min(MAX_TIMEOUT)
+}
+
+/// Returns the time after which a rollout without faults counts as stuck. A simulation can afford to wait for
+/// Kubernetes' default progress deadline.
+pub fn stuck_timeout(workload: &Workload, backend: Backend) -> Duration {
+    match backend {
+        Backend::Simulation => rollout_timeout(workload).max(DEFAULT_DEADLINE),
+        Backend::Processes => rollout_timeout(workload),
+    }
 }
 
 /// Returns the timeout for the first new pod, in checks where timing out is the expected result.
 pub fn first_pod_timeout(workload: &Workload) -> Duration {
-    start_time(workload).saturating_add(stop_time(workload)).saturating_add(MARGIN / 4).min(MAX_TIMEOUT)
+    start_time(workload).saturating_add(stop_time(workload)).saturating_add(SHORT_MARGIN).min(MAX_TIMEOUT)
+}
+
+/// Returns how long to wait for the replacement of a pod whose node is marked as not ready. A toleration that is longer
+/// than Kubernetes' default is not waited for.
+pub fn replacement_timeout(workload: &Workload, backend: Backend) -> Duration {
+    let waited = match backend {
+        Backend::Simulation => toleration(workload).min(DEFAULT_TOLERATION),
+        Backend::Processes => SHORT_TOLERATION,
+    };
+    waited + first_pod_timeout(workload) + min_ready_time(workload)
+}
+
+/// Returns the part of a pod's toleration of a dead node that the test cluster skips. It is zero in a simulation, and
+/// for a toleration that is not waited for anyway.
+#[must_use]
+pub fn skipped_toleration(workload: &Workload, backend: Backend) -> Duration {
+    let toleration = toleration(workload);
+    match backend {
+        Backend::Processes if toleration <= DEFAULT_TOLERATION => toleration.saturating_sub(SHORT_TOLERATION),
+        Backend::Processes | Backend::Simulation => Duration::ZERO,
+    }
+}
+
+fn toleration(workload: &Workload) -> Duration {
+    workload.dead_node_toleration().map_or(DEFAULT_TOLERATION, |(_, count)| count.map_or(Duration::MAX, seconds))
 }
 
 fn seconds(count: i64) -> Duration {

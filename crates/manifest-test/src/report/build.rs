@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use squall_lab::runner::Backend;
 use squall_lab::scenario::WorkloadKind;
 
 use super::expressions::Expressions;
@@ -23,6 +24,8 @@ use crate::target::{Document, Skipped, TargetKind};
 
 /// The kinds that affect traffic or admission on a real cluster, but have no effect on the test cluster.
 const UNENFORCED_KINDS: [&str; 3] = ["MutatingAdmissionPolicy", "NetworkPolicy", "ValidatingAdmissionPolicy"];
+/// The number of successful comparisons that the description of a verification lists.
+const MAX_COMPARISONS: usize = 2;
 
 impl Report {
     /// Builds the report of a test. `skipped` lists the inputs that could not be loaded.
@@ -30,6 +33,8 @@ impl Report {
     pub fn new(outcome: &Outcome, skipped: &[Skipped], repository: &Repository) -> Self {
         let mut report = Self {
             seconds: outcome.duration.as_secs_f64(),
+            method: describe_method(outcome),
+            seed: outcome.seed,
             warnings: all_visible(&outcome.warnings),
             ..Self::default()
         };
@@ -41,7 +46,11 @@ impl Report {
             let prefixed = |texts: Vec<String>| {
                 texts.into_iter().map(|text| visible(&format!("{prefix}{text}"))).collect::<Vec<_>>()
             };
-            report.targets.push(TargetReport { name: visible(&model.target.name), about: describe_target(model) });
+            report.targets.push(TargetReport {
+                name: visible(&model.target.name),
+                about: describe_target(model),
+                backend: target.backend,
+            });
             report.workloads.extend((0..model.workloads.len()).filter_map(|index| workload_report(target, index)));
             skipped.extend(
                 model.skipped.iter().cloned().chain(unfinished(target)).map(|skipped| skipped_report(&skipped)),
@@ -114,6 +123,21 @@ impl Report {
 
 fn all_visible(texts: &[String]) -> Vec<String> {
     texts.iter().map(|text| visible(&text.split_whitespace().collect::<Vec<_>>().join(" "))).collect()
+}
+
+fn describe_method(outcome: &Outcome) -> Vec<String> {
+    let ran = |target: &&TargetOutcome| {
+        target.behaviors.iter().any(|behavior| behavior.start_failure.is_some() || !behavior.observations.is_empty())
+    };
+    let sentences = outcome.targets.iter().filter(ran).map(|target| {
+        let cluster = match target.backend {
+            Backend::Simulation => format!("simulation with seed {}", outcome.seed),
+            Backend::Processes => "real processes in real time".to_owned(),
+        };
+        let exception = if target.model.programs.is_empty() { "" } else { ", except for your programs" };
+        format!("{cluster}, at Kubernetes' timings; containers are simulated{exception}")
+    });
+    sentences.collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 fn skipped_report(skipped: &Skipped) -> SkippedReport {
@@ -215,8 +239,11 @@ fn workload_report(target: &TargetOutcome, index: usize) -> Option<WorkloadRepor
     let bad: BTreeSet<Check> = errors.flat_map(|finding| finding.checks.iter().copied()).collect();
     // Omit the rows of an unreachable workload. They would show no lost requests, which would be misleading.
     let observations = target.behaviors[index].observations.iter().filter(|_| failure.is_none());
-    let rows: Vec<Row> =
-        observations.map(|(check, observation)| row(*check, observation, bad.contains(check))).collect();
+    let rows: Vec<Row> = observations
+        .map(|(check, observation)| {
+            row(*check, observation, target.behaviors[index].trials(*check), bad.contains(check))
+        })
+        .collect();
     (failure.is_some() || !rows.is_empty()).then(|| WorkloadReport {
         title: visible(&workload.title),
         target: visible(&model.target.name),
@@ -244,7 +271,7 @@ fn describe_workload(model: &Model, workload: &Workload) -> String {
     }
 }
 
-fn row(check: Check, observation: &Observation, is_bad: bool) -> Row {
+fn row(check: Check, observation: &Observation, trials: &[Observation], is_bad: bool) -> Row {
     let why = match (&observation.stall, observation.causes.first()) {
         _ if check == Check::Autoscaler && observation.shrunk > 0 => {
             format!("{} were removed", summary::count(observation.shrunk, "pod"))
@@ -266,6 +293,10 @@ fn row(check: Check, observation: &Observation, is_bad: bool) -> Row {
         title: check.title(),
         requests: observation.requests,
         lost: observation.lost(),
+        rate: observation.rate,
+        outage_seconds: observation.outage.as_secs_f64(),
+        seeds: trials.len(),
+        failed_seeds: trials.iter().filter(|trial| trial.has_failure()).count(),
         why: visible(&why),
         is_bad,
         evidence: observation.evidence.clone(),
@@ -283,11 +314,11 @@ fn finding_report(model: &Model, finding: &Finding, repository: &Repository) -> 
     let decision = match (&finding.remedy, finding.fix()) {
         (Remedy::Decision { text, changes }, _) => Some(DecisionReport { text: visible(text), yaml: yaml(changes) }),
         (_, Some(fix)) if verified.is_none() => {
-            let text = format!(
-                "{} Squall tried that, but could not verify it ({}).",
-                finding.rule.remedy(),
-                describe_verification(fix)
-            );
+            let result = match fix.verification.regressions.as_slice() {
+                [] => format!("could not verify it ({})", describe_verification(fix)),
+                regressions => format!("it makes something else worse ({})", visible(&regressions.join("; "))),
+            };
+            let text = format!("{} Squall tried that, but {result}.", finding.rule.remedy());
             Some(DecisionReport { text, yaml: String::new() })
         }
         _ => None,
@@ -329,7 +360,10 @@ fn finding_report(model: &Model, finding: &Finding, repository: &Repository) -> 
 }
 
 fn describe_verification(fix: &Fix) -> String {
-    let comparisons = fix.verification.comparisons.iter().map(|comparison| {
+    let verification = &fix.verification;
+    let all = verification.comparisons.iter().enumerate();
+    let listed = all.filter(|(index, comparison)| *index < MAX_COMPARISONS || comparison.after != Some(0));
+    let comparisons = listed.map(|(_, comparison)| {
         let (before, gone) = match fix.symptom {
             Symptom::Lost(_) | Symptom::AnyLost | Symptom::Shrunk => (comparison.before.to_string(), "0"),
             Symptom::Stall | Symptom::EvictionRejected => ("stuck".to_owned(), "done"),
@@ -347,12 +381,16 @@ fn describe_verification(fix: &Fix) -> String {
         };
         format!("{} {before} → {after}", comparison.check)
     });
-    let parts: Vec<String> = comparisons.chain(fix.verification.regressions.clone()).collect();
+    let mut parts: Vec<String> = comparisons.chain(verification.regressions.iter().map(|text| visible(text))).collect();
+    parts.extend(verification.unfinished.iter().map(|check| format!("{check} did not finish")));
+    if verification.is_verified() && verification.checks > 0 {
+        parts.push(format!("nothing worse in {}", summary::count(verification.checks, "check")));
+    }
     if parts.is_empty() { "no check could be repeated".to_owned() } else { parts.join(", ") }
 }
 
 fn effect_of_retries(behavior: &Behavior) -> Option<String> {
-    let without = behavior.observations.get(&Check::NodeDies)?.lost();
+    let without = behavior.trials(Check::NodeDies).first()?.lost();
     let with = behavior.with_retries.get(&Check::NodeDies)?.lost();
     (with < without).then(|| format!("{without} → {with}"))
 }

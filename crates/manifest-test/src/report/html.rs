@@ -38,10 +38,10 @@ fn workload_section(workload: &WorkloadReport) -> Markup {
         @if let Some(failure) = &workload.failure { p.no { "It never works: " (failure) } }
         @if !workload.rows.is_empty() {
             table {
-                thead { tr { th { "check" } th { "lost" } th { "of" } th { "why" } th { "evidence" } } }
+                thead { tr { th { "check" } th { "failed" } th { "why" } th { "evidence" } } }
                 tbody {
                     @for row in &workload.rows {
-                        tr { td { (row.title) } td { (row.lost) } td { (row.requests) } td { (row.why) } td { (evidence(row)) } }
+                        tr { td { (row.title) } td { (row.impact()) } td { (row.why) } td { (evidence(row)) } }
                     }
                 }
             }
@@ -54,6 +54,7 @@ fn evidence(row: &Row) -> Markup {
     let [first, last] = evidence.revisions;
     html! {
         a href=(format!("#run-{}", evidence.run)) { "run " (evidence.run) }
+        @if let Some(seed) = evidence.seed { ", seed " (seed) }
         (format!(", {:.1} to {:.1} s, revisions {first} to {last}", evidence.from.as_secs_f64(), evidence.to.as_secs_f64()))
         @for cause in &row.causes {
             br; (cause.lost) " by " (cause.first) " (" (cause.error) ")"

@@ -13,6 +13,7 @@ use super::{FindingReport, Report, Verdict};
 pub fn junit(report: &Report) -> String {
     let mut suite = TestSuite::new("squall test");
     suite.set_time(Duration::try_from_secs_f64(report.seconds).unwrap_or_default());
+    suite.add_properties(report.method.iter().map(|method| ("method", method.as_str())));
     let class = |target: &str, title: &str| {
         if report.targets.len() > 1 { format!("{target}: {title}") } else { title.to_owned() }
     };
@@ -26,7 +27,9 @@ pub fn junit(report: &Report) -> String {
         for row in &workload.rows {
             let findings: Vec<&FindingReport> =
                 workload_findings.iter().copied().filter(|finding| finding.checks.contains(&row.check)).collect();
-            suite.add_test_case(findings_case(&class, row.title, &findings));
+            let mut case = findings_case(&class, row.title, &findings);
+            case.add_properties((row.requests > 0).then(|| ("failed".to_owned(), row.impact())));
+            suite.add_test_case(case);
         }
         // Findings from static analysis belong to no check.
         let others: Vec<&FindingReport> = workload_findings

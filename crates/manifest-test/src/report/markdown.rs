@@ -48,13 +48,11 @@ fn finding_blocks(finding: &FindingReport) -> Vec<String> {
 }
 
 fn workload_blocks(workload: &WorkloadReport) -> [String; 2] {
-    let rows = workload
-        .rows
-        .iter()
-        .map(|row| format!("| {} | {} | {} | {} |\n", row.title, row.lost, row.requests, escaped(&row.why)));
+    let rows =
+        workload.rows.iter().map(|row| format!("| {} | {} | {} |\n", row.title, row.impact(), escaped(&row.why)));
     let body = match &workload.failure {
         Some(failure) => format!("It never works: {}", escaped(failure)),
-        None => format!("| check | lost | of | why |\n| --- | ---: | ---: | --- |\n{}", rows.collect::<String>()),
+        None => format!("| check | failed | why |\n| --- | --- | --- |\n{}", rows.collect::<String>()),
     };
     [format!("**{}**: {}", escaped(&workload.title), escaped(&workload.about)), body]
 }

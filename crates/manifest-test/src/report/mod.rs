@@ -16,6 +16,7 @@ mod text;
 
 use schemars::JsonSchema;
 use serde::Serialize;
+use squall_lab::runner::Backend;
 
 pub use crate::escape::visible;
 pub use fixed::fixed_manifests;
@@ -52,6 +53,10 @@ pub struct Report {
     pub skipped: Vec<SkippedReport>,
     /// Everything that was not tested, including the entries of `skipped`, one sentence each.
     pub untested: Vec<String>,
+    /// How the checks ran, one sentence for each backend.
+    pub method: Vec<String>,
+    /// The first seed of each simulated check.
+    pub seed: u64,
     /// The real programs that ran.
     pub programs: Vec<String>,
     /// The assumptions of the test.
@@ -93,6 +98,8 @@ pub struct TargetReport {
     pub name: String,
     /// The kind of target and its number of objects.
     pub about: String,
+    /// The backend that ran its checks.
+    pub backend: Backend,
 }
 
 /// A workload, and what happened to it.
@@ -114,7 +121,7 @@ pub struct WorkloadReport {
     pub failure: Option<String>,
 }
 
-/// What happened to a workload in a check.
+/// What happened to a workload in a check. With several seeds, the numbers are those of the worst seed.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Row {
@@ -127,6 +134,14 @@ pub struct Row {
     pub requests: usize,
     /// The number of failed requests.
     pub lost: usize,
+    /// The number of requests per second.
+    pub rate: u32,
+    /// The longest time in which every request failed, in seconds.
+    pub outage_seconds: f64,
+    /// The number of seeds that the check ran with.
+    pub seeds: usize,
+    /// The number of seeds with which a request failed or something did not finish.
+    pub failed_seeds: usize,
     /// What went wrong; empty if nothing did.
     pub why: String,
     /// Whether the check exposed an error that the project file does not ignore.
@@ -193,7 +208,7 @@ pub enum FindingStatus {
 pub struct FixReport {
     /// The changes, as strategic merge patches or new objects.
     pub yaml: String,
-    /// What the second run showed: `rollout 23 → 0`.
+    /// What the runs with the fix showed: `rollout 23 → 0`.
     pub verified: String,
     /// The downside of the fix.
     pub trade_off: Option<String>,
@@ -241,7 +256,7 @@ pub struct FixSummary {
     pub why: String,
     /// The changes, one line of YAML each.
     pub change: String,
-    /// What the second run showed.
+    /// What the runs with the fix showed.
     pub tried: String,
     /// Whether the fix is verified.
     pub is_proven: bool,
@@ -265,6 +280,37 @@ impl Report {
     #[must_use]
     pub fn tested(&self) -> usize {
         self.workloads.iter().filter(|workload| !workload.rows.is_empty()).count()
+    }
+}
+
+impl Row {
+    /// Describes the failed requests, such as `12 of 840 requests (1.4%) at 10/s`.
+    fn losses(&self) -> String {
+        let permille = (self.lost * 1_000).div_ceil(self.requests.max(1));
+        match self.lost {
+            _ if self.requests == 0 => "-".to_owned(),
+            0 => format!("0 of {} requests at {}/s", self.requests, self.rate),
+            lost => format!(
+                "{lost} of {} requests ({}.{}%) at {}/s",
+                self.requests,
+                permille / 10,
+                permille % 10,
+                self.rate
+            ),
+        }
+    }
+
+    /// Describes the outage, such as `12 s outage`; `None` if there was none.
+    fn outage(&self) -> Option<String> {
+        let decimals = usize::from(self.outage_seconds < 10.0);
+        (self.outage_seconds > 0.0).then(|| format!("{:.decimals$} s outage", self.outage_seconds))
+    }
+
+    /// Describes the losses, the outage, and with how many seeds the check failed.
+    fn impact(&self) -> String {
+        let has_seeds = self.seeds > 1 && self.failed_seeds > 0;
+        let seeds = has_seeds.then(|| format!("{} of {} seeds", self.failed_seeds, self.seeds));
+        [self.losses()].into_iter().chain(self.outage()).chain(seeds).collect::<Vec<_>>().join(", ")
     }
 }
 

@@ -58,6 +58,7 @@ pub fn sarif(report: &Report, repository: &Repository) -> Value {
         "$schema": "https://json.schemastore.org/sarif-2.1.0.json",
         "version": "2.1.0",
         "runs": [{
+            "properties": {"method": report.method, "seed": report.seed},
             "tool": {"driver": {"name": "Squall", "version": env!("CARGO_PKG_VERSION"), "rules": rules.collect::<Vec<_>>()}},
             "invocations": [{"executionSuccessful": notifications.is_empty(), "toolExecutionNotifications": notifications}],
             "results": findings.chain(skipped).collect::<Vec<_>>(),

@@ -8,8 +8,8 @@ use crate::engine::{Outcome, TargetOutcome};
 use crate::finding::{Comparison, Remedy};
 use crate::fixtures::{GOOD, edited, target};
 use crate::model::{Context, Model};
-use crate::observation::Behavior;
 use crate::observation::fixtures::{behavior, losing};
+use crate::observation::{Behavior, Observation};
 use crate::repository::Repository;
 use crate::rules;
 
@@ -28,7 +28,10 @@ fn outcome(text: &str, cause_kind: CauseKind, after: usize) -> Outcome {
             fix.verification.comparisons = vec![Comparison { check: Check::Rollout, before: 22, after: Some(after) }];
         }
     }
-    Outcome { targets: vec![TargetOutcome { model, behaviors, findings }], ..Outcome::default() }
+    Outcome {
+        targets: vec![TargetOutcome { model, backend: Backend::Simulation, behaviors, findings }],
+        ..Outcome::default()
+    }
 }
 
 fn report(outcome: &Outcome) -> Report {
@@ -74,6 +77,31 @@ fn fix_that_only_reduces_the_symptom_is_not_offered() {
     let text = text(&report(&outcome));
     assert!(text.contains("could not verify it (rollout 22 → 19)") && !text.contains("FIX"), "{text}");
     assert!(!fixed_manifests(&outcome).contains("preStop"));
+}
+
+#[test]
+fn harmful_fix_is_not_offered_and_the_harm_is_named() {
+    let mut outcome = outcome(&edited(&[NO_HOOK]), CauseKind::EarlyEnd, 0);
+    let Remedy::Fix(fix) = &mut outcome.targets[0].findings[0].remedy else { panic!("no fix") };
+    fix.verification.regressions.push("drain: the drain is blocked".to_owned());
+    let text = text(&report(&outcome));
+    assert!(
+        text.contains("makes something else worse (drain: the drain is blocked)") && !text.contains("FIX"),
+        "{text}"
+    );
+}
+
+#[test]
+fn row_gives_the_share_the_outage_and_the_seeds() {
+    let mut outcome = outcome(&edited(&[NO_HOOK]), CauseKind::EarlyEnd, 0);
+    let down = Observation { outage: std::time::Duration::from_secs(12), ..losing(CauseKind::Gap, 120) };
+    outcome.targets[0].behaviors[0] =
+        behavior([losing(CauseKind::Gap, 0), down, losing(CauseKind::Gap, 3)].map(|trial| (Check::Drain, trial)));
+    let report = report(&outcome);
+    for format in [text(&report), markdown(&report), junit(&report), html(&report, &[])] {
+        assert!(format.contains("120 of 1000 requests (12.0%) at 10/s, 12 s outage, 2 of 3 seeds"), "{format}");
+        assert!(format.contains("simulation with seed 0"), "{format}");
+    }
 }
 
 #[test]

@@ -44,6 +44,7 @@ pub fn text(report: &Report) -> String {
 pub fn footnotes(report: &Report) -> impl Iterator<Item = (&'static str, &String)> {
     let lists = [
         ("NOT TESTED", &report.untested),
+        ("METHOD", &report.method),
         ("PROGRAM", &report.programs),
         ("ASSUMED", &report.assumed),
         ("WARNING", &report.warnings),
@@ -98,11 +99,11 @@ pub fn evidence(finding: &FindingReport) -> Option<String> {
 fn table(workload: &WorkloadReport) -> Vec<String> {
     let mut lines = vec![format!("{}: {}", workload.title, workload.about)];
     let mut previous = "";
+    let width = workload.rows.iter().map(|row| row.impact().len()).max().unwrap_or(0);
     for row in &workload.rows {
         let is_repeated = !row.why.is_empty() && std::mem::replace(&mut previous, &row.why) == row.why;
-        let lost = if row.requests == 0 { "-".to_owned() } else { format!("{} lost", row.lost) };
         let why = if is_repeated { "same cause as above" } else { &row.why };
-        lines.push(format!("  {:<27}{lost:>10}   {why}", row.title).trim_end().to_owned());
+        lines.push(format!("  {:<27}{:<width$}   {why}", row.title, row.impact()).trim_end().to_owned());
         let log = row.causes.first().filter(|_| !is_repeated).into_iter().flat_map(|cause| &cause.log);
         lines.extend(log.map(|line| format!("      | {line}")));
     }
@@ -113,8 +114,8 @@ fn table(workload: &WorkloadReport) -> Vec<String> {
 fn one_line(workload: &WorkloadReport) -> String {
     let mut lossy: Vec<&Row> = workload.rows.iter().filter(|row| row.lost > 0).collect();
     lossy.sort_by_key(|row| (!row.is_bad, std::cmp::Reverse(row.lost)));
-    let worst: Vec<String> =
-        lossy.iter().take(MAX_CHECKS_ON_LINE).map(|row| format!("{} {}", row.check, row.lost)).collect();
+    let describe = |row: &&Row| format!("{} {}", row.check, row.outage().unwrap_or_else(|| row.losses()));
+    let worst: Vec<String> = lossy.iter().take(MAX_CHECKS_ON_LINE).map(describe).collect();
     let checks = super::summary::count(workload.rows.len(), "check");
     let result = match &workload.failure {
         Some(failure) => format!("never works: {failure}"),

@@ -9,7 +9,7 @@ use super::{Case, POD};
 use crate::change::Change;
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::{HOSTNAME_LABEL, Pin, ZONE_LABEL};
+use crate::model::{HOSTNAME_LABEL, Pin, Role, ZONE_LABEL};
 use crate::rule::Rule;
 
 const GAP: Symptom = Symptom::Lost(CauseKind::Gap);
@@ -166,7 +166,10 @@ pub fn one_zone(case: &Case<'_>) -> Option<Finding> {
 pub fn dead_node(case: &Case<'_>) -> Option<Finding> {
     let (index, seconds) = case.workload.dead_node_toleration()?;
     let is_long = seconds.is_none_or(|seconds| seconds > DEFAULT_TOLERATION_SECONDS);
-    let checks = case.checks_showing(Symptom::Stall, &[Check::NodeLost]).filter(|_| is_long)?;
+    // A singleton must not be replaced while its pod may still run, and a StatefulSet never does that.
+    let is_replaceable =
+        case.workload.kind == WorkloadKind::Deployment && !matches!(case.workload.role, Role::Singleton(_));
+    let checks = case.checks_showing(Symptom::Stall, &[Check::NodeLost]).filter(|_| is_long && is_replaceable)?;
     let (how_long, text) = match seconds {
         Some(seconds) => (
             format!("for {seconds} s"),

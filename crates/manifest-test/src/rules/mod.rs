@@ -94,11 +94,9 @@ struct Case<'a> {
 }
 
 impl Case<'_> {
-    /// Returns those of `checks` in which the workload showed a symptom, or `None` if there are no such checks.
+    /// Returns those of `checks` in which the workload showed a symptom with any seed, or `None` if there are no such checks.
     fn checks_showing(&self, symptom: Symptom, checks: &[Check]) -> Option<Vec<Check>> {
-        let shows = |check: &Check| {
-            self.behavior.observations.get(check).is_some_and(|observation| symptom.measure(observation) > 0)
-        };
+        let shows = |check: &Check| self.behavior.trials(*check).iter().any(|trial| symptom.measure(trial) > 0);
         Some(checks.iter().copied().filter(shows).collect::<Vec<_>>()).filter(|checks| !checks.is_empty())
     }
 

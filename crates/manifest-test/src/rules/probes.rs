@@ -11,6 +11,9 @@ use crate::rule::Rule;
 
 /// How long the proposed startup probe waits, in seconds.
 const STARTUP_SECONDS: u32 = 300;
+/// The period of the proposed readiness probe, in seconds. With the default of 10 s, the replacement of an evicted pod
+/// would become ready later than it did without a probe, which can cause an outage.
+const READINESS_PERIOD_SECONDS: u32 = 1;
 
 /// Reports a missing readiness probe. Without one, a pod receives requests as soon as it runs.
 pub fn readiness(case: &Case<'_>) -> Option<Finding> {
@@ -27,7 +30,7 @@ pub fn readiness(case: &Case<'_>) -> Option<Finding> {
     let finding = case.finding(Rule::Readiness, &pointer, "new pods receive requests before they listen", checks);
     let assumption = (!case.runs_real_program() && workload.facts.starts_in.is_none())
         .then_some("the app takes a moment until it listens");
-    let change = case.set(&pointer, json!({"tcpSocket": {"port": port}}));
+    let change = case.set(&pointer, json!({"tcpSocket": {"port": port}, "periodSeconds": READINESS_PERIOD_SECONDS}));
     Some(Finding { assumption, ..finding }.with_fix(vec![change], symptom, None))
 }
 

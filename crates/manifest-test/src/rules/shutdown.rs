@@ -18,8 +18,7 @@ const CHECKS: [Check; 7] =
     [Check::Rollout, Check::Drain, Check::Failover, Check::Scale, Check::Undo, Check::Errors, Check::NodeDies];
 /// How long a pod should keep serving after its deletion, so that every node has dropped its endpoint.
 const ENDPOINT_PROPAGATION_SECONDS: u8 = 5;
-/// A `preStop` hook of this length is enough for the nodes of the test cluster to drop the endpoint, unless the machine
-/// is busy.
+/// A `preStop` hook of this length is enough for the nodes of the test cluster to drop the endpoint.
 const MARGINAL_HOOK: Duration = Duration::from_secs(2);
 /// Kubernetes' default grace period.
 const DEFAULT_GRACE_SECONDS: u64 = 30;
@@ -113,7 +112,9 @@ pub fn grace_period(case: &Case<'_>) -> Option<Finding> {
     let pointer = format!("{POD}/terminationGracePeriodSeconds");
     let message =
         format!("pods are killed after {grace} s, before their preStop hook of {} s has finished", time.as_secs());
-    if grace >= needed && time.as_secs() > grace {
+    let is_cut_short = case.overlaps_during_rollout() && grace < needed && time.as_secs() >= needed;
+    let checks = case.checks_showing(EARLY_END, &CHECKS).filter(|_| is_cut_short);
+    if checks.is_none() && (grace >= needed || is_cut_short) && time.as_secs() > grace {
         let text = "No new request is lost, but the app gets only 2 s to shut down. Shorten the hook, or raise the \
                     grace period.";
         return Some(
@@ -122,11 +123,9 @@ pub fn grace_period(case: &Case<'_>) -> Option<Finding> {
                 .with_decision(text, Vec::new()),
         );
     }
-    let is_cut_short = case.overlaps_during_rollout() && grace < needed && time.as_secs() >= needed;
-    let checks = case.checks_showing(EARLY_END, &CHECKS).filter(|_| is_cut_short)?;
     let change =
         case.set(&pointer, time.as_secs().saturating_add(DEFAULT_GRACE_SECONDS).min(i32::MAX.unsigned_abs().into()));
-    Some(case.finding(Rule::GracePeriod, &pointer, message, checks).with_fix(
+    Some(case.finding(Rule::GracePeriod, &pointer, message, checks?).with_fix(
         vec![change],
         EARLY_END,
         Some("pods take longer to stop"),

@@ -64,8 +64,8 @@ pub fn lost_requests(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
     let observations = case.behavior.observations.iter();
     let open = observations.filter(|(check, _)| case.is_server() && check.is_routine() && !is_explained(check));
     let found = open.filter_map(|(check, observation)| {
-        // For a simulated app, count only the requests that found no ready pod. With the right hooks and probes, other
-        // losses happen only when this machine is overloaded.
+        // For a simulated app, count only the requests that found no ready pod. Other losses are the subject of the
+        // rules about hooks and probes.
         let counts =
             |cause_kind| cause_kind == CauseKind::Gap || (case.runs_real_program() && cause_kind != CauseKind::Fault);
         let cause = observation

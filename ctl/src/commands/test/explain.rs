@@ -6,7 +6,7 @@ use std::path::Path;
 
 use squall_cluster::own_name;
 use squall_manifest_test::model::Model;
-use squall_manifest_test::plan::{self, Batch, Plan, Variant};
+use squall_manifest_test::plan::{self, Batch, Plan, Setup};
 use squall_manifest_test::project::{self, FILE_NAME};
 use squall_manifest_test::report::visible;
 use squall_manifest_test::sources::{Request, discover};
@@ -52,7 +52,7 @@ pub fn explain(topic: &str, checks: &[Check], models: &[Model]) -> Result<(), Fa
         }
         line(&format!("Manual: {}", manual::check_path(check)));
         for (index, (model, batch)) in batches(models).iter().enumerate() {
-            let scenario = Plan::new(model, batch, &[check], Variant::Usual).scenario;
+            let scenario = Plan::new(model, batch, check, Setup::default()).scenario;
             line(if index == 0 { "" } else { "---" });
             scenario.to_yaml().lines().for_each(|text| line(&visible(text)));
         }
@@ -68,11 +68,12 @@ pub fn export(directory: &Path, checks: &[Check], models: &[Model]) -> Result<()
         let directory =
             if batches.len() == 1 { directory.to_owned() } else { directory.join(format!("cluster-{}", index + 1)) };
         for check in batch.applicable(model, checks) {
-            let mut plan = Plan::new(model, batch, &[check], Variant::Usual);
+            let mut plan = Plan::new(model, batch, check, Setup::default());
             let name = format!("{check}.yaml");
             plan.files.insert(name.clone(), plan.scenario.to_yaml());
             plan.write_files(&directory)?;
-            line(&format!("{} chaos run {}", own_name(), directory.join(name).display()));
+            let backend = if model.programs.is_empty() { " --backend simulation" } else { "" };
+            line(&format!("{} chaos run {} --timing k8s{backend}", own_name(), directory.join(name).display()));
         }
     }
     Ok(())

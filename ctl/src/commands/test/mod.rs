@@ -5,25 +5,25 @@
 mod explain;
 mod outputs;
 
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use squall_cluster::own_name;
+use squall_lab::runner::Backend;
 use squall_manifest_test::model::{Context, Model, ProgramPolicy};
 use squall_manifest_test::project::{self, Project};
 use squall_manifest_test::report::{FindingReport, Report, Verdict, visible};
 use squall_manifest_test::sources::{HelmOptions, Request};
 use squall_manifest_test::target::Skipped;
 use squall_manifest_test::{Check, Options, Progress, Repository};
+use tempfile::TempDir;
 
-use crate::cli::{FailOn, TestArgs};
+use crate::cli::{FailOn, TestArgs, TestBackend};
 use crate::failure::{EXIT_USAGE, Failure};
 use crate::interruption::Interruption;
 use crate::output::{line, line_error};
 use outputs::Outputs;
 
-/// The default number of parallel clusters per CPU. Several clusters fit on one CPU because they are mostly idle.
-const CLUSTERS_PER_CPU: usize = 2;
-const MAX_CLUSTERS: usize = 8;
 /// The maximum number of workloads across all targets. A target is a set of objects that are deployed together, such as
 /// a chart.
 const MAX_WORKLOADS: usize = 1_000;
@@ -93,16 +93,37 @@ async fn test(args: &TestArgs) -> Result<(), Failure> {
         (Some(topic), _) => explain::explain(topic, &checks, &models),
         (None, Some(directory)) => explain::export(directory, &checks, &models),
         (None, None) => {
-            let cpus = std::thread::available_parallelism().map_or(1, usize::from);
             let options = Options {
                 checks,
-                clusters: args.clusters.map_or(cpus.saturating_mul(CLUSTERS_PER_CPU).min(MAX_CLUSTERS), usize::from),
+                backend: backend(args.backend, &models)?,
+                seed: args.seed,
+                clusters: args.clusters.map(usize::from),
                 directory: PathBuf::new(),
                 keeps_timelines: args.report.is_some(),
                 context,
                 ignores: project.ignore,
             };
             run_checks(models, &found.skipped, options, &outputs, &repository).await
+        }
+    }
+}
+
+/// Returns the backend for the targets without real programs.
+fn backend(requested: TestBackend, models: &[Model]) -> Result<Backend, Failure> {
+    match (requested, models.iter().flat_map(|model| &model.programs).next()) {
+        (TestBackend::Processes, _) => Ok(Backend::Processes),
+        (TestBackend::Simulation, Some(program)) => Err(usage_error(format!(
+            "a simulation cannot run real programs, but {program}; remove --backend simulation, or add \
+             --process-images off to replace the programs by simulated containers"
+        ))),
+        (TestBackend::Auto | TestBackend::Simulation, _) if squall_lab::simulator::is_available() => {
+            Ok(Backend::Simulation)
+        }
+        (TestBackend::Auto | TestBackend::Simulation, _) => {
+            line_error(
+                "note: the simulation needs the squall binary, which was not found; running in real time instead",
+            );
+            Ok(Backend::Processes)
         }
     }
 }
@@ -127,7 +148,7 @@ async fn run_checks(
     let report = Report::new(&outcome, skipped, repository);
     let rows = report.workloads.iter().flat_map(|workload| &workload.rows);
     if let Some(worst) = rows.max_by_key(|row| (row.is_bad, row.lost)).filter(|_| report.verdict != Verdict::Pass) {
-        let kept_dir = directory.keep();
+        let kept_dir = keep(directory, outcome.fingerprint);
         let journal = squall_manifest_test::journal(&kept_dir, worst.evidence.run);
         line_error(&format!("the runs are in {}", kept_dir.display()));
         line_error(&format!(
@@ -142,6 +163,24 @@ async fn run_checks(
     match exit_code(outputs.args, &report) {
         0 => Ok(()),
         code => Err(Failure::silent().with_code(code)),
+    }
+}
+
+/// Keeps the directory of the runs, and returns its path. Simulated runs are named after their histories, so that a
+/// repeated test prints the same path and replaces its earlier files.
+fn keep(directory: TempDir, fingerprint: Option<u64>) -> PathBuf {
+    let path = directory.keep();
+    let Some(stable) = fingerprint.map(|hash| path.with_file_name(format!("squall-test-{hash:016x}"))) else {
+        return path;
+    };
+    // Other users can write to the same parent directory. If one of them has taken the name, the rename fails.
+    let owner = |path: &Path| path.symlink_metadata().ok().filter(std::fs::Metadata::is_dir).map(|found| found.uid());
+    if owner(&stable).is_some() && owner(&stable) == owner(&path) {
+        std::fs::remove_dir_all(&stable).ok();
+    }
+    match !stable.exists() && std::fs::rename(&path, &stable).is_ok() {
+        true => stable,
+        false => path,
     }
 }
 
@@ -202,11 +241,12 @@ fn show_progress(progress: Progress<'_>) {
         Progress::Serving { workload, after } => {
             format!("{workload}: serves requests {:.0} s after deployment to the test cluster", after.as_secs_f64())
         }
-        Progress::Observed { workload, check, observation } if observation.requests == 0 => {
-            format!("{workload}: {check}: done")
-        }
-        Progress::Observed { workload, check, observation } => {
-            format!("{workload}: {check}: {} of {} requests lost", observation.lost(), observation.requests)
+        Progress::Observed { workload, check, further_seed, observation } => {
+            let seed = further_seed.map(|seed| format!(" with seed {seed}")).unwrap_or_default();
+            match observation.requests {
+                0 => format!("{workload}: {check}{seed}: done"),
+                requests => format!("{workload}: {check}{seed}: {} of {requests} requests lost", observation.lost()),
+            }
         }
         Progress::Verifying(1) => "verifying 1 fix".to_owned(),
         Progress::Verifying(fixes) => format!("verifying {fixes} fixes"),

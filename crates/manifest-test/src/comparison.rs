@@ -1,0 +1,143 @@
+//! Compares the behavior of a workload with and without fixes: whether a symptom is gone, and what got worse.
+
+use squall_referee::evidence::CauseKind;
+
+use crate::check::Check;
+use crate::finding::{Comparison, Symptom};
+use crate::observation::{Behavior, Observation};
+
+/// A fix changes when and where pods run, and so which requests meet a pod that starts or stops. A check may therefore
+/// lose half as many requests again, plus the requests of this many seconds, before it counts as worse.
+const TOLERATED_SECONDS: usize = 2;
+
+/// Measures a symptom before and after a fix, in the checks that exposed it. Each value is the worst of all seeds.
+pub fn symptoms(symptom: Symptom, exposed_by: &[Check], before: &Behavior, after: &Behavior) -> Vec<Comparison> {
+    // Whether a failure of a node or of the control plane catches a pod is chance, so prefer the other checks.
+    let is_chance = |check: Check| check.is_node_failure() || check == Check::Failover;
+    // Without a ready pod, nodes keep using a terminating one until it exits. Only another fix can prevent that.
+    let needs_other_fix = |check: Check| {
+        symptom == Symptom::Lost(CauseKind::EarlyEnd) && after.trials(check).iter().any(|trial| trial.had_no_ready_pod)
+    };
+    let is_direct = |check: &Check| !is_chance(*check) && !needs_other_fix(*check);
+    let direct: Vec<Check> = exposed_by.iter().copied().filter(is_direct).collect();
+    let checks = match exposed_by {
+        [] => after.observations.keys().copied().take(1).collect(),
+        _ if direct.is_empty() => exposed_by.to_vec(),
+        _ => direct,
+    };
+    let worst = |behavior: &Behavior, check| behavior.trials(check).iter().map(|trial| symptom.measure(trial)).max();
+    let compare = |check| Comparison { check, before: worst(before, check).unwrap_or(1), after: worst(after, check) };
+    checks.into_iter().map(compare).collect()
+}
+
+/// Describes everything that got worse for a workload.
+pub fn regressions(before: &Behavior, after: &Behavior) -> Vec<String> {
+    if after.start_failure.is_some() && before.start_failure.is_none() {
+        return vec!["the pods do not start".to_owned()];
+    }
+    let regression = |check: &Check| {
+        let (old, new) = (before.trials(*check), after.trials(*check));
+        let text = new_problem(*check, old, new).or_else(|| more_losses(*check, old, new))?;
+        Some(format!("{check}: {text}"))
+    };
+    after.observations.keys().filter_map(regression).collect()
+}
+
+fn new_problem(check: Check, old: &[Observation], new: &[Observation]) -> Option<String> {
+    // A broken version is supposed to stall and to miss its deadline. In `node-lost`, only a pod on the dead node can.
+    let must_finish = !check.has_broken_version() && check != Check::NodeLost;
+    let problems = [
+        (Symptom::Stall, must_finish, "the rollout is stuck"),
+        (Symptom::EvictionRejected, true, "the drain is blocked"),
+        (Symptom::DeadlineExceeded, check.is_routine(), "the rollout exceeds its deadline"),
+        (Symptom::Restarts, check.is_routine(), "containers are restarted"),
+    ];
+    let shows = |symptom: Symptom, trials: &[Observation]| trials.iter().any(|trial| symptom.measure(trial) > 0);
+    let found =
+        problems.into_iter().find(|(symptom, counts, _)| *counts && shows(*symptom, new) && !shows(*symptom, old));
+    found.map(|(.., text)| text.to_owned())
+}
+
+fn more_losses(check: Check, old: &[Observation], new: &[Observation]) -> Option<String> {
+    // A fix that makes a Service reachable or lets a drain proceed reveals losses, but does not cause them.
+    if old.iter().all(|trial| trial.requests == 0 || trial.eviction_rejected) {
+        return None;
+    }
+    let old_lost = old.iter().map(Observation::lost).max()?;
+    let noise = TOLERATED_SECONDS * new.first()?.rate as usize;
+    let had = |kind| old.iter().any(|trial| trial.lost_to(kind) > 0);
+    // The length of an outage depends on how often a pod happens to be moved, so only a new outage counts.
+    let has_new_outage = |trial: &Observation| {
+        !had(CauseKind::Gap) && trial.lost_to(CauseKind::Gap) > 0 && trial.lost() > old_lost + noise
+    };
+    let loses_more = |trial: &Observation| {
+        let counted = trial.causes.iter().filter(|cause| match cause.breaker {
+            CauseKind::EarlyStart | CauseKind::EarlyEnd | CauseKind::Unknown => true,
+            // Whether a broken version gets any request before the undo can depend on a single probe.
+            CauseKind::ErrorResponse | CauseKind::Crash => !check.has_broken_version() || had(cause.breaker),
+            CauseKind::Gap | CauseKind::Fault => false,
+        });
+        counted.map(|cause| cause.lost).sum::<usize>() > old_lost + old_lost / 2 + noise
+    };
+    let is_worse = |trial: &Observation| has_new_outage(trial) || loses_more(trial);
+    let is_regression = match check.is_node_failure() {
+        // A failed node hits a single pod, or all pods at once, by chance. Require more than that, with every seed.
+        true => new.iter().all(|trial| trial.pods > 1 && !trial.is_concentrated && is_worse(trial)),
+        false => new.iter().any(is_worse),
+    };
+    let new_lost = new.iter().map(Observation::lost).max()?;
+    is_regression.then(|| format!("{new_lost} requests fail instead of {old_lost}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_referee::evidence::Obstacle;
+
+    use super::*;
+    use crate::observation::fixtures::{behavior, losing};
+
+    #[test]
+    fn only_harm_beyond_chance_is_a_regression() {
+        let early = |lost| losing(CauseKind::EarlyEnd, lost);
+        let gap = |lost| losing(CauseKind::Gap, lost);
+        let blocked = || Observation { eviction_rejected: true, ..early(0) };
+        let stalled = || Observation { stall: Some(Obstacle::default()), ..early(0) };
+        for (check, old, new, expected) in [
+            (Check::Rollout, early(22), early(25), None),
+            (Check::Rollout, early(4), early(40), Some("40 requests fail instead of 4")),
+            (Check::Rollout, early(4), gap(30), Some("30 requests fail instead of 4")),
+            (Check::Rollout, early(4), stalled(), Some("the rollout is stuck")),
+            (Check::Quota, early(4), stalled(), Some("the rollout is stuck")),
+            (Check::NoImage, early(0), gap(200), Some("200 requests fail instead of 0")),
+            (Check::SlowStart, early(300), stalled(), None),
+            (Check::Drain, early(4), blocked(), Some("the drain is blocked")),
+            (Check::Drain, blocked(), early(40), None),
+            (Check::Drain, gap(40), gap(90), None),
+            (Check::Zone, early(0), losing(CauseKind::Fault, 300), None),
+            (Check::Zone, early(0), Observation { pods: 1, ..gap(300) }, None),
+            (Check::Zone, early(0), Observation { pods: 3, ..gap(300) }, Some("300 requests fail instead of 0")),
+        ] {
+            let expected = Vec::from_iter(expected.map(|text| format!("{check}: {text}")));
+            assert_eq!(regressions(&behavior([(check, old)]), &behavior([(check, new)])), expected, "{check}");
+        }
+    }
+
+    #[test]
+    fn hook_is_not_judged_by_a_drain_that_leaves_no_ready_pod() {
+        let early = |lost| losing(CauseKind::EarlyEnd, lost);
+        let before = behavior([(Check::Rollout, early(9)), (Check::Drain, early(9))]);
+        let after =
+            behavior([(Check::Rollout, early(0)), (Check::Drain, Observation { had_no_ready_pod: true, ..early(4) })]);
+        let compared = symptoms(Symptom::Lost(CauseKind::EarlyEnd), &[Check::Rollout, Check::Drain], &before, &after);
+        assert_eq!(compared, [Comparison { check: Check::Rollout, before: 9, after: Some(0) }]);
+    }
+
+    #[test]
+    fn symptom_is_the_worst_of_all_seeds() {
+        let early = |lost| losing(CauseKind::EarlyEnd, lost);
+        let before = behavior([(Check::Drain, early(9)), (Check::NodeDies, early(3))]);
+        let after = behavior([(Check::Drain, early(0)), (Check::Drain, early(2))]);
+        let compared = symptoms(Symptom::Lost(CauseKind::EarlyEnd), &[Check::Drain, Check::NodeDies], &before, &after);
+        assert_eq!(compared, [Comparison { check: Check::Drain, before: 9, after: Some(2) }]);
+    }
+}
