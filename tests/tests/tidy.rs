@@ -22,8 +22,8 @@ use squall_tests::modules::{Graph, files_with_extension, sources};
 const MAX_LINES: usize = 450;
 const VAGUE_FILE_NAMES: [&str; 6] = ["util", "utils", "common", "helpers", "misc", "prelude"];
 /// Libraries that only one crate may depend on. Each entry is a library and the crate that may use it.
-const EXCLUSIVE_DEPENDENCIES: [(&str, &str); 3] =
-    [("openraft", "apiserver"), ("prost-build", "proto"), ("rcgen", "cluster")];
+const EXCLUSIVE_DEPENDENCIES: [(&str, &str); 4] =
+    [("openraft", "apiserver"), ("prost-build", "proto"), ("rcgen", "cluster"), ("libc", "entropy")];
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
@@ -70,8 +70,8 @@ fn crate_dependencies_match_architecture_doc() {
     for (name, uses) in &table {
         let manifest = text(&format!("{name}/Cargo.toml"));
         let is_used = |other: &&String| {
-            let line = format!("squall-{}.workspace", package(other));
-            manifest.lines().any(|found| found.starts_with(&line))
+            let name = format!("squall-{}", package(other));
+            manifest.lines().any(|line| line.split(['.', ' ']).next() == Some(&name))
         };
         let used: BTreeSet<String> = members.iter().filter(is_used).map(|member| package(member).to_owned()).collect();
         assert_eq!(&used, uses, "{name}: its manifest on the left, ARCHITECTURE.md on the right");
@@ -103,6 +103,20 @@ fn crates_with_untrusted_input_lint_arithmetic() {
     for name in CHECKED_ARITHMETIC_CRATES {
         let has_lint = text(&format!("{name}/src/lib.rs")).contains("warn(clippy::arithmetic_side_effects)");
         assert!(has_lint, "{name} does not enable the arithmetic lint");
+    }
+}
+
+#[test]
+fn crates_that_run_in_a_simulation_cannot_bypass_the_platform() {
+    let settings = text("crates/platform/components.clippy.toml");
+    let missing: Vec<_> = text("clippy.toml").lines().filter(|line| !settings.contains(line)).map(str::to_owned).collect();
+    assert!(missing.is_empty(), "the settings of components lack {missing:?}");
+    // These crates use the platform's types, but run only in real processes.
+    let exempt = ["squall", "crates/bench", "crates/explore", "crates/ui"];
+    for (name, uses) in crate_table() {
+        if uses.contains("platform") && !exempt.contains(&name.as_str()) && !name.starts_with("tests") {
+            assert_eq!(text(&format!("{name}/clippy.toml")), settings, "{name}/clippy.toml must link to the settings");
+        }
     }
 }
 

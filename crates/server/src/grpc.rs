@@ -92,7 +92,7 @@ async fn serve_connection(connection: impl AsyncRead + AsyncWrite + Unpin, route
     });
     let mut server = http2::Builder::new(Executor);
     // Each pod may have long calls open, such as a hook or a log stream.
-    server.timer(TokioTimer::new()).max_concurrent_streams(None);
+    server.timer(TokioTimer::new()).auto_date_header(false).max_concurrent_streams(None);
     if let Err(error) = server.serve_connection(TokioIo::new(connection), service).await {
         tracing::debug!(%error, "a connection failed");
     }
