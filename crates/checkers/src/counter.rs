@@ -15,7 +15,7 @@ use squall_client::{Api, Client, Error, Reason};
 use squall_platform::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::pace::pace;
+use crate::pace::pace_competing;
 
 const NAME: &str = "counter";
 const VALUE_KEY: &str = "value";
@@ -90,7 +90,7 @@ impl Counter {
                     Err(_) => self.unknown.set(self.unknown.get() + 1),
                 }
             }
-            pace(PAUSE).await;
+            pace_competing(PAUSE).await;
         }
     }
 

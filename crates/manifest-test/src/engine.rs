@@ -114,6 +114,7 @@ async fn observe(models: Vec<Model>, options: &Options, runner: &mut Runner<'_>)
             model,
             original: model,
             workloads: (0..model.workloads.len()).collect(),
+            screened: BTreeSet::new(),
             checks: &options.checks,
             setup: Setup { variant: Variant::Usual, backend: backend(model) },
         })
@@ -176,6 +177,7 @@ async fn verify(
                 model: fixed.as_ref().unwrap_or(model),
                 original: model,
                 workloads: fixed.as_ref().map(|_| experiment.workloads(model, findings)).unwrap_or_default(),
+                screened: experiment.screened(model, findings),
                 checks: &options.checks,
                 setup: Setup { variant: experiment.variant(findings), backend: *backend },
             }

@@ -33,6 +33,8 @@ pub struct Subject<'a> {
     pub original: &'a Model,
     /// The indexes of the workloads.
     pub workloads: BTreeSet<usize>,
+    /// The workloads that get only the first seed of each check, because a later run has all seeds.
+    pub screened: BTreeSet<usize>,
     pub checks: &'a [Check],
     pub setup: Setup,
 }
@@ -58,7 +60,10 @@ impl<'a> Subject<'a> {
         let mut jobs = Vec::new();
         for group in [others, apart] {
             for trial in 0..PLACEMENT_SEEDS {
-                let takes_part = |index: &usize| trial < seeds(check, &self.original.workloads[*index], self.setup);
+                let takes_part = |index: &usize| match self.screened.contains(index) {
+                    true => trial == 0,
+                    false => trial < seeds(check, &self.original.workloads[*index], self.setup),
+                };
                 let observed: BTreeSet<usize> = group.iter().copied().filter(takes_part).collect();
                 if !observed.is_empty() {
                     jobs.push(Job {
@@ -98,7 +103,14 @@ mod tests {
 
     fn planned(model: &Model, original: &Model) -> Vec<(Check, u64)> {
         let checks = [Check::Rollout, Check::Drain, Check::NodeLost];
-        let subject = Subject { model, original, workloads: [0].into(), checks: &checks, setup: Setup::default() };
+        let subject = Subject {
+            model,
+            original,
+            workloads: [0].into(),
+            screened: [].into(),
+            checks: &checks,
+            setup: Setup::default(),
+        };
         jobs(&[subject]).iter().map(|job| (job.check, job.trial)).collect()
     }
 

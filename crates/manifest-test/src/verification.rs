@@ -22,6 +22,8 @@ pub struct Experiment {
     pub applied: Vec<usize>,
     /// The findings whose fixes are judged by the result.
     pub judged: Vec<usize>,
+    /// The judged findings whose fixes are tried again together with others.
+    pub preliminary: Vec<usize>,
 }
 
 /// The two stages of verification.
@@ -48,6 +50,11 @@ pub fn experiments(stage: Stage, model: &Model, findings: &[Finding]) -> Vec<Exp
         let workloads = findings[first].workload.zip(findings[second].workload);
         workloads.is_some_and(|(one, other)| affects(model, one, other) || affects(model, other, one))
     };
+    // For a fix that interacts with no other, the first stage gives the final result.
+    let has_company = |index: &usize| {
+        (0..findings.len()).any(|other| other != *index && findings[other].fix().is_some() && interact(*index, other))
+    };
+    let accompanied: Vec<usize> = candidates.iter().copied().filter(has_company).collect();
     match stage {
         Stage::Alone => {
             let mut rounds: Vec<Vec<usize>> = Vec::new();
@@ -57,23 +64,25 @@ pub fn experiments(stage: Stage, model: &Model, findings: &[Finding]) -> Vec<Exp
                     None => rounds.push(vec![index]),
                 }
             }
-            rounds.into_iter().map(|round| Experiment { judged: round.clone(), applied: round }).collect()
+            let experiment = |round: Vec<usize>| Experiment {
+                preliminary: round.iter().copied().filter(|index| accompanied.contains(index)).collect(),
+                judged: round.clone(),
+                applied: round,
+            };
+            rounds.into_iter().map(experiment).collect()
         }
-        Stage::Together => {
-            // For a fix that interacts with no other, the first stage has already given the result.
-            let has_company = |index: &usize| candidates.iter().any(|other| other != index && interact(*index, *other));
-            let judged: Vec<usize> = candidates.iter().copied().filter(has_company).collect();
-            Vec::from_iter((!judged.is_empty()).then_some(Experiment { applied: candidates, judged }))
-        }
+        Stage::Together if accompanied.is_empty() => Vec::new(),
+        Stage::Together => vec![Experiment { applied: candidates, judged: accompanied, preliminary: Vec::new() }],
     }
 }
 
-/// Whether a change to the workload `changed` can affect the workload `other`: they are the same, `other` depends on
-/// `changed`, or they share a Service or a budget.
+/// Whether a change to the workload `changed` can affect the workload `other`: they are the same, `other` calls
+/// `changed`, or they share a Service or a budget. A simulated app calls its dependencies only for its probes.
 fn affects(model: &Model, changed: usize, other: usize) -> bool {
     let (first, second) = (&model.workloads[changed], &model.workloads[other]);
+    let makes_calls = second.program().is_some() || !second.facts.probes_need.is_empty();
     changed == other
-        || second.dependencies.contains(&changed)
+        || (makes_calls && second.dependencies.contains(&changed))
         || first.services.iter().any(|service| second.services.contains(service))
         || first.budgets.iter().any(|budget| second.budgets.contains(budget))
 }
@@ -93,6 +102,11 @@ impl Experiment {
     /// Returns the workloads to observe.
     pub fn workloads(&self, model: &Model, findings: &[Finding]) -> BTreeSet<usize> {
         self.judged.iter().flat_map(|index| affected(model, &findings[*index])).collect()
+    }
+
+    /// Returns the workloads for which one seed is enough, because their fixes are tried again with all seeds.
+    pub fn screened(&self, model: &Model, findings: &[Finding]) -> BTreeSet<usize> {
+        self.preliminary.iter().flat_map(|index| affected(model, &findings[*index])).collect()
     }
 
     /// Returns the kind of cluster. A wrong spread constraint does its harm only if a node is tainted.

@@ -12,7 +12,7 @@ use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::prelude::*;
 
 use crate::process::{Work, drain};
-use crate::{huge_pages, panics};
+use crate::panics;
 
 /// The default log filter. A run can be repeated exactly with a more detailed one.
 const DEFAULT_LOG_FILTER: &str = "warn,openraft=error";
@@ -24,7 +24,6 @@ const DEFAULT_LOG_FILTER: &str = "warn,openraft=error";
 /// If `SQUALL_LOG` is not a valid filter.
 pub fn prepare_simulation() -> anyhow::Result<()> {
     panics::abort_on_panic();
-    huge_pages::disable();
     let filter: Targets = std::env::var("SQUALL_LOG").as_deref().unwrap_or(DEFAULT_LOG_FILTER).parse()?;
     let timer: fn(&mut Writer<'_>) -> fmt::Result = |writer| write!(writer, "{:.3}", time::now());
     let lines = tracing_subscriber::fmt::layer().with_writer(process::stderr).with_timer(timer).with_ansi(false);

@@ -2,14 +2,17 @@
 //! simulated images. A name that resembles none of them may be the user's own image.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use serde_json::Value;
 use squall_api::{manifest, spelling};
 
 const CATALOG: &str = include_str!("../../../examples/images.yaml");
 
-/// Returns the catalog's repositories with their tags. The list of tags is empty if every tag exists.
-fn known() -> BTreeMap<String, Vec<String>> {
+/// The catalog's repositories with their tags. The list of tags is empty if every tag exists.
+static KNOWN: LazyLock<BTreeMap<String, Vec<String>>> = LazyLock::new(read_catalog);
+
+fn read_catalog() -> BTreeMap<String, Vec<String>> {
     let catalog = manifest::parse(CATALOG).unwrap_or_default();
     let mut known: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for image in catalog["images"].as_array().into_iter().flatten() {
@@ -35,7 +38,7 @@ fn parts(image: &str) -> (&str, &str) {
 #[must_use]
 pub fn correct_image_name(image: &str) -> Option<String> {
     let (repository, tag) = parts(image);
-    let known = known();
+    let known = &*KNOWN;
     if known.contains_key(repository) {
         return None;
     }
@@ -48,7 +51,7 @@ pub fn suggestion(image: &str) -> Option<String> {
         return Some(format!("did you mean {corrected}?"));
     }
     let (repository, tag) = parts(image);
-    let tags = known().remove(repository).filter(|tags| !tags.is_empty())?;
+    let tags = KNOWN.get(repository).filter(|tags| !tags.is_empty())?;
     let is_known = tags.iter().any(|known| tag.strip_prefix(':') == Some(known));
     (!is_known).then(|| format!("{repository} has the tags {}", tags.join(", ")))
 }

@@ -10,6 +10,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use squall_api::apps::v1::ReplicaSet;
 use squall_cluster::{MemberName, leaders};
+use squall_platform::is_simulated;
 use squall_platform::task::JoinSet;
 use squall_referee::evidence::{Lane, LeaderRole};
 use squall_referee::history::{RevisionSample, Subject, World};
@@ -19,6 +20,8 @@ use super::state::Runner;
 
 /// The poll intervals with `fast` timing.
 const SHORT_INTERVAL: Duration = Duration::from_millis(25);
+/// The interval during an election in a simulation, where each poll costs as much as several requests.
+const SIMULATED_INTERVAL: Duration = Duration::from_millis(100);
 const LONG_INTERVAL: Duration = Duration::from_secs(1);
 /// How long an election is likely after a fault was injected or healed, with `fast` timing.
 const ELECTION_WINDOW: Duration = Duration::from_secs(2);
@@ -74,8 +77,12 @@ async fn poll_raft(runner: Arc<Runner>, log: Arc<Mutex<LeaderLog>>) -> Infallibl
         let requested_at = runner.now();
         let leading = leaders::leading(&client).await;
         let now = runner.now();
-        let is_urgent =
-            leading.is_err() || now < alert_until || reader.with_state(|world| world.replica_sets().any(needs_samples));
+        let is_sampling = reader.with_state(|world| world.replica_sets().any(needs_samples));
+        let interval = match (is_sampling, leading.is_err() || now < alert_until) {
+            (false, false) => LONG_INTERVAL,
+            (false, true) if is_simulated() => SIMULATED_INTERVAL,
+            _ => SHORT_INTERVAL,
+        };
         {
             let mut log = log.lock();
             if let Ok(status) = &leading {
@@ -85,9 +92,9 @@ async fn poll_raft(runner: Arc<Runner>, log: Arc<Mutex<LeaderLog>>) -> Infallibl
             extend(&mut log.raft, LeaderRole::Raft, leader, term, now);
         }
         tokio::select! {
-            () = tokio::time::sleep(runner.scaled(if is_urgent { SHORT_INTERVAL } else { LONG_INTERVAL })) => {}
+            () = tokio::time::sleep(runner.scaled(interval)) => {}
             () = runner.fault_changed.notified() => alert_until = runner.now() + runner.scaled(ELECTION_WINDOW),
-            () = sets.changed(), if !is_urgent => {}
+            () = sets.changed(), if !is_sampling => {}
         }
     }
 }

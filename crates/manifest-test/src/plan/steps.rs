@@ -4,7 +4,7 @@
 //! first of these arms also injects the faults. Each workload has an arm that sends requests to the workload and rolls
 //! it out. All arms synchronize at a barrier before and after the check.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde_json::json;
@@ -54,11 +54,9 @@ impl Script<'_> {
         let arms = namespaces.map(|(index, namespace)| {
             let is_first = index == 0;
             let mut steps = if is_first { self.prepare_cluster() } else { Vec::new() };
-            steps.extend([
-                barrier("the cluster is prepared"),
-                apply(&namespace_file(namespace)),
-                barrier("all is deployed"),
-            ]);
+            steps.extend([barrier("the cluster is prepared"), apply(&namespace_file(namespace))]);
+            steps.extend(self.forget_field_owners(namespace));
+            steps.push(barrier("all is deployed"));
             steps.push(barrier(self.check.name()));
             steps.extend(self.in_namespace(namespace));
             steps.extend(self.in_cluster().into_iter().filter(|_| is_first));
@@ -76,16 +74,17 @@ impl Script<'_> {
         let mut keys: BTreeSet<&str> = self.batch.workloads(self.model).flat_map(topology_keys).collect();
         keys.insert(ZONE_LABEL);
         keys.remove(HOSTNAME_LABEL);
-        let label = |index: usize, zone: &str| {
-            let node = node_name(index);
-            let labels: Vec<String> =
-                keys.iter().map(|key| format!("{key}={}", if is_zone_label(key) { zone } else { &node })).collect();
-            ctl(&[&["label", "--overwrite", "node", &node], &labels.iter().map(String::as_str).collect::<Vec<_>>()[..]]
-                .concat())
+        let is_tainted = self.setup.variant == Variant::TaintedNode;
+        let node = |(index, zone): (usize, &str)| {
+            let name = node_name(index);
+            let labels: BTreeMap<&str, &str> =
+                keys.iter().map(|key| (*key, if is_zone_label(key) { zone } else { &name })).collect();
+            let node = json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": labels}});
+            node.as_object().cloned().unwrap_or_default()
         };
-        let mut steps: Vec<Step> = ZONES.iter().enumerate().map(|(index, zone)| label(index, zone)).collect();
-        if self.setup.variant == Variant::TaintedNode {
-            steps.push(label(ZONES.len(), ZONES[0]));
+        let nodes = ZONES.into_iter().chain(is_tainted.then_some(ZONES[0])).enumerate().map(node);
+        let mut steps = vec![Step::Apply(Apply { objects: Objects::Many(nodes.collect()) })];
+        if is_tainted {
             steps.push(ctl(&[
                 "taint",
                 "node",
@@ -95,6 +94,18 @@ impl Script<'_> {
         }
         steps.extend(self.deployment.files.contains_key(CLUSTER_FILE).then(|| apply(CLUSTER_FILE)));
         steps
+    }
+
+    /// Clears the `managedFields` of the workloads, because updating them takes a tenth of a simulation's CPU time.
+    /// Only the check `autoscaler`, which applies a workload again, depends on them.
+    fn forget_field_owners(&self, namespace: &str) -> Option<Step> {
+        let objects = self.batch.workloads(self.model).map(|workload| &workload.object);
+        let names: Vec<String> = (objects.filter(|object| object.namespace == namespace))
+            .map(|object| format!("{}/{}", object.kind.info().singular, object.name))
+            .collect();
+        let patch = ["patch", "--type=merge", r#"--patch={"metadata":{"managedFields":[{}]}}"#];
+        let args: Vec<&str> = patch.into_iter().chain(names.iter().map(String::as_str)).collect();
+        (self.check != Check::Autoscaler && !names.is_empty()).then(|| allow_failure(ctl(&args)))
     }
 
     fn observed(&self) -> impl Iterator<Item = &Workload> {
