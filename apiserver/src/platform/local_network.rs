@@ -1,6 +1,7 @@
 //! The [`Network`] implementation for TLS over TCP.
 
 use std::io;
+use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -10,6 +11,9 @@ use tonic::codegen::http::Uri;
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint, Error};
 
 use super::network::Network;
+
+/// The timeout for a TCP connection to a member. It excludes the TLS handshake, which takes longer on a slow link.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The TLS client credentials of a member (one apiserver of the Raft group), and its route to kubelets.
 #[derive(Debug, Clone)]
@@ -24,7 +28,8 @@ pub struct LocalNetwork {
 
 impl Network for LocalNetwork {
     fn channel(&self, endpoint: Endpoint) -> Result<Channel, Error> {
-        Ok(grpc::channel(endpoint.tls_config(self.members.clone())?, grpc::connect_tcp))
+        let connect = |address| async { tokio::time::timeout(CONNECT_TIMEOUT, grpc::connect_tcp(address)).await? };
+        Ok(grpc::channel(endpoint.tls_config(self.members.clone())?, connect))
     }
 
     fn kubelet(&self, endpoint: Endpoint) -> Result<Channel, Error> {

@@ -16,7 +16,6 @@ use crate::platform::Network;
 /// The maximum message size. It must fit an append of `MAX_APPEND_ENTRIES` entries that each hold a command of the
 /// maximum size.
 pub const MAX_MESSAGE_BYTES: usize = 256 << 20;
-const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// The interval of keepalive pings on an idle connection, and their timeout.
 const KEEPALIVE: Duration = Duration::from_secs(1);
 
@@ -76,7 +75,6 @@ impl Peers {
 
 fn endpoint(address: &str) -> Result<Endpoint, Error> {
     Ok(Endpoint::from_shared(address.to_owned())?
-        .connect_timeout(CONNECT_TIMEOUT)
         .http2_keep_alive_interval(KEEPALIVE)
         .keep_alive_timeout(KEEPALIVE)
         .keep_alive_while_idle(true))

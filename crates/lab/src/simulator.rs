@@ -6,7 +6,9 @@
 
 use std::io::{self, Read, Write};
 use std::process::ExitCode;
-use std::sync::mpsc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
 
 use anyhow::Context;
 use squall_platform::sim::{self, Programs};
@@ -18,6 +20,13 @@ use crate::wire::decode;
 
 /// The stack of the one thread that runs every simulated process. Only the pages that it touches take memory.
 const STACK_BYTES: usize = 256 << 20;
+
+/// A simulation is stuck if its clock has not advanced by a second in this many real seconds. They are counted one by
+/// one, so that the time in which this process is suspended does not count.
+const STUCK_SECONDS: u32 = 120;
+
+/// Set at each virtual second, and cleared at each real second.
+static CLOCK_HAS_ADVANCED: AtomicBool = AtomicBool::new(false);
 
 /// Returns whether the program that runs simulations can be found.
 #[must_use]
@@ -59,7 +68,15 @@ fn serve(programs: Programs, seed_thread: fn(u64)) -> anyhow::Result<ExitCode> {
         // The parent has exited or has given up.
         exit.send(Ok(ExitCode::FAILURE)).ok();
     })?;
-    on_exit.recv()?
+    let mut stalled_seconds = 0;
+    while stalled_seconds < STUCK_SECONDS {
+        match on_exit.recv_timeout(Duration::from_secs(1)) {
+            Err(RecvTimeoutError::Timeout) if CLOCK_HAS_ADVANCED.swap(false, Ordering::Relaxed) => stalled_seconds = 0,
+            Err(RecvTimeoutError::Timeout) => stalled_seconds += 1,
+            result => return result?,
+        }
+    }
+    anyhow::bail!("the virtual clock has not advanced for {STUCK_SECONDS} s, which is a bug in Squall")
 }
 
 fn read_request() -> io::Result<(u64, Vec<u8>)> {
@@ -91,6 +108,12 @@ fn simulate(
         observer.view = Some(Box::new(|view: View| send(&Report::View(view))));
     }
     let run = async {
+        squall_platform::task::spawn(async {
+            loop {
+                CLOCK_HAS_ADVANCED.store(true, Ordering::Relaxed);
+                tokio::time::sleep(Duration::from_secs(1)).await;
+            }
+        });
         let result = run_and_judge(&scenario, &options, observer).await;
         let report = Report::Finished(result.map(Box::new).map_err(|error| format!("{error:#}")));
         send(&report);

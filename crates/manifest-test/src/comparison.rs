@@ -1,5 +1,7 @@
 //! Compares the behavior of a workload with and without fixes: whether a symptom is gone, and what got worse.
 
+use std::time::Duration;
+
 use squall_referee::evidence::CauseKind;
 
 use crate::check::Check;
@@ -9,6 +11,8 @@ use crate::observation::{Behavior, Observation};
 /// A fix changes when and where pods run, and so which requests meet a pod that starts or stops. A check may therefore
 /// lose half as many requests again, plus the requests of this many seconds, before it counts as worse.
 const TOLERATED_SECONDS: usize = 2;
+/// An outage may grow by half, plus this much. A pod becomes ready only at a probe, and the default period is 10 s.
+const TOLERATED_OUTAGE: Duration = Duration::from_secs(12);
 
 /// Measures a symptom before and after a fix, in the checks that exposed it. Each value is the worst of all seeds.
 pub fn symptoms(symptom: Symptom, exposed_by: &[Check], before: &Behavior, after: &Behavior) -> Vec<Comparison> {
@@ -37,7 +41,10 @@ pub fn regressions(before: &Behavior, after: &Behavior) -> Vec<String> {
     }
     let regression = |check: &Check| {
         let (old, new) = (before.trials(*check), after.trials(*check));
-        let text = new_problem(*check, old, new).or_else(|| more_losses(*check, old, new))?;
+        let text = new_problem(*check, old, new)
+            .or_else(|| more_losses(*check, old, new))
+            .or_else(|| new_cause(*check, before, new))
+            .or_else(|| longer_outage(*check, old, new))?;
         Some(format!("{check}: {text}"))
     };
     after.observations.keys().filter_map(regression).collect()
@@ -56,6 +63,27 @@ fn new_problem(check: Check, old: &[Observation], new: &[Observation]) -> Option
     let found =
         problems.into_iter().find(|(symptom, counts, _)| *counts && shows(*symptom, new) && !shows(*symptom, old));
     found.map(|(.., text)| text.to_owned())
+}
+
+/// Finds requests that a routine check loses for a reason that no check showed before. Chance cannot explain even one.
+fn new_cause(check: Check, before: &Behavior, new: &[Observation]) -> Option<String> {
+    let old = before.trials(check);
+    if !check.is_routine() || old.is_empty() || old.iter().any(|trial| trial.requests == 0 || trial.has_failure()) {
+        return None;
+    }
+    let earlier = || before.observations.keys().flat_map(|check| before.trials(*check));
+    let is_new = |kind: CauseKind| earlier().all(|trial| trial.lost_to(kind) == 0);
+    let trial = new.iter().find(|trial| trial.causes.iter().any(|cause| is_new(cause.breaker)))?;
+    Some(format!("{} requests fail instead of 0", trial.lost()))
+}
+
+fn longer_outage(check: Check, old: &[Observation], new: &[Observation]) -> Option<String> {
+    // In the other checks, the length depends on how often a pod happens to be moved, or on the broken version.
+    let is_comparable = check.is_routine() && check != Check::Drain;
+    let longest = |trials: &[Observation]| trials.iter().map(|trial| trial.outage).max().unwrap_or_default();
+    let (old, new) = (longest(old), longest(new));
+    (is_comparable && !old.is_zero() && new > old * 3 / 2 + TOLERATED_OUTAGE)
+        .then(|| format!("the outage lasts {} s instead of {} s", new.as_secs(), old.as_secs()))
 }
 
 fn more_losses(check: Check, old: &[Observation], new: &[Observation]) -> Option<String> {
@@ -100,10 +128,14 @@ mod tests {
     fn only_harm_beyond_chance_is_a_regression() {
         let early = |lost| losing(CauseKind::EarlyEnd, lost);
         let gap = |lost| losing(CauseKind::Gap, lost);
+        let outage = |seconds| Observation { outage: Duration::from_secs(seconds), ..gap(20) };
         let blocked = || Observation { eviction_rejected: true, ..early(0) };
         let stalled = || Observation { stall: Some(Obstacle::default()), ..early(0) };
         for (check, old, new, expected) in [
             (Check::Rollout, early(22), early(25), None),
+            (Check::Rollout, early(0), early(3), Some("3 requests fail instead of 0")),
+            (Check::Rollout, outage(4), outage(14), None),
+            (Check::Rollout, outage(2), outage(60), Some("the outage lasts 60 s instead of 2 s")),
             (Check::Rollout, early(4), early(40), Some("40 requests fail instead of 4")),
             (Check::Rollout, early(4), gap(30), Some("30 requests fail instead of 4")),
             (Check::Rollout, early(4), stalled(), Some("the rollout is stuck")),

@@ -91,7 +91,7 @@ pub fn test(models: Vec<Model>, options: &Options, progress: ProgressCallback) -
             progress(Progress::Verifying(fixes));
         }
         let mut warnings = BTreeSet::new();
-        for stage in [Stage::Alone, Stage::Together] {
+        for stage in [Stage::Alone, Stage::Together, Stage::Offered] {
             warnings.extend(verify(stage, &mut outcome.targets, options, &mut runner).await);
         }
         outcome.warnings.extend(warnings.iter().map(|warning| format!("while verifying fixes: {warning}")));
@@ -190,7 +190,9 @@ async fn verify(
     drop((jobs, subjects));
     for ((index, experiment, fixed), after) in experiments.iter().zip(&behaviors) {
         let TargetOutcome { model, behaviors: before, findings, .. } = &mut targets[*index];
-        let results = Results { stage, checks: &options.checks, original: model, before, fixed: fixed.as_ref(), after };
+        let screened = &experiment.screened(model, findings);
+        let results =
+            Results { stage, checks: &options.checks, screened, original: model, before, fixed: fixed.as_ref(), after };
         experiment.judged.iter().for_each(|finding| results.judge(&mut findings[*finding]));
     }
     warnings

@@ -100,6 +100,8 @@ pub enum Symptom {
     Lost(CauseKind),
     /// Requests that failed for any cause.
     AnyLost,
+    /// A moment without a ready pod, in which terminating pods may still have served every request.
+    NoReadyPod,
     /// A step that did not finish.
     Stall,
     /// A drain that could not evict a pod.
@@ -152,6 +154,7 @@ impl Symptom {
         match self {
             Self::Lost(cause_kind) => observation.lost_to(cause_kind),
             Self::AnyLost => observation.lost(),
+            Self::NoReadyPod => (observation.had_no_ready_pod && observation.requests > 0).into(),
             Self::Stall => observation.stall.is_some().into(),
             Self::EvictionRejected => observation.eviction_rejected.into(),
             Self::DeadlineExceeded => observation.deadline_exceeded.into(),
@@ -212,6 +215,13 @@ impl Finding {
     #[must_use]
     pub fn caused_by(self, cause: impl Into<String>) -> Self {
         Self { cause: cause.into(), ..self }
+    }
+
+    /// Records the assumption that turns a symptom into failed requests, if it needs one.
+    #[must_use]
+    pub fn shown_by(self, symptom: Symptom) -> Self {
+        let assumption = "the app starts more slowly than its old pods exit; otherwise set `startsIn` in squall.yaml";
+        Self { assumption: (symptom == Symptom::NoReadyPod).then_some(assumption).or(self.assumption), ..self }
     }
 
     /// Proposes a fix.

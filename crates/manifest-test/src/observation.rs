@@ -193,6 +193,12 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
         let timeline = timelines.remove(workload.title.as_str()).unwrap_or_default();
         let reader = Reader { plan, record, workload, arm, timeline, run };
         let observations = workload_arm.window.and_then(|window| Some((plan.check, reader.observe(window)?)));
+        let is_spared = |(check, observation): &(Check, Observation)| {
+            *check == Check::NodeLost && workload.has_one_pod() && observation.surviving_pods > 0
+        };
+        if observations.as_ref().is_some_and(is_spared) {
+            result.warnings.push(format!("node-lost missed {}: its pod ran on another node", workload.title));
+        }
         result.serving_after.extend(arm.load.as_ref().map(|load| (workload_arm.workload, load.from)));
         let mut behavior = Behavior { observations: observations.into_iter().collect(), ..Behavior::default() };
         if let Some(problem) = &arm.stopped {

@@ -29,7 +29,8 @@ pub struct Job<'a> {
 pub struct Subject<'a> {
     /// The manifests to deploy, possibly with fixes.
     pub model: &'a Model,
-    /// The manifests without fixes. They decide the batches and the seeds, so that runs with fixes are comparable.
+    /// The manifests without fixes. They decide the batches and the minimum of seeds, so that runs with fixes are
+    /// comparable.
     pub original: &'a Model,
     /// The indexes of the workloads.
     pub workloads: BTreeSet<usize>,
@@ -62,7 +63,9 @@ impl<'a> Subject<'a> {
             for trial in 0..PLACEMENT_SEEDS {
                 let takes_part = |index: &usize| match self.screened.contains(index) {
                     true => trial == 0,
-                    false => trial < seeds(check, &self.original.workloads[*index], self.setup),
+                    false => [self.original, model]
+                        .iter()
+                        .any(|model| trial < seeds(check, &model.workloads[*index], self.setup)),
                 };
                 let observed: BTreeSet<usize> = group.iter().copied().filter(takes_part).collect();
                 if !observed.is_empty() {
@@ -115,12 +118,12 @@ mod tests {
     }
 
     #[test]
-    fn only_several_pods_get_several_seeds_and_fixes_keep_the_seeds() {
+    fn only_several_pods_get_several_seeds_even_if_a_fix_adds_them() {
         let three = model(GOOD);
         let one = model(&edited(&[["replicas: 3", "replicas: 1"]]));
         let rollout = (Check::Rollout, 0);
         assert_eq!(planned(&three, &three), [rollout, (Check::Drain, 0), (Check::Drain, 1), (Check::Drain, 2)]);
         assert_eq!(planned(&one, &one), [rollout, (Check::Drain, 0), (Check::NodeLost, 0)]);
-        assert_eq!(planned(&three, &one), [rollout, (Check::Drain, 0)]);
+        assert_eq!(planned(&three, &one), planned(&three, &three));
     }
 }

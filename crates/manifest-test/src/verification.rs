@@ -26,13 +26,15 @@ pub struct Experiment {
     pub preliminary: Vec<usize>,
 }
 
-/// The two stages of verification.
+/// The stages of verification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
     /// Each fix is tried without any fix that could affect the same pods.
     Alone,
     /// All fixes that did no harm alone are tried at once.
     Together,
+    /// The verified fixes are tried without those that did not remove their symptom, because only they are offered.
+    Offered,
 }
 
 /// Returns a target with some fixes applied.
@@ -44,7 +46,9 @@ pub fn apply<'a>(target: &Target, fixes: impl IntoIterator<Item = &'a Fix>) -> T
 
 /// Returns the experiments of a stage for the findings of one target.
 pub fn experiments(stage: Stage, model: &Model, findings: &[Finding]) -> Vec<Experiment> {
-    let is_candidate = |index: &usize| findings[*index].fix().is_some_and(|fix| fix.verification.is_harmless());
+    let is_harmless = |index: &usize| findings[*index].fix().is_some_and(|fix| fix.verification.is_harmless());
+    let is_verified = |index: &usize| findings[*index].fix().is_some_and(|fix| fix.verification.is_verified());
+    let is_candidate = |index: &usize| if stage == Stage::Offered { is_verified(index) } else { is_harmless(index) };
     let candidates: Vec<usize> = (0..findings.len()).filter(is_candidate).collect();
     let interact = |first: usize, second: usize| {
         let workloads = findings[first].workload.zip(findings[second].workload);
@@ -52,7 +56,11 @@ pub fn experiments(stage: Stage, model: &Model, findings: &[Finding]) -> Vec<Exp
     };
     // For a fix that interacts with no other, the first stage gives the final result.
     let has_company = |index: &usize| {
-        (0..findings.len()).any(|other| other != *index && findings[other].fix().is_some() && interact(*index, other))
+        let counts = |other: &usize| match stage {
+            Stage::Alone | Stage::Together => findings[*other].fix().is_some(),
+            Stage::Offered => is_harmless(other) && !is_verified(other),
+        };
+        (0..findings.len()).any(|other| other != *index && counts(&other) && interact(*index, other))
     };
     let accompanied: Vec<usize> = candidates.iter().copied().filter(has_company).collect();
     match stage {
@@ -71,18 +79,22 @@ pub fn experiments(stage: Stage, model: &Model, findings: &[Finding]) -> Vec<Exp
             };
             rounds.into_iter().map(experiment).collect()
         }
-        Stage::Together if accompanied.is_empty() => Vec::new(),
-        Stage::Together => vec![Experiment { applied: candidates, judged: accompanied, preliminary: Vec::new() }],
+        Stage::Together | Stage::Offered if accompanied.is_empty() => Vec::new(),
+        Stage::Together | Stage::Offered => {
+            vec![Experiment { applied: candidates, judged: accompanied, preliminary: Vec::new() }]
+        }
     }
 }
 
 /// Whether a change to the workload `changed` can affect the workload `other`: they are the same, `other` calls
-/// `changed`, or they share a Service or a budget. A simulated app calls its dependencies only for its probes.
+/// `changed`, or they share a Service, a budget or a quota. A simulated app calls its dependencies only for its probes.
 fn affects(model: &Model, changed: usize, other: usize) -> bool {
     let (first, second) = (&model.workloads[changed], &model.workloads[other]);
     let makes_calls = second.program().is_some() || !second.facts.probes_need.is_empty();
     changed == other
         || (makes_calls && second.dependencies.contains(&changed))
+        || (first.object.namespace == second.object.namespace
+            && model.quota_namespaces.contains(&first.object.namespace))
         || first.services.iter().any(|service| second.services.contains(service))
         || first.budgets.iter().any(|budget| second.budgets.contains(budget))
 }
@@ -123,6 +135,8 @@ pub struct Results<'a> {
     pub stage: Stage,
     /// The selected checks.
     pub checks: &'a [Check],
+    /// The workloads that got only one seed.
+    pub screened: &'a BTreeSet<usize>,
     /// The model and the behavior of each workload without fixes.
     pub original: &'a Model,
     pub before: &'a [Behavior],
@@ -146,14 +160,17 @@ impl Results<'_> {
             checks: self.after[index].observations.len(),
             ..Verification::default()
         };
-        let company = if self.stage == Stage::Together { " together with the other fixes" } else { "" };
+        let company = if self.stage == Stage::Alone { "" } else { " together with the other fixes" };
         for other in affected {
             let (workload, after) = (&fixed.workloads[other], &self.after[other]);
             let whose = if other == index { String::new() } else { format!("{}: ", workload.title) };
             let regressions = comparison::regressions(&self.before[other], after);
             verification.regressions.extend(regressions.iter().map(|text| format!("{whose}{text}{company}")));
             let is_unfinished = |check: &&Check| {
-                after.start_failure.is_none() && check.applies(fixed, workload) && after.trials(**check).is_empty()
+                let seeds = if self.screened.contains(&other) { 1 } else { self.before[other].trials(**check).len() };
+                after.start_failure.is_none()
+                    && check.applies(fixed, workload)
+                    && after.trials(**check).len() < seeds.max(1)
             };
             verification.unfinished.extend(self.checks.iter().filter(is_unfinished));
         }
@@ -187,13 +204,20 @@ mod tests {
     fn verified(simulate: fn(&[Rule]) -> Vec<Behavior>) -> Vec<(Rule, bool)> {
         let (model, before) = two_lone_workloads();
         let mut findings = rules::find(&model, &before);
-        for stage in [Stage::Alone, Stage::Together] {
+        for stage in [Stage::Alone, Stage::Together, Stage::Offered] {
             for experiment in experiments(stage, &model, &findings) {
                 let applied: Vec<Rule> = experiment.applied.iter().map(|index| findings[*index].rule).collect();
                 let after = simulate(&applied);
                 let checks = &[Check::Drain];
-                let results =
-                    Results { stage, checks, original: &model, before: &before, fixed: Some(&model), after: &after };
+                let results = Results {
+                    stage,
+                    checks,
+                    screened: &BTreeSet::new(),
+                    original: &model,
+                    before: &before,
+                    fixed: Some(&model),
+                    after: &after,
+                };
                 experiment.judged.iter().for_each(|index| results.judge(&mut findings[*index]));
             }
         }

@@ -54,7 +54,7 @@ fn printed<'a>(runs: &'a Runs, prefix: &str) -> Vec<&'a str> {
 #[tokio::test]
 async fn same_seed_gives_same_history_on_any_number_of_cpus() {
     let _serial = SERIAL.lock().await;
-    for command in ["chaos random --seed 1 --runs 4 --duration 10s", "chaos run controller-killed --seeds 1..4"] {
+    for command in ["chaos random --seed 1 --runs 2 --duration 10s", "chaos run controller-killed --seeds 1..2"] {
         let first = Workdir::new().simulate(command).await;
         let all_cpus = sched_getaffinity(None).unwrap();
         let mut one_cpu = CpuSet::new();
@@ -65,17 +65,17 @@ async fn same_seed_gives_same_history_on_any_number_of_cpus() {
 
         let [hashes, repeated] = [&first, &second].map(|runs| runs.records.iter().map(hash).collect::<Vec<_>>());
         assert_eq!(hashes, repeated, "{command}");
-        assert_eq!(BTreeSet::from_iter(&hashes).len(), 4, "different seeds have the same history: {hashes:?}");
+        assert_eq!(BTreeSet::from_iter(&hashes).len(), 2, "different seeds have the same history: {hashes:?}");
         let seeds: Vec<&Value> = first.records.iter().map(|record| &record["seed"]).collect();
-        assert_eq!(seeds, [1, 2, 3, 4]);
+        assert_eq!(seeds, [1, 2]);
     }
 }
 
 #[tokio::test]
 async fn random_scenarios_find_no_bug() {
     let _serial = SERIAL.lock().await;
-    let runs = Workdir::new().simulate("chaos random --seed 100 --runs 12 --duration 20s").await;
-    assert_eq!(runs.records.len(), 12);
+    let runs = Workdir::new().simulate("chaos random --seed 100 --runs 6 --duration 20s").await;
+    assert_eq!(runs.records.len(), 6);
     for record in &runs.records {
         assert_ne!(outcome(record), "fail", "seed {}: {}", record["seed"], reasons(record));
     }

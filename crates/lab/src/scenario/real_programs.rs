@@ -75,7 +75,11 @@ mod tests {
             ("null", "ctl: apply -f real.yaml", true),
             ("null", "ctl: apply --filename=.", true),
             ("null", "ctl: 'set image deployment/web web=process:./web'", true),
-            ("null", "apply: {spec: {image: 'process:./web'}}", true),
+            (
+                "null",
+                "apply: {apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{image: 'process:a'}]}}",
+                true,
+            ),
             ("null", "run: ./controller, as: controller", true),
             ("images.yaml", "sleep: 1s", true),
             ("[{name: web, process: {command: [web]}}]", "sleep: 1s", true),

@@ -367,6 +367,7 @@ fn describe_verification(fix: &Fix) -> String {
         let (before, gone) = match fix.symptom {
             Symptom::Lost(_) | Symptom::AnyLost | Symptom::Shrunk => (comparison.before.to_string(), "0"),
             Symptom::Stall | Symptom::EvictionRejected => ("stuck".to_owned(), "done"),
+            Symptom::NoReadyPod => ("no ready pod".to_owned(), "always one"),
             Symptom::DeadlineExceeded => ("failed".to_owned(), "done"),
             Symptom::Concentrated => ("together".to_owned(), "apart"),
             Symptom::Restarts => (summary::count(comparison.before, "restart"), "0"),

@@ -29,7 +29,7 @@ pub fn replicas(case: &Case<'_>) -> Option<Finding> {
     {
         return None;
     }
-    let checks = case.checks_showing(GAP, &[Check::Drain, Check::NodeDies, Check::Zone])?;
+    let (symptom, checks) = case.outage(&[Check::Drain, Check::NodeDies, Check::Zone])?;
     let message = "the only pod goes down with its node, and its replacement takes a while";
     let finding = match &workload.autoscaler {
         Some(autoscaler) => {
@@ -37,9 +37,11 @@ pub fn replicas(case: &Case<'_>) -> Option<Finding> {
         }
         None => case.finding(Rule::Replicas, "/spec/replicas", message, checks),
     };
-    let finding = finding.advice_if(workload.autoscaler.as_ref().is_some_and(|autoscaler| autoscaler.scales_to_zero));
+    let finding = finding
+        .shown_by(symptom)
+        .advice_if(workload.autoscaler.as_ref().is_some_and(|autoscaler| autoscaler.scales_to_zero));
     Some(match second_pod(case) {
-        Ok(changes) => finding.with_fix(changes, GAP, Some(SECOND_POD_TRADE_OFF)),
+        Ok(changes) => finding.with_fix(changes, symptom, Some(SECOND_POD_TRADE_OFF)),
         Err(obstacle) => {
             finding.with_decision(format!("A second pod would avoid the outage, but {obstacle}."), Vec::new())
         }

@@ -3,7 +3,6 @@
 use serde_json::{Value, json};
 use squall_api::manifest;
 use squall_lab::scenario::WorkloadKind;
-use squall_referee::evidence::CauseKind;
 
 use super::Case;
 use super::availability::second_pod;
@@ -37,13 +36,12 @@ pub fn missing(case: &Case<'_>) -> Option<Finding> {
     if documents.count() > case.model.objects_of("PodDisruptionBudget").count() {
         return None;
     }
-    let symptom = Symptom::Lost(CauseKind::Gap);
-    let checks = case.checks_showing(symptom, &[Check::Drain])?;
+    let (symptom, checks) = case.outage(&[Check::Drain])?;
     let message = match workload.replicas {
         1 => "it has no PodDisruptionBudget, so drains could evict a second pod together with the first",
         _ => "it has no PodDisruptionBudget, so drains of several nodes evict all of its pods at once",
     };
-    let finding = case.finding(Rule::Budget, "", message, checks);
+    let finding = case.finding(Rule::Budget, "", message, checks).shown_by(symptom);
     if workload.shares_selector {
         let text = "Its selector also matches other pods, which a budget would count and protect too. Give its pods a \
                     label of their own, and add a budget with maxUnavailable: 1 for that label.";

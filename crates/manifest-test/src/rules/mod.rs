@@ -20,6 +20,7 @@ mod properties;
 mod tests;
 
 use serde_json::Value;
+use squall_referee::evidence::CauseKind;
 
 use crate::change::Change;
 use crate::check::Check;
@@ -98,6 +99,17 @@ impl Case<'_> {
     fn checks_showing(&self, symptom: Symptom, checks: &[Check]) -> Option<Vec<Check>> {
         let shows = |check: &Check| self.behavior.trials(*check).iter().any(|trial| symptom.measure(trial) > 0);
         Some(checks.iter().copied().filter(shows).collect::<Vec<_>>()).filter(|checks| !checks.is_empty())
+    }
+
+    /// Returns how an outage showed, and in which of `checks`. Terminating pods can hide an outage until the simulated
+    /// app has started. That is no proof for the real app, so it counts unless the user has stated the startup time.
+    fn outage(&self, checks: &[Check]) -> Option<(Symptom, Vec<Check>)> {
+        let gap = Symptom::Lost(CauseKind::Gap);
+        self.checks_showing(gap, checks).map(|checks| (gap, checks)).or_else(|| {
+            let routine: Vec<Check> = checks.iter().copied().filter(|check| check.is_routine()).collect();
+            let is_assumed = self.workload.facts.starts_in.is_none() && !self.runs_real_program();
+            Some((Symptom::NoReadyPod, self.checks_showing(Symptom::NoReadyPod, &routine).filter(|_| is_assumed)?))
+        })
     }
 
     /// Returns an error finding that is located at a field of the workload.

@@ -3,7 +3,6 @@
 use squall_api::intstr::IntOrString;
 use squall_api::limits::rounded_up;
 use squall_lab::scenario::WorkloadKind;
-use squall_referee::evidence::CauseKind;
 
 use super::Case;
 use crate::check::Check;
@@ -12,7 +11,6 @@ use crate::model::Strategy;
 use crate::plan::tested_replicas;
 use crate::rule::Rule;
 
-const GAP: Symptom = Symptom::Lost(CauseKind::Gap);
 /// The proposed `minReadySeconds`.
 const MIN_READY_SECONDS: i32 = 10;
 /// A readiness probe that succeeds within this many seconds lets almost any crashing version through.
@@ -32,14 +30,14 @@ pub fn strategy(case: &Case<'_>) -> Option<Finding> {
     {
         return None;
     }
-    let checks = case.checks_showing(GAP, &[Check::Rollout, Check::Failover, Check::Scale, Check::Undo])?;
+    let (symptom, checks) = case.outage(&[Check::Rollout, Check::Failover, Check::Scale, Check::Undo])?;
     let (pointer, message, cause) = match is_recreate {
         true => ("/spec/strategy/type", "all old pods exit before the first new one starts", "recreate"),
         false => {
             ("/spec/strategy/rollingUpdate/maxUnavailable", "a rollout may remove all pods at once", "max-unavailable")
         }
     };
-    let finding = case.finding(Rule::Strategy, pointer, message, checks).caused_by(cause);
+    let finding = case.finding(Rule::Strategy, pointer, message, checks).caused_by(cause).shown_by(symptom);
     // A surge pod is safe only if it is certain to get a node and quota.
     let may_surge = workload.exclusion().is_none()
         && !case.model.quota_namespaces.contains(&workload.object.namespace)
@@ -53,7 +51,7 @@ pub fn strategy(case: &Case<'_>) -> Option<Finding> {
     Some(match value {
         Some(value) => {
             let trade_off = "the old and the new version run side by side for a while, and must be compatible";
-            finding.with_fix(vec![case.set(pointer, value)], GAP, Some(trade_off))
+            finding.with_fix(vec![case.set(pointer, value)], symptom, Some(trade_off))
         }
         None => finding.advice_if(case.has_exclusive_volume()).with_decision(
             "Avoiding the outage needs an old and a new pod side by side. Check that its volumes, host ports, \

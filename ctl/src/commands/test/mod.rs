@@ -119,7 +119,10 @@ fn backend(requested: TestBackend, models: &[Model]) -> Result<Backend, Failure>
         (TestBackend::Auto | TestBackend::Simulation, _) if squall_lab::simulator::is_available() => {
             Ok(Backend::Simulation)
         }
-        (TestBackend::Auto | TestBackend::Simulation, _) => {
+        (TestBackend::Simulation, _) => {
+            Err(usage_error("the simulation needs the squall binary next to this one, which was not found".to_owned()))
+        }
+        (TestBackend::Auto, _) => {
             line_error(
                 "note: the simulation needs the squall binary, which was not found; running in real time instead",
             );
