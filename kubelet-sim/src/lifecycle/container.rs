@@ -98,10 +98,12 @@ impl Planner<'_> {
             }
             Image::Unknown | Image::Failed(_) => self.actions.push(Action::Pull(index)),
         }
-        // While a pull is retried, the state still shows the last failure.
-        match &view.image {
-            Image::Failed(failure) => self.pull_failed(index, failure),
-            Image::Unknown | Image::Present => self.before_start(index),
+        // While a pull or the first start is retried, the state still shows the last failure.
+        let start_failure = view.start_failure.as_ref().filter(|_| self.attempts(index).next().is_none());
+        match (&view.image, start_failure) {
+            (Image::Failed(failure), _) => self.pull_failed(index, failure),
+            (Image::Unknown | Image::Present, Some(failure)) => waiting(failure.reason, &failure.message),
+            (Image::Unknown | Image::Present, None) => self.before_start(index),
         }
     }
 

@@ -50,12 +50,8 @@ pub async fn wait_until_blocked(state: &ArmState, rollout: &Rollout) -> Blocker 
                 drop(tokio::time::timeout_at(confirmed_at, changes.changed()).await);
             }
             None => {
-                // While the kubelet retries a container, the pod does not look blocked for a moment.
-                let cleared_at = Instant::now();
-                while reader.with_state(|world| blocker(world, &state.namespace, rollout)).is_none() {
-                    changes.changed().await;
-                }
-                since = since.filter(|_| cleared_at.elapsed() < confirmation_time / 10);
+                since = None;
+                changes.changed().await;
             }
         }
     }

@@ -145,5 +145,7 @@ fn start_failure_is_shown_and_retried() {
     let view = ContainerView { start_failure: Some(failure), ..view_with_image() };
     let decision = decide_single(&pod("Always"), &view, 105);
     assert_eq!((waiting_reason(&decision).as_str(), decision.actions.len()), ("RunContainerError", 0));
-    assert_eq!(decide_single(&pod("Always"), &view, 110).actions, [Action::Start(0, 0)]);
+    let retry = decide_single(&pod("Always"), &view, 110);
+    assert_eq!(waiting_reason(&retry), "RunContainerError");
+    assert_eq!(retry.actions, [Action::Start(0, 0)]);
 }
