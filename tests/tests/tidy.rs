@@ -109,7 +109,8 @@ fn crates_with_untrusted_input_lint_arithmetic() {
 #[test]
 fn crates_that_run_in_a_simulation_cannot_bypass_the_platform() {
     let settings = text("crates/platform/components.clippy.toml");
-    let missing: Vec<_> = text("clippy.toml").lines().filter(|line| !settings.contains(line)).map(str::to_owned).collect();
+    let missing: Vec<_> =
+        text("clippy.toml").lines().filter(|line| !settings.contains(line)).map(str::to_owned).collect();
     assert!(missing.is_empty(), "the settings of components lack {missing:?}");
     // These crates use the platform's types, but run only in real processes.
     let exempt = ["squall", "crates/bench", "crates/explore", "crates/ui"];

@@ -92,7 +92,9 @@ fn more_losses(check: Check, old: &[Observation], new: &[Observation]) -> Option
         return None;
     }
     let old_lost = old.iter().map(Observation::lost).max()?;
-    let noise = TOLERATED_SECONDS * new.first()?.rate as usize;
+    // A broken version serves requests from a probe until the undo, so its share varies by a whole probe period.
+    let seconds = if check.has_broken_version() { TOLERATED_OUTAGE.as_secs() as usize } else { TOLERATED_SECONDS };
+    let noise = seconds * new.first()?.rate as usize;
     let had = |kind| old.iter().any(|trial| trial.lost_to(kind) > 0);
     // The length of an outage depends on how often a pod happens to be moved, so only a new outage counts.
     let has_new_outage = |trial: &Observation| {

@@ -11,8 +11,8 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::prelude::*;
 
-use crate::process::{Work, drain};
 use crate::panics;
+use crate::process::{Work, drain};
 
 /// The default log filter. A run can be repeated exactly with a more detailed one.
 const DEFAULT_LOG_FILTER: &str = "warn,openraft=error";

@@ -17,6 +17,7 @@ pub(crate) mod kubelet;
 pub(crate) mod node;
 mod pods;
 mod probes;
+mod proxy_lag;
 pub(crate) mod routes;
 pub(crate) mod runtime_client;
 mod service;

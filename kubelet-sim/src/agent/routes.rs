@@ -14,6 +14,7 @@ use super::addresses::PodRange;
 const SERVICE_NAME: &str = "kubernetes.io/service-name";
 
 /// A Service port or host port and the pods that it routes to.
+#[derive(Clone)]
 pub struct Route {
     /// The Service or pod that declares the port.
     pub object: ObjectId,

@@ -1,6 +1,5 @@
 //! Keeps the runtime's Service routing table up to date.
 
-use std::collections::HashSet;
 use std::convert::Infallible;
 use std::time::Duration;
 
@@ -16,6 +15,7 @@ use squall_server::flags::KubeletFlags;
 use tokio::time::Instant;
 
 use super::bound_pods::BoundPods;
+use super::proxy_lag::ProxyLag;
 use super::routes::{self, Route, ServedNode};
 use super::runtime_client::Runtime;
 
@@ -59,17 +59,6 @@ pub async fn follow(
     }
 }
 
-/// Returns whether `before` has an endpoint that `after` lacks.
-fn loses_endpoints(before: &[Route], after: &[Route]) -> bool {
-    fn endpoints(routes: &[Route]) -> impl Iterator<Item = (&str, &str, u32)> {
-        routes.iter().flat_map(|Route { port, .. }| {
-            port.backends.iter().map(|backend| (port.name.as_str(), backend.address.as_str(), backend.port))
-        })
-    }
-    let remaining: HashSet<_> = endpoints(after).collect();
-    endpoints(before).any(|endpoint| !remaining.contains(&endpoint))
-}
-
 /// The inputs of the routing table.
 struct RouteSources<'a> {
     services: &'a Cache<Service>,
@@ -88,12 +77,10 @@ impl RouteSources<'_> {
         self.slices.wait_for(1).await;
         let mut reported = Vec::new();
         let mut sent = Vec::new();
+        let mut lag = ProxyLag::new(self.delay);
         loop {
-            if !self.delay.is_zero() && loses_endpoints(&sent, &self.routes()) {
-                tokio::time::sleep(self.delay).await;
-            }
             let start = Instant::now();
-            let routes = self.routes();
+            let routes = lag.apply(&sent, self.routes(), start);
             let ports = routes.iter().map(|route| route.port.clone()).collect();
             let names = routes::dns_records(&self.services.all(), &self.slices.all());
             match runtime.clone().set_services(cri::SetServicesRequest { ports, names }).await {
@@ -109,6 +96,8 @@ impl RouteSources<'_> {
                     tokio::time::sleep(start.elapsed().saturating_mul(SYNC_PAUSE_FACTOR).min(MAX_SYNC_PAUSE)).await;
                     // Send the table again after a change or a timeout.
                     let interval = if reported.is_empty() { RESYNC_INTERVAL } else { REBIND_INTERVAL };
+                    let lag_left = lag.next_due().map(|due| due.saturating_duration_since(Instant::now()));
+                    let interval = lag_left.map_or(interval, |left| left.min(interval));
                     tokio::time::timeout(interval, self.bound_pods.changed.notified()).await.ok();
                 }
                 Err(error) => {
