@@ -120,7 +120,7 @@ fn backend(requested: TestBackend, models: &[Model]) -> Result<Backend, Failure>
             Ok(Backend::Simulation)
         }
         (TestBackend::Simulation, _) => {
-            Err(usage_error("the simulation needs the squall binary next to this one, which was not found".to_owned()))
+            Err(usage_error("the simulation needs the squall binary next to this one, which was not found"))
         }
         (TestBackend::Auto, _) => {
             line_error(
