@@ -130,6 +130,22 @@ async fn scenario_file_shrinks_to_the_harmful_fault() {
 }
 
 #[tokio::test]
+async fn api_fault_while_no_apiserver_runs_merely_has_no_effect() {
+    let _serial = SERIAL.lock().await;
+    let workdir = Workdir::new();
+    for outage in ["kill", "pause"] {
+        let scenario = format!(
+            "{{name: a, title: a, explain: a, faultsMayMiss: true, arms: [{{name: a, steps: [
+                {{fault: {{{outage}: apiservers}}, name: outage, for: 2s}},
+                {{fault: {{api: {{of: controller-managers, answer: 500}}}}, name: errors, for: 1s}}]}}]}}"
+        );
+        std::fs::write(workdir.path().join("a.yaml"), scenario).unwrap();
+        let record = &workdir.simulate("chaos run a.yaml").await.records[0];
+        assert_eq!(outcome(record), "pass", "{outage}: {}", reasons(record));
+    }
+}
+
+#[tokio::test]
 async fn shards_divide_the_seeds_of_a_scenario() {
     let _serial = SERIAL.lock().await;
     let runs = Workdir::new().simulate("chaos run controller-killed --seeds 10..14 --shard 1/3").await;

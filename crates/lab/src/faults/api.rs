@@ -13,12 +13,12 @@ use futures_util::future::join_all;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_api::duration;
-use squall_cluster::{MemberName, Role};
+use squall_cluster::{MemberName, ProcessState, Role};
 use squall_referee::evidence::Receipt;
 use squall_server::faults::taps::Askers;
 
 use super::kind::{FaultKind, Injector, Track};
-use super::{Fault, FaultContext, Kill, Target, Victim};
+use super::{Fault, FaultContext, Kill, NotRunning, Target, Victim};
 use crate::help::examples;
 use crate::tap::{self, Action, CrashSide, FaultRule, Position, Tap};
 
@@ -234,7 +234,12 @@ impl ApiFault {
             FaultRule::new(action, tap::Target { verb, kind, namespace, name, group: String::new(), write, request });
         let needs_revision = rule.needs_revision();
         let start_revision = if needs_revision { highest_revision(context).await } else { 0 };
-        let tap = Tap::open(&*context.cluster.lock().await, &client_filter).await?;
+        let cluster = context.cluster.lock().await;
+        let is_serving =
+            |member: &MemberName| member.role == Role::Apiserver && cluster.state(*member).0 == ProcessState::Running;
+        anyhow::ensure!(cluster.members().iter().any(is_serving), NotRunning(Victim::All(Role::Apiserver).to_string()));
+        let tap = Tap::open(&cluster, &client_filter).await?;
+        drop(cluster);
         tap.activate(rule, start_revision).await;
         Ok(ActiveApiFault { tap, client: self.of.clone(), needs_revision, error: None })
     }
