@@ -1,7 +1,6 @@
 //! Tests of whole clusters: processes, membership, disks, and the guarantees of the store.
 
 mod damage;
-mod earlier_releases;
 mod full_disk;
 mod hosts;
 mod journal;

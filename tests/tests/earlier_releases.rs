@@ -1,5 +1,8 @@
 //! Tests that data written by earlier releases loads intact. `tests/fixtures` has a cluster directory and a snapshot of
 //! each release. Workloads that those releases stored without running them must now get pods.
+//!
+//! Each fixture has fixed addresses, which any new cluster might pick. These tests therefore have their own binary, and
+//! run one at a time.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
@@ -10,6 +13,9 @@ use serde_json::Value;
 use squall_client::Kubeconfig;
 use squall_tests::kubectl::Kubectl;
 use squall_tests::{Ctl, Rest, Scratch, holds, wait_for};
+use tokio::sync::Mutex;
+
+static SERIAL: Mutex<()> = Mutex::const_new(());
 
 /// The fixture of one release, and its expected contents.
 struct Release {
@@ -129,6 +135,7 @@ impl Release {
 
 #[tokio::test]
 async fn data_from_b4fd6ea_loads_with_its_journal() {
+    let _serial = SERIAL.lock().await;
     let (scratch, ctl) = B4FD6EA.unpack();
     let dir = B4FD6EA.dir;
     B4FD6EA.assert_opens(&ctl, dir).await;
@@ -150,6 +157,7 @@ async fn data_from_b4fd6ea_loads_with_its_journal() {
 
 #[tokio::test]
 async fn data_from_5881aa6_loads() {
+    let _serial = SERIAL.lock().await;
     let (_scratch, ctl) = COMMIT_5881AA6.unpack();
     COMMIT_5881AA6.assert_opens(&ctl, COMMIT_5881AA6.dir).await;
     ctl.succeed(&format!("cluster down --dir {} --delete", COMMIT_5881AA6.dir)).await.unwrap();
@@ -158,6 +166,7 @@ async fn data_from_5881aa6_loads() {
 
 #[tokio::test]
 async fn data_from_7c5fff9_loads_with_its_journal_and_volumes() {
+    let _serial = SERIAL.lock().await;
     let (scratch, ctl) = COMMIT_7C5FFF9.unpack();
     let dir = COMMIT_7C5FFF9.dir;
     COMMIT_7C5FFF9.assert_opens(&ctl, dir).await;
