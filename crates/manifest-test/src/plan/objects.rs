@@ -34,9 +34,11 @@ pub struct ClusterManifests {
     pub namespaces: BTreeSet<String>,
 }
 
-/// Returns the name of the file with the objects of a namespace.
-pub fn namespace_file(namespace: &str) -> String {
-    format!("in-{namespace}.yaml")
+/// Returns the name of the file with the objects of a namespace. The check `node-lost` deploys different objects, and
+/// must not overwrite those of other checks when all are exported to one directory.
+pub fn namespace_file(namespace: &str, check: Check) -> String {
+    let prefix = if check == Check::NodeLost { "node-lost-" } else { "" };
+    format!("{prefix}in-{namespace}.yaml")
 }
 
 /// Returns the name of the file with an autoscaled workload, which the `autoscaler` check applies again.
@@ -94,7 +96,7 @@ impl ClusterManifests {
             namespaces.extend(Some(namespace.to_owned()).filter(|name| !name.is_empty()));
             append(
                 &mut files,
-                if namespace.is_empty() { CLUSTER_FILE.to_owned() } else { namespace_file(namespace) },
+                if namespace.is_empty() { CLUSTER_FILE.to_owned() } else { namespace_file(namespace, check) },
                 object,
             );
         }

@@ -54,7 +54,7 @@ impl Script<'_> {
         let arms = namespaces.map(|(index, namespace)| {
             let is_first = index == 0;
             let mut steps = if is_first { self.prepare_cluster() } else { Vec::new() };
-            steps.extend([barrier("the cluster is prepared"), apply(&namespace_file(namespace))]);
+            steps.extend([barrier("the cluster is prepared"), apply(&namespace_file(namespace, self.check))]);
             steps.extend(self.forget_field_owners(namespace));
             steps.push(barrier("all is deployed"));
             steps.push(barrier(self.check.name()));

@@ -65,7 +65,7 @@ fn toleration_is_shortened_only_in_real_time() {
     let user = model(&edited(&[["replicas: 3", "replicas: 1"]]));
     for (backend, skipped) in [(Backend::Simulation, 0), (Backend::Processes, 295)] {
         let plan = Plan::new(&user, &batches(&user)[0], Check::NodeLost, Setup { backend, ..Setup::default() });
-        assert_eq!(plan.files["in-default.yaml"].contains("tolerationSeconds"), skipped > 0);
+        assert_eq!(plan.files["node-lost-in-default.yaml"].contains("tolerationSeconds"), skipped > 0);
         assert_eq!(skipped_toleration(&user.workloads[0], backend).as_secs(), skipped);
     }
 }

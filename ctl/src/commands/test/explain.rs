@@ -70,8 +70,6 @@ pub fn export(directory: &Path, checks: &[Check], models: &[Model]) -> Result<()
         for check in batch.applicable(model, checks) {
             let mut plan = Plan::new(model, batch, check, Setup::default());
             let name = format!("{check}.yaml");
-            // This check deploys different manifests, in files of the same names.
-            let directory = if check == Check::NodeLost { directory.join(check.name()) } else { directory.clone() };
             plan.files.insert(name.clone(), plan.scenario.to_yaml());
             plan.write_files(&directory)?;
             let backend = if model.programs.is_empty() { " --backend simulation" } else { "" };
