@@ -10,6 +10,7 @@ from edits import Json, lookup
 from steps import PATCH_TYPES
 
 TIMEOUT_SECONDS = 90
+NO_RESPONSE = 599
 
 
 @dataclass
@@ -41,7 +42,11 @@ class Connection:
 
     def send(self, request: Request) -> Response:
         """Send a request, and read the whole response."""
-        return self._read(self._start(request))
+        try:
+            return self._read(self._start(request))
+        except http.client.RemoteDisconnected:
+            self.close()
+            return Response(NO_RESPONSE, {"message": "the server closed the connection, as it does after a panic"}, [])
 
     def watch(self, request: Request) -> Response:
         """Read events up to the first that shows a deletion."""
