@@ -2,7 +2,9 @@
 
 pub mod members;
 mod plan;
+mod topology;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,6 +31,8 @@ pub struct Observed {
     service: Arc<Service>,
     pods: Vec<Arc<Pod>>,
     slices: Vec<Arc<EndpointSlice>>,
+    /// The zones of the pods' nodes, by node name.
+    zones: BTreeMap<String, String>,
 }
 
 impl Controller for EndpointSliceController {
@@ -41,6 +45,10 @@ impl Controller for EndpointSliceController {
             |meta: &ObjectMeta| meta.labels.get(SERVICE_NAME).map(|name| Key::new(&meta.namespace, name));
         match change.kind {
             CachedKind::EndpointSlice => change.old_and_new().filter_map(service_of_slice).collect(),
+            CachedKind::Node => {
+                let [old, new] = [&change.old, &change.new].map(|node| node.as_deref().and_then(topology::zone));
+                if old == new { Vec::new() } else { self.all_keys(caches) }
+            }
             _ => affected_services(change, caches),
         }
     }
@@ -60,7 +68,11 @@ impl Controller for EndpointSliceController {
         let pods =
             caches.pods.in_namespace(&key.namespace).into_iter().filter(|pod| selector.matches(&pod.metadata.labels));
         let slices = caches.endpoint_slices.controlled_by(&service.metadata.uid);
-        Some(Observed { pods: pods.collect(), slices, service })
+        let pods: Vec<_> = pods.collect();
+        let nodes: BTreeSet<&String> = pods.iter().map(|pod| &pod.spec.node_name).collect();
+        let zone_of = |name: &String| topology::zone(&caches.nodes.get("", name)?.metadata).cloned();
+        let zones = nodes.into_iter().filter_map(|name| zone_of(name).map(|zone| (name.clone(), zone))).collect();
+        Some(Observed { service, pods, slices, zones })
     }
 
     fn plan(&self, observed: Observed, _: Timestamp) -> Plan {
@@ -99,7 +111,11 @@ fn plan(observed: &Observed) -> Plan {
     let is_managed_slice =
         |slice: &&EndpointSlice| slice.metadata.labels.get(MANAGED_BY).is_some_and(|by| by == MANAGER);
     let slices: Vec<&EndpointSlice> = observed.slices.iter().map(AsRef::as_ref).filter(is_managed_slice).collect();
-    let groups = members::groups(service, observed.pods.iter().map(AsRef::as_ref));
+    let mut groups = members::groups(service, observed.pods.iter().map(AsRef::as_ref));
+    for endpoint in groups.iter_mut().flat_map(|group| &mut group.endpoints) {
+        endpoint.zone = endpoint.node_name.as_ref().and_then(|node| observed.zones.get(node)).cloned();
+        endpoint.hints = topology::hints(service, endpoint);
+    }
     // Each reconciliation reads all pods, and in a large Service some pod is always changing, so limit the rate.
     let cooldown =
         COOLDOWN_PER_100_PODS.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
@@ -155,7 +171,8 @@ mod tests {
         /// Applies the plan for these pods, and returns the number of writes.
         fn settle(&mut self, pods: Vec<Arc<Pod>>) -> usize {
             let slices = self.slices.iter().cloned().map(Arc::new).collect();
-            let actions = plan(&Observed { service: self.service.clone(), pods, slices }).actions;
+            let actions =
+                plan(&Observed { service: self.service.clone(), pods, slices, zones: BTreeMap::new() }).actions;
             let count = actions.len();
             for action in actions {
                 match action {
