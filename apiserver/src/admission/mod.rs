@@ -10,6 +10,7 @@ mod limits;
 mod node;
 mod patch;
 mod quota;
+mod resize;
 mod scale;
 mod services;
 mod update;
@@ -27,6 +28,7 @@ pub use node::{
 };
 pub use patch::{patch, patch_scale, read_patch};
 pub use quota::{charge, may_count, recount};
+pub use resize::{check_resize_fits, resize};
 pub use scale::{missing_replicas, scale_of, set_scale};
 pub use services::{Claim, Range, allocate_addresses, claims};
 pub use update::{add_ephemeral, approve, finalize, update, update_status};

@@ -139,6 +139,7 @@ impl Handlers {
             | Subresource::Status
             | Subresource::Approval
             | Subresource::EphemeralContainers
+            | Subresource::Resize
             | Subresource::Scale
             | Subresource::Finalize
             | Subresource::Log

@@ -129,7 +129,7 @@ impl Registry {
     }
 
     /// Returns the limits of a namespace, grouped by LimitRange.
-    fn limits(&self, namespace: &str) -> Result<Vec<Vec<Limits>>, Error> {
+    pub(super) fn limits(&self, namespace: &str) -> Result<Vec<Vec<Limits>>, Error> {
         Ok(list_schema_defined(&self.member().view().state(), LIMIT_RANGES, namespace)?
             .iter()
             .map(Limits::from_limit_range)
@@ -161,7 +161,7 @@ fn is_default(class: &SchemaDefinedObject) -> bool {
 }
 
 /// Fails with all problems joined into one message, if there are any.
-fn ensure_no_problems(problems: &[String]) -> Result<(), String> {
+pub(super) fn ensure_no_problems(problems: &[String]) -> Result<(), String> {
     match problems {
         [] => Ok(()),
         [one] => Err(one.clone()),

@@ -34,6 +34,7 @@ mod page;
 mod pinned;
 mod quota;
 mod read;
+mod resize;
 mod schema_defined;
 mod service;
 mod stored;

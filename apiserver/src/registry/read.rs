@@ -217,9 +217,11 @@ impl Registry {
         Self::check_definition_current(&state, &resource.served())?;
         let entry = state.get(&key).ok_or_else(|| Error::not_found(resource.kind, &resource.name))?;
         match &resource.subresource {
-            Subresource::Whole | Subresource::Status | Subresource::Approval | Subresource::EphemeralContainers => {
-                Ok(stored_to_any(resource, &entry.value, entry.mod_revision))
-            }
+            Subresource::Whole
+            | Subresource::Status
+            | Subresource::Approval
+            | Subresource::EphemeralContainers
+            | Subresource::Resize => Ok(stored_to_any(resource, &entry.value, entry.mod_revision)),
             Subresource::Scale => {
                 let object = decode_stored(resource, entry)?;
                 super::write::scale_any(&mut self.convert_to(object, &resource.served()).await?)

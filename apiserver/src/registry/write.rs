@@ -96,7 +96,7 @@ impl Registry {
         let version = object.meta().resource_version.clone();
         let request = ChangeRequest { resource, options, read_from: ReadFrom::Local, version: &version };
         let result = self.change_existing(&request, |old| {
-            let admitted = admit_update(resource, "update", new.clone(), old)?;
+            let admitted = admit_update(self, resource, "update", new.clone(), old)?;
             warnings = admitted.warnings;
             Ok(admitted.object)
         });
@@ -123,7 +123,7 @@ impl Registry {
             if decoded.object.meta().resource_version != old.meta().resource_version {
                 return Err(Error::modified(old.kind(), &old.meta().name));
             }
-            let admitted = admit_update(resource, "patch", decoded, old)?;
+            let admitted = admit_update(self, resource, "patch", decoded, old)?;
             warnings = admitted.warnings;
             Ok(admitted.object)
         });
@@ -163,7 +163,7 @@ impl Registry {
         let applied = self.change(&request, |old, context| {
             let old = require_existing(old, resource)?;
             let decoded = admission::apply(old, config, manager(context.now), on_conflict, options.validation)?;
-            let admitted = admit_update(resource, "apply", decoded, old)?;
+            let admitted = admit_update(self, resource, "apply", decoded, old)?;
             warnings = admitted.warnings;
             Ok(admitted.object.into())
         });
@@ -303,7 +303,13 @@ pub fn create_on_update(resource: &ResourceRef, new: &Object, missing: Error) ->
 
 /// Admits an update. Returns the object to store, and all warnings. If `resource` names a subresource, only that part
 /// of `old` is replaced with `new`.
-fn admit_update(resource: &ResourceRef, verb: &str, new: Decoded, old: &Object) -> Result<Decoded, Error> {
+fn admit_update(
+    registry: &Registry,
+    resource: &ResourceRef,
+    verb: &str,
+    new: Decoded,
+    old: &Object,
+) -> Result<Decoded, Error> {
     let Decoded { object: new, mut warnings } = new;
     let object = match resource.subresource {
         Subresource::Whole => {
@@ -314,6 +320,7 @@ fn admit_update(resource: &ResourceRef, verb: &str, new: Decoded, old: &Object) 
         Subresource::Status => admission::update_status(new, old),
         Subresource::Approval => admission::approve(new, old),
         Subresource::EphemeralContainers => admission::add_ephemeral(new, old),
+        Subresource::Resize => registry.admit_resize(new, old),
         Subresource::Finalize => admission::finalize(new, old),
         Subresource::Scale
         | Subresource::Binding

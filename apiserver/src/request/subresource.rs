@@ -19,6 +19,8 @@ pub enum Subresource {
     Binding,
     /// The ephemeral containers of a pod.
     EphemeralContainers,
+    /// The CPU and memory of a pod, which change in place.
+    Resize,
     /// The eviction of a pod.
     Eviction,
     /// The finalizers of a namespace.
@@ -59,6 +61,7 @@ impl Subresource {
             (kind, "approval") if kind.has_subresource("approval") => Self::Approval,
             (Kind::Pod, "binding") => Self::Binding,
             (Kind::Pod, "ephemeralcontainers") => Self::EphemeralContainers,
+            (Kind::Pod, "resize") => Self::Resize,
             (Kind::Pod, "eviction") => Self::Eviction,
             (Kind::Pod, "log") => Self::Log,
             (Kind::Pod, "exec") => Self::Streams(StreamKind::Exec),
@@ -91,6 +94,7 @@ impl Subresource {
             Self::Approval => "approval",
             Self::Binding => "binding",
             Self::EphemeralContainers => "ephemeralcontainers",
+            Self::Resize => "resize",
             Self::Eviction => "eviction",
             Self::Finalize => "finalize",
             Self::Token => "token",

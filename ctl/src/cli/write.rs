@@ -364,4 +364,6 @@ pub enum Subresource {
     /// Ephemeral containers of a pod
     #[value(name = "ephemeralcontainers")]
     EphemeralContainers,
+    /// CPU and memory of a running pod
+    Resize,
 }

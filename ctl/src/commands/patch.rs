@@ -55,6 +55,7 @@ async fn patch_one(
         Some(Subresource::Status) => object.clone().subresource("status"),
         Some(Subresource::Scale) => object.clone().subresource("scale"),
         Some(Subresource::EphemeralContainers) => object.clone().subresource("ephemeralcontainers"),
+        Some(Subresource::Resize) => object.clone().subresource("resize"),
         None => object.clone(),
     };
     // As in kubectl, the server computes the result even for a client dry run.

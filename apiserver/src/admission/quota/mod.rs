@@ -41,11 +41,13 @@ pub fn charge(
         .map(|name| (name.clone(), amount_in(&after, name).minus(amount_in(&before, name))))
         .filter(|(_, delta)| delta.0 != 0)
         .collect();
-    if let Some(new) = new {
-        check_hard_limits(quota, new, &deltas)?;
-    }
     if deltas.is_empty() {
         return Ok(None);
+    }
+    // A kubelet must be able to report the resources that a pod already has.
+    let is_report = matches!((old, new), (Some(Object::Pod(old)), Some(Object::Pod(new))) if old.spec == new.spec);
+    if let Some(new) = new.filter(|_| !is_report) {
+        check_hard_limits(quota, new, &deltas)?;
     }
     let mut charged = quota.clone();
     for (name, delta) in deltas {

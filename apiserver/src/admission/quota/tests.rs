@@ -211,3 +211,19 @@ fn sidecars_overhead_and_pod_level_resources_count() {
     pod.spec.containers[0].resources = Default::default();
     assert_eq!(counts(&pod), ["2050m", "1050m"], "containers need not specify resources");
 }
+
+#[test]
+fn resize_is_charged_at_once_and_released_when_it_is_done() {
+    let pod = |desired: &str, actual: &str| {
+        let containers = |cpu: &str| json!([{"name": "a", "resources": {"requests": {"cpu": cpu}}}]);
+        let spec = json!({"containers": containers(desired)});
+        let pod = json!({"spec": spec, "status": {"containerStatuses": containers(actual)}});
+        Object::from(serde_json::from_value::<Pod>(pod).unwrap())
+    };
+    let full = recount(&quota(&[("cpu", "2")]), [pod("2", "2")].into_iter(), NOW);
+    let change = |old: Object, new: Object| charge(&full, Some(&old), Some(&new), NOW);
+    assert!(message(change(pod("2", "2"), pod("3", "2"))).contains("exceeded quota"));
+    assert!(change(pod("2", "2"), pod("1", "2")).unwrap().is_none());
+    assert_eq!(used(&change(pod("1", "2"), pod("1", "1")).unwrap().unwrap()), [("cpu", "1")]);
+    assert_eq!(used(&change(pod("2", "2"), pod("2", "3")).unwrap().unwrap()), [("cpu", "3")]);
+}

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde_json::Value;
 use squall_api::core::v1::{Pod, Service};
-use squall_api::kinds::pod_spec::{has_resources, pod_limits, pod_requests};
+use squall_api::kinds::pod_spec::{has_resources, pod_limits, pod_requests, spec_during_resize};
 use squall_api::kinds::{SchemaDefinedObject, is_pod_terminal};
 use squall_api::quantity::{self, Milli, Quantity};
 use squall_api::timing::shifted;
@@ -48,7 +48,9 @@ fn is_overdue(pod: &Pod, now: Timestamp) -> bool {
 
 fn add_pod(pod: &Pod, used: &mut Amounts) {
     used.insert("pods".to_owned(), Milli(1_000));
-    add_requirements(pod_requests(&pod.spec, &[]), pod_limits(&pod.spec), used);
+    let resizing = spec_during_resize(pod);
+    let spec = resizing.as_ref().unwrap_or(&pod.spec);
+    add_requirements(pod_requests(spec, &[]), pod_limits(spec), used);
 }
 
 /// Adds requests and limits under the resource names that quotas use.

@@ -25,6 +25,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use squall_api::core::v1::{Node, Pod};
 use squall_api::kinds::is_pod_terminal;
+use squall_api::kinds::pod_spec::spec_during_resize;
 use squall_api::policy::v1::PodDisruptionBudget;
 
 use super::persistent_volume::{cached, pods};
@@ -117,7 +118,12 @@ fn is_waiting(pod: &Pod) -> bool {
 }
 
 fn plan(observed: Observed, now: Timestamp) -> Plan {
-    let Observed { nodes, scheduled, mut waiting, storage, budgets, storage_unsynced } = observed;
+    let Observed { nodes, mut scheduled, mut waiting, storage, budgets, storage_unsynced } = observed;
+    for pod in &mut scheduled {
+        if let Some(spec) = spec_during_resize(pod) {
+            Arc::make_mut(pod).spec = spec;
+        }
+    }
     let mut node_infos: Vec<NodeInfo> = nodes.iter().map(|node| NodeInfo::new(node)).collect();
     let node_indexes: HashMap<&str, usize> =
         nodes.iter().enumerate().map(|(index, node)| (node.metadata.name.as_str(), index)).collect();

@@ -364,3 +364,14 @@ fn fit_includes_sidecars_overhead_and_pod_level_requests() {
         assert_eq!(reason, format!("0/1 nodes are available: 1 {missing}."));
     }
 }
+
+#[test]
+fn shrinking_pod_holds_its_resources_until_its_status_follows() {
+    let containers = |cpu: &str| json!([{"name": "a", "image": "x", "resources": {"requests": {"cpu": cpu}}}]);
+    for (actual, expected) in [("3", "0/1 nodes are available: 1 Insufficient cpu."), ("1", "")] {
+        let status = json!({"containerStatuses": containers(actual)});
+        let shrinking = pod("0", json!({"spec": {"nodeName": "a", "containers": containers("1")}, "status": status}));
+        let waiting = pod("1", json!({"spec": {"containers": containers("2")}}));
+        assert_eq!(failure_message(plain_nodes(&["a"]), vec![shrinking, waiting]), expected);
+    }
+}

@@ -69,13 +69,13 @@ impl Error {
         Self::new(Reason::Invalid, format!("{qualified} {name:?} is invalid: {text}"), Some(details))
     }
 
-    /// A subresource that the kind does not have, such as `pods/resize`.
+    /// A subresource that the kind does not have, such as `pods/scale`.
     #[must_use]
     pub fn no_such_subresource(kind: Kind, name: &str, subresource: &str) -> Self {
         let plural = kind.info().plural_group();
         let hint = match subresource {
             "token" => ": only service accounts have tokens",
-            "ephemeralcontainers" | "resize" => ": simulated containers cannot be changed while they run",
+            "ephemeralcontainers" | "resize" => ": only pods have this subresource",
             _ => "",
         };
         let message =

@@ -170,6 +170,17 @@ fn gated_condition(spec: &PodSpec) -> Option<PodCondition> {
     })
 }
 
+/// Returns `old` with the resources of `requested`, as a write to `pods/resize` stores it, and validates the change.
+pub fn resize_pod(old: &Pod, requested: PodSpec, errors: &mut Errors) -> Pod {
+    let spec = pod_spec::resized_spec(&old.spec, requested);
+    let mut pod = Pod { metadata: old.metadata.clone(), spec, status: old.status.clone() };
+    if pod.spec != old.spec {
+        pod.metadata.generation = old.metadata.generation.saturating_add(1);
+    }
+    pod_spec::validate_resize(&pod, old, qos_class(&pod), errors);
+    pod
+}
+
 /// Returns the pod's QoS class, based on the pod-level resources or else on those of its containers.
 fn qos_class(pod: &Pod) -> &'static str {
     let spec = &pod.spec;

@@ -51,6 +51,7 @@ impl Kind {
                 same_kind("log", &["get"]),
                 other_kind("portforward", "PodPortForwardOptions", "", CONNECT_VERBS),
                 other_kind("proxy", "PodProxyOptions", "", &["create", "delete", "get", "patch", "update"]),
+                same_kind("resize", UPDATE_VERBS),
             ],
             Self::Service => {
                 vec![other_kind("proxy", "ServiceProxyOptions", "", &["create", "delete", "get", "patch", "update"])]
@@ -103,7 +104,18 @@ mod tests {
         assert_eq!(names(Kind::Deployment), ["scale", "status"]);
         assert_eq!(
             names(Kind::Pod),
-            ["attach", "binding", "ephemeralcontainers", "eviction", "exec", "log", "portforward", "proxy", "status"]
+            [
+                "attach",
+                "binding",
+                "ephemeralcontainers",
+                "eviction",
+                "exec",
+                "log",
+                "portforward",
+                "proxy",
+                "resize",
+                "status"
+            ]
         );
         assert_eq!(names(Kind::Namespace), ["finalize", "status"]);
         assert!(names(Kind::ConfigMap).is_empty());

@@ -15,6 +15,7 @@ mod names;
 mod network;
 pub mod paths;
 mod ports;
+mod resize;
 mod resource_names;
 mod resources;
 mod scheduling;
@@ -38,6 +39,8 @@ pub use annotations::{APP_ARMOR, SECCOMP_CONTAINER, SECCOMP_POD, validate_annota
 pub use containers::{add_ephemeral, as_container};
 pub use defaults::{set_pod_defaults, set_spec_defaults};
 pub use ports::{validate_port, validate_port_number};
+pub use resize::spec_during_resize;
+pub(crate) use resize::{resized_spec, validate_resize};
 pub use resources::container_name;
 pub use resources::{COUNTED, may_overcommit, resource_name, validate_amount, validate_overhead};
 pub use scheduling::{validate_taint_effect, validate_tolerations};
