@@ -45,5 +45,6 @@ images:
 - {name: "registry.k8s.io/pause:*", pullTime: 50ms, nature: pause}
 - {name: "registry.k8s.io/e2e-test-images/agnhost:*", pullTime: 200ms, startTime: 50ms, nature: agnhost}
 - {name: "registry.k8s.io/e2e-test-images/nautilus:*", pullTime: 200ms, startTime: 50ms, port: 80, answer: {status: 200, body: "{\"image\": \"nautilus.jpg\"}\n"}}
+- {name: "registry.k8s.io/e2e-test-images/kitten:*", pullTime: 200ms, startTime: 50ms, port: 80, answer: {status: 200, body: "{\"image\": \"kitten.jpg\"}\n"}, volumeFiles: {/data.json: "{\"image\": \"kitten.jpg\"}\n", /etc/os-release: "NAME=\"Alpine Linux\"\n"}}
 - {name: "registry.k8s.io/e2e-test-images/busybox:*", pullTime: 100ms, nature: shell}
 - {name: "registry.k8s.io/e2e-test-images/nginx:*", pullTime: 200ms, startTime: 50ms, port: 80, answer: {status: 200, body: "<!DOCTYPE html><title>Welcome to nginx!</title>\n"}}

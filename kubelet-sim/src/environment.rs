@@ -38,7 +38,7 @@ pub fn fqdn(pod: &Pod) -> Option<String> {
     let spec = &pod.spec;
     let meta = &pod.metadata;
     let host = if spec.hostname.is_empty() { &meta.name } else { &spec.hostname };
-    let has_domain = !spec.subdomain.is_empty() && !spec.host_network;
+    let has_domain = !spec.subdomain.is_empty() && !spec.host_network && spec.hostname_override.is_none();
     has_domain.then(|| format!("{host}.{}.{}.svc.cluster.local", spec.subdomain, meta.namespace))
 }
 
@@ -93,7 +93,8 @@ pub fn variables(
     let mut defined = contents.service_links.clone();
     // The runtime defaults `HOSTNAME` to the pod name, so set the variable only if the pod has another host name. A pod
     // with `hostNetwork` uses the node name.
-    let host = if pod.spec.host_network { &pod.spec.node_name } else { &pod.spec.hostname };
+    let own = pod.spec.hostname_override.as_ref().unwrap_or(&pod.spec.hostname);
+    let host = if pod.spec.host_network { &pod.spec.node_name } else { own };
     let full_name = fqdn(pod).filter(|_| pod.spec.set_hostname_as_fqdn == Some(true));
     if let Some(host) = full_name.or_else(|| Some(host.clone()).filter(|host| !host.is_empty())) {
         set(&mut defined, "HOSTNAME".to_owned(), host);
@@ -315,5 +316,14 @@ mod tests {
             {"name": "D", "valueFrom": {"resourceFieldRef": {"resource": "limits.memory", "divisor": "1Mi"}}}]}"#;
         let found = variables_of(container, &EnvSources::default());
         assert_eq!(found, pairs(&[("A", "2"), ("B", "1250"), ("C", "2"), ("D", "1049")]));
+    }
+
+    #[test]
+    fn hostname_override_replaces_hostname_and_subdomain() {
+        let spec = r#"{"spec": {"hostname": "a", "subdomain": "b", "hostnameOverride": "c.example"}}"#;
+        let pod: Pod = serde_json::from_str(spec).unwrap();
+        let downward = Downward { pod_ip: "", host_ip: "", node: Default::default() };
+        let found = variables(&pod, &Container::default(), &EnvSources::default(), downward);
+        assert_eq!((found, fqdn(&pod)), (vec![("HOSTNAME".to_owned(), "c.example".to_owned())], None));
     }
 }

@@ -41,12 +41,23 @@ pub(crate) fn create(spec: &SandboxSpec) -> anyhow::Result<Vec<OwnedFd>> {
     // Let programs listen on ports below 1024, as containerd does.
     set_sysctl("net.ipv4.ip_unprivileged_port_start", "0")?;
     netlink::configure_network(spec.address, *RELAY.ip()).context("configuring the network")?;
+    spec.node_address.into_iter().try_for_each(allow_binding)?;
     spec.sysctls.iter().try_for_each(|(name, value)| set_sysctl(name, value))?;
     let open_namespace = |name: &str| File::open(format!("/proc/thread-self/ns/{name}")).map(OwnedFd::from);
     let mut fds = NAMESPACES.into_iter().map(open_namespace).collect::<io::Result<Vec<_>>>()?;
     fds.extend(sockets().context("opening the sandbox's sockets")?.map(OwnedFd::from));
     fds.push(netlink::open_sock_diag()?);
     Ok(fds)
+}
+
+/// Lets programs bind the address of their node.
+fn allow_binding(node: Ipv4Addr) -> anyhow::Result<()> {
+    match netlink::add_node_address(node) {
+        // Few programs bind that address, and they report the failure themselves.
+        Err(error) if error.kind() == io::ErrorKind::Unsupported => Ok(()),
+        Err(error) => Err(error).context("assigning the node's address"),
+        Ok(()) => set_sysctl("net.ipv4.ip_nonlocal_bind", "1"),
+    }
 }
 
 fn set_sysctl(name: &str, value: &str) -> anyhow::Result<()> {

@@ -13,6 +13,8 @@ const NEW_LINK: u16 = 16;
 const NEW_ADDRESS: u16 = 20;
 const DELETE_ADDRESS: u16 = 21;
 const NEW_ROUTE: u16 = 24;
+const DELETE_ROUTE: u16 = 25;
+const NEW_RULE: u16 = 32;
 const SOCKETS: u16 = 20;
 const CHANGE: u16 = 0x5;
 const CREATE: u16 = 0x605;
@@ -23,6 +25,10 @@ const LINK_INFO: u16 = 18;
 const QUEUES: [u16; 2] = [31, 32];
 const IPV4: u8 = 2;
 const IPV6: u8 = 10;
+
+/// The kernel's routing table of local addresses, and the table for packets from `localhost`.
+const LOCAL_TABLE: u8 = 255;
+const LOCALHOST_TABLE: u8 = 100;
 
 const HEADER_LEN: usize = 16;
 /// The interface indexes in a sandbox: loopback, the pod's veth device, and that device's peer.
@@ -72,6 +78,26 @@ pub(crate) fn configure_network(pod: Ipv4Addr, relay: Ipv4Addr) -> io::Result<()
     // The default route: main table, link scope, through the pod's device, with the pod's address as the source.
     let route = vec![IPV4, 0, 0, 0, 254, 3, 253, 1, 0, 0, 0, 0];
     request(NEW_ROUTE, CREATE, [route, attribute(4, &POD_DEVICE.to_ne_bytes()), attribute(7, &pod.octets())].concat())
+}
+
+/// Assigns the node's address in this thread's network namespace. The address is a local destination only for packets
+/// from `localhost`. Other packets still leave the sandbox, and reach the node's own ports.
+///
+/// Fails with [`io::ErrorKind::Unsupported`] if the kernel has no policy routing.
+pub(crate) fn add_node_address(node: Ipv4Addr) -> io::Result<()> {
+    let socket = open(None)?;
+    let request = |kind, flags, body: Vec<u8>| exchange(&socket, kind, flags, &body, &mut |_| {});
+    // ip rule add from 127.0.0.1/32 lookup 100
+    let rule = vec![IPV4, 0, 32, 0, LOCALHOST_TABLE, 0, 0, 1, 0, 0, 0, 0];
+    request(NEW_RULE, CREATE, [rule, attribute(2, &Ipv4Addr::LOCALHOST.octets())].concat())?;
+    request(NEW_ADDRESS, CREATE, address(LOOPBACK, node, 32))?;
+    // local NODE/32 dev lo table TABLE proto kernel scope host
+    let local_route = |table: u8| {
+        let route = vec![IPV4, 32, 0, 0, table, 2, 254, 2, 0, 0, 0, 0];
+        [route, attribute(1, &node.octets()), attribute(4, &LOOPBACK.to_ne_bytes())].concat()
+    };
+    request(DELETE_ROUTE, CHANGE, local_route(LOCAL_TABLE))?;
+    request(NEW_ROUTE, CREATE, local_route(LOCALHOST_TABLE))
 }
 
 /// Opens a `sock_diag` socket for this thread's network namespace.

@@ -59,6 +59,8 @@ pub enum Request {
 pub struct SandboxSpec {
     /// The address of the pod.
     pub address: Ipv4Addr,
+    /// The address of the node, if the pod's programs may bind it.
+    pub node_address: Option<Ipv4Addr>,
     /// The host name.
     pub host_name: String,
     /// The names and values of the sysctls to set.
@@ -143,6 +145,8 @@ pub struct Root {
     pub is_read_only: bool,
     /// The limits to show under `/sys/fs/cgroup`.
     pub resources: Resources,
+    /// The directory that [`write_limits`](crate::write_limits) has filled, and updates while the container runs.
+    pub limits_dir: Option<PathBuf>,
 }
 
 /// The files that a container starts with.
@@ -177,6 +181,8 @@ pub struct Resources {
     pub memory_bytes: Option<u64>,
     /// The CPU limit, in thousandths of a CPU.
     pub cpu_millis: Option<u64>,
+    /// The CPU request, in thousandths of a CPU.
+    pub cpu_request_millis: u64,
 }
 
 /// The user as whom the programs of a container start.
@@ -224,6 +230,8 @@ pub struct Volume {
     pub mount_path: String,
     /// Whether the mount is read-only.
     pub is_read_only: bool,
+    /// Whether the directory is an image, in which not even a `sub_path` or a mount point may be created.
+    pub is_image: bool,
     /// The size in bytes, if the volume is memory-backed.
     pub memory: Option<u64>,
     /// The group to which the volume's files are given before the container starts.

@@ -19,6 +19,8 @@ pub fn environment() -> Environment {
         address: Ipv4Addr::new(127, 99, 0, 2).into(),
         fqdn: String::new(),
         aliases: Vec::new(),
+        node_address: String::new(),
+        host_network_node: None,
     };
     Environment::for_test(Arc::new(PlainImage), Arc::new(EmptyCluster(pod)))
 }

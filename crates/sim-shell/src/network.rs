@@ -53,6 +53,10 @@ pub struct PodIdentity {
     pub fqdn: String,
     /// The entries that the pod adds to its hosts file.
     pub aliases: Vec<cri::HostAlias>,
+    /// The address of the pod's node.
+    pub node_address: String,
+    /// The name of the pod's node, if the pod has `hostNetwork`.
+    pub host_network_node: Option<String>,
 }
 
 impl PodIdentity {
@@ -64,6 +68,8 @@ impl PodIdentity {
             address,
             fqdn: std::mem::take(&mut request.whole_host_name),
             aliases: std::mem::take(&mut request.host_aliases),
+            node_address: request.node_ip.clone(),
+            host_network_node: Some(request.host_network_node.clone()).filter(|name| !name.is_empty()),
         }
     }
 
@@ -76,8 +82,17 @@ impl PodIdentity {
         let entry = |alias: &cri::HostAlias| format!("{}\t{}\n", alias.address, alias.names.join("\t"));
         let added: String = self.aliases.iter().map(entry).collect();
         let heading = if added.is_empty() { "" } else { "\n# Entries added by HostAliases.\n" };
+        if let Some(node) = &self.host_network_node {
+            let of_node = node_hosts_file(node, &self.node_address);
+            return format!("# Kubernetes-managed hosts file (host network).\n{of_node}{heading}{added}");
+        }
         format!("# Kubernetes-managed hosts file.\n127.0.0.1\tlocalhost\n{}\t{own}\n{heading}{added}", self.address)
     }
+}
+
+/// Returns the hosts file of a node.
+pub fn node_hosts_file(name: &str, address: &str) -> String {
+    format!("127.0.0.1\tlocalhost\n{address}\t{name}\n")
 }
 
 /// The result of a name lookup.

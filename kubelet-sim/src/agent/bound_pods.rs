@@ -6,11 +6,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 use squall_api::Kind;
-use squall_api::core::v1::{Pod, Service};
+use squall_api::core::v1::{Node, Pod, Service};
 use squall_client::{Cache, Change, Client, Error, Selection};
 use tokio::sync::{Notify, mpsc};
 
-use super::routes;
+use super::{hints, routes};
 
 /// Maximum number of changes queued for a node. On overflow, the node resyncs its pods from the cache.
 const QUEUE_CAPACITY: usize = 4_096;
@@ -52,6 +52,13 @@ impl BoundPods {
                 on_change(change);
             })
             .await
+    }
+
+    /// Requests a new routing table if a node has moved to another zone.
+    pub fn node_changed(&self, change: &Change<Node>) {
+        if change.old.as_deref().and_then(hints::zone) != change.new.as_deref().and_then(hints::zone) {
+            self.changed.notify_one();
+        }
     }
 
     fn update_host_ports(&self, change: &Change<Pod>) {

@@ -1,11 +1,10 @@
 //! Derives the command and process settings of a container for the runtime. Performs no I/O.
 
 use squall_api::core::v1::{Container, Pod};
-use squall_api::quantity;
 use squall_proto::squall::cri::v1 as cri;
 use squall_sim_shell::volumes::bundle::RealSettings;
 
-use crate::environment::{resolv_conf, whole_units};
+use crate::environment::resolv_conf;
 use crate::lifecycle::{Role, all_containers};
 
 /// The user ID of a process image that sets `runAsNonRoot` without `runAsUser`, as in the `distroless` images.
@@ -43,7 +42,6 @@ pub fn process_settings(pod: &Pod, container: &Container, variables: &[(String, 
     cri::Process {
         tty: container.tty,
         stdin_once: container.stdin_once,
-        memory_bytes: container.resources.limits.get("memory").and_then(whole_units).unwrap_or(0),
         user: real.user.unwrap_or(if real.forbids_root { NON_ROOT_UID } else { 0 }),
         group: real.group.unwrap_or(0),
         host_name: host.get(..host.floor_char_boundary(MAX_HOST_NAME_LEN)).unwrap_or_default().to_owned(),
@@ -52,6 +50,7 @@ pub fn process_settings(pod: &Pod, container: &Container, variables: &[(String, 
             .map(|sysctl| cri::Variable { name: sysctl.name.clone(), value: sysctl.value.clone() })
             .collect(),
         target: ephemeral.map(|ephemeral| ephemeral.target_container_name.clone()).unwrap_or_default(),
+        ..cri::Process::default()
     }
 }
 
@@ -61,7 +60,6 @@ pub fn real_settings(pod: &Pod, container: &Container) -> RealSettings {
     let shared = pod.spec.security_context.clone().unwrap_or_default();
     let id = |id: i64| u32::try_from(id).ok();
     let capabilities = own.capabilities.unwrap_or_default();
-    let cpu = container.resources.limits.get("cpu").and_then(quantity::parse);
     RealSettings {
         user: own.run_as_user.or(shared.run_as_user).and_then(id),
         group: own.run_as_group.or(shared.run_as_group).and_then(id),
@@ -71,7 +69,6 @@ pub fn real_settings(pod: &Pod, container: &Container) -> RealSettings {
         fs_group: shared.fs_group.and_then(id),
         added_capabilities: capabilities.add,
         dropped_capabilities: capabilities.drop,
-        cpu_millis: cpu.and_then(|limit| u64::try_from(limit.0).ok()).filter(|millis| *millis > 0),
         stop_signal: container.lifecycle.as_ref().and_then(|lifecycle| lifecycle.stop_signal.clone()),
     }
 }
@@ -81,7 +78,7 @@ pub fn ignored_fields(pod: &Pod, container: &Container) -> Option<String> {
     let fields = [
         ("privileged", container.security_context.as_ref().is_some_and(|context| context.privileged == Some(true))),
         ("shareProcessNamespace", pod.spec.share_process_namespace == Some(true)),
-        ("hostNetwork", pod.spec.host_network),
+        ("most of hostNetwork", pod.spec.host_network),
         ("hostPID", pod.spec.host_pid),
     ];
     let names: Vec<&str> = fields.into_iter().filter(|(_, is_set)| *is_set).map(|(name, _)| name).collect();

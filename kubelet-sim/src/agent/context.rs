@@ -9,6 +9,7 @@ use squall_client::{Cache, Client};
 use squall_server::Timing;
 
 use super::addresses::AddressPool;
+use super::allocations::Allocations;
 use super::network_policies::NetworkPolicies;
 use super::runtime_client::Runtime;
 use super::status_permits::StatusPermits;
@@ -24,6 +25,7 @@ pub struct WorkerContext {
     pub timing: Timing,
     pub host_ip: String,
     pub addresses: Arc<Mutex<AddressPool>>,
+    pub allocations: Arc<Mutex<Allocations>>,
     pub services: Cache<Service>,
     pub network_policies: Arc<NetworkPolicies>,
     pub link: NodeLink,

@@ -24,8 +24,17 @@ pub struct Puller {
 }
 
 impl Puller {
+    /// Obtains the images of volumes and then this image, and returns the ID of this image.
+    pub async fn get_after(self, of_volumes: Vec<Self>) -> Result<String, PullFailure> {
+        for puller in of_volumes {
+            let volume_image = Some(puller.image.clone());
+            puller.get().await.map_err(|failure| PullFailure { volume_image, ..failure })?;
+        }
+        self.get().await
+    }
+
     /// Returns the id of the image once it is present on the node.
-    pub async fn get(self) -> Result<String, PullFailure> {
+    async fn get(self) -> Result<String, PullFailure> {
         if let Some(problem) = image_name_error(&self.image).filter(|_| !self.image.starts_with(PROCESS_PREFIX)) {
             self.record(EventType::Warning, "InspectFailed", problem.clone());
             return Err(self.failed("InvalidImageName", problem));
@@ -33,6 +42,7 @@ impl Puller {
         let request = cri::ImageStatusRequest { image: self.image.clone() };
         let status = self.runtime.clone().image_status(request).await.map_err(|status| PullFailure {
             reason: "ImageInspectError",
+            volume_image: None,
             message: format!("Failed to inspect image {:?}: {}", self.image, status.message()),
         })?;
         let status = status.into_inner();
@@ -80,7 +90,7 @@ impl Puller {
 
     fn failed(&self, reason: &'static str, message: String) -> PullFailure {
         self.record(EventType::Warning, "Failed", format!("Error: {reason}"));
-        PullFailure { reason, message }
+        PullFailure { reason, message, volume_image: None }
     }
 
     fn record(&self, event_type: EventType, reason: &'static str, message: String) {

@@ -6,7 +6,7 @@ use squall_api::core::v1::Pod;
 use squall_proto::squall::cri::v1 as cri;
 use tokio::sync::mpsc;
 
-use crate::lifecycle::{ProbeReport, PullFailure, StartError};
+use crate::lifecycle::{ProbeReport, PullFailure, ResizeReport, StartError};
 
 /// The sender of a worker's queue. Messages are boxed because a channel preallocates space for many of them.
 pub type Inbox = mpsc::Sender<Box<Message>>;
@@ -27,6 +27,8 @@ pub enum Message {
     PostStarted(usize, String, Result<(), String>),
     /// The preStop hook of the container with this ID has finished.
     PreStopped(usize, String),
+    /// Resizing a container has succeeded or failed.
+    Resized(ResizeReport),
     /// A probe has a result.
     Probed(ProbeReport),
 }

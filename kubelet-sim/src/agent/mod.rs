@@ -3,6 +3,7 @@
 
 pub(crate) mod addresses;
 mod admission;
+mod allocations;
 mod attached;
 pub(crate) mod bound_pods;
 mod capacity;
@@ -11,6 +12,7 @@ mod config;
 pub(crate) mod context;
 mod dns;
 mod forward;
+mod hints;
 mod hooks;
 mod http_get;
 mod images;
@@ -105,6 +107,7 @@ async fn run(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Result
             timing,
             host_ip: range.node().to_string(),
             addresses: Arc::new(Mutex::new(AddressPool::new(range))),
+            allocations: Arc::default(),
             services: bound_pods.services.clone(),
             network_policies: network_policies.clone(),
             link: NodeLink::new(),
@@ -115,12 +118,14 @@ async fn run(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Result
         tls: Arc::new(tls::server(&flags.tls)?),
     };
     let fields = format!("spec.nodeName={name}");
-    let served_nodes = || vec![ServedNode { name: name.to_owned(), range }];
+    let served_nodes = || vec![ServedNode::new(name, range, &nodes)];
     tracing::info!(node = name, ?timing, "started");
     tokio::select! {
         () = recording => bail!("the event recorder stopped"),
         error = client.follow_apiservers() => bail!("the API server watch failed permanently: {error}"),
-        error = nodes.follow(client.clone(), own_node, |_| {}) => bail!("the node watch failed permanently: {error}"),
+        error = nodes.follow(client.clone(), own_node, |change| bound_pods.node_changed(&change)) => {
+            bail!("the node watch failed permanently: {error}")
+        }
         error = bound_pods.follow(&client, fields, |change| sender.send(change)) => {
             bail!("the pod watch failed permanently: {error}")
         }

@@ -17,6 +17,7 @@ use super::context::WorkerContext;
 use super::inbox::{Inbox, Message};
 use super::routes::has_host_ports;
 use super::worker;
+use crate::lifecycle::with_reported_resources;
 
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 
@@ -87,7 +88,10 @@ impl PodWorkers {
         // A pod keeps its address as long as it exists, even if none of its containers runs.
         for pod in pods {
             self.context.addresses.lock().reserve(&pod.status.pod_ip);
+            // Count all pods before the first worker decides whether its resize fits.
+            self.context.allocations.lock().add(&with_reported_resources(pod));
         }
+        self.context.allocations.lock().retain(&pods.iter().map(|pod| pod.metadata.uid.as_str()).collect());
         for pod in pods {
             let containers_of_pod = by_pod.remove(&pod.metadata.uid).unwrap_or_default();
             self.notify(&pod.metadata.uid, Message::Containers(containers_of_pod), Some(pod)).await;
@@ -104,6 +108,7 @@ impl PodWorkers {
     }
 
     async fn remove(&self, uid: &str, address: &str) {
+        self.context.allocations.lock().release(uid);
         if Mutant::KeepZombies.is_on() {
             return;
         }

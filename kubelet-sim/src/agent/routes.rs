@@ -1,15 +1,17 @@
 //! Computes the routing table (Service ports, node ports and host ports). Performs no I/O.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use squall_api::core::v1::{Pod, Service, ServicePort};
+use squall_api::core::v1::{Node, Pod, Service, ServicePort};
 use squall_api::discovery::v1::{Endpoint, EndpointSlice};
 use squall_api::event_record::ObjectId;
 use squall_api::kinds::is_pod_active;
+use squall_client::Cache;
 use squall_proto::squall::cri::v1 as cri;
 
 use super::addresses::PodRange;
+use super::hints::{self, HintedBackends};
 
 const SERVICE_NAME: &str = "kubernetes.io/service-name";
 
@@ -27,9 +29,15 @@ pub struct ServedNode {
     pub name: String,
     /// The address range of the node and its pods.
     pub range: PodRange,
+    pub zone: Option<String>,
 }
 
 impl ServedNode {
+    /// Describes a node, with the zone that it has in `nodes`.
+    pub fn new(name: &str, range: PodRange, nodes: &Cache<Node>) -> Self {
+        Self { name: name.to_owned(), range, zone: nodes.get("", name).and_then(|node| hints::zone(&node).cloned()) }
+    }
+
     fn endpoint(&self, port: i32) -> cri::Endpoint {
         endpoint(&self.range.node().to_string(), port)
     }
@@ -40,23 +48,25 @@ pub fn has_host_ports(pod: &Pod) -> bool {
     pod.spec.containers.iter().flat_map(|container| &container.ports).any(|port| port.host_port != 0)
 }
 
-/// Returns the routes for a pod's `hostPort`s.
+/// Returns the routes for a pod's `hostPort`s. The host listens only at the node's address: the `hostIP`
+/// `127.0.0.1` belongs to the simulated node, and only that node's pods can reach it.
 pub fn host_ports(pod: &Pod) -> Vec<Route> {
     let address = pod.status.pod_ip.as_str();
     if address.is_empty() || !is_pod_active(pod) {
         return Vec::new();
     }
     let ports = pod.spec.containers.iter().flat_map(|container| &container.ports);
-    let ports = ports.filter(|port| port.host_port != 0);
+    let is_of_node = |host: &str| matches!(host, "" | "0.0.0.0" | "::" | "127.0.0.1") || host == pod.status.host_ip;
+    let ports = ports.filter(|port| port.host_port != 0 && is_of_node(&port.host_ip));
     let named = ports.map(|port| {
-        let is_any = matches!(port.host_ip.as_str(), "" | "0.0.0.0" | "::");
-        let host = if is_any { &pod.status.host_ip } else { &port.host_ip };
+        let host = if port.host_ip == "127.0.0.1" { &port.host_ip } else { &pod.status.host_ip };
         let port = cri::ServicePort {
             name: format!("pod/{}/{}:{}", pod.metadata.namespace, pod.metadata.name, port.host_port),
             frontends: vec![endpoint(host, port.host_port)],
             backends: vec![endpoint(address, port.container_port)],
             client_affinity: false,
             udp: port.protocol == "UDP",
+            client_nodes: if *host == pod.status.host_ip { Vec::new() } else { vec![pod.status.host_ip.clone()] },
         };
         Route { object: ObjectId::of(pod), port }
     });
@@ -72,13 +82,11 @@ pub fn service_routes(services: &[Arc<Service>], slices: &[Arc<EndpointSlice>], 
         let name = service.metadata.name.as_str();
         let slices = by_service.get(&(namespace, name)).map_or(&[][..], Vec::as_slice);
         for port in &service.spec.ports {
-            let frontend_groups = frontend_groups(service, port, slices, nodes)
-                .into_iter()
-                .filter(|(frontends, _)| !frontends.is_empty());
-            routes.extend(frontend_groups.map(|(frontends, backends)| {
+            let entries = entries(service, port, slices, nodes).into_iter().filter(|entry| !entry.frontends.is_empty());
+            routes.extend(entries.map(|entry| {
                 let name = format!("service/{namespace}/{name}:{}", port.port);
                 let client_affinity = service.spec.session_affinity == "ClientIP";
-                let port = cri::ServicePort { name, frontends, backends, client_affinity, udp: port.protocol == "UDP" };
+                let port = cri::ServicePort { name, client_affinity, udp: port.protocol == "UDP", ..entry };
                 Route { object: ObjectId::of(&**service), port }
             }));
         }
@@ -100,23 +108,24 @@ fn endpoint(address: &str, port: i32) -> cri::Endpoint {
     cri::Endpoint { address: address.to_owned(), port: u32::try_from(port).unwrap_or(0) }
 }
 
-/// Returns the frontends of a Service port in groups that share the same backends, as (frontends, backends) pairs. With
-/// a `Local` traffic policy, the backends are the endpoints on the node that receives the traffic.
-fn frontend_groups(
+/// Returns the table entries of a Service port, each with frontends that share the same backends. With a `Local`
+/// traffic policy, the backends are the endpoints on the node that receives the traffic. Otherwise hints apply.
+fn entries(
     service: &Service,
     port: &ServicePort,
     slices: &[&Arc<EndpointSlice>],
     nodes: &[ServedNode],
-) -> Vec<(Vec<cri::Endpoint>, Vec<cri::Endpoint>)> {
+) -> Vec<cri::ServicePort> {
     let spec = &service.spec;
+    let entry = |frontends, backends| cri::ServicePort { frontends, backends, ..cri::ServicePort::default() };
     let all_backends = backends(slices, &port.name, None);
     let backends_on = |node: &ServedNode| backends(slices, &port.name, Some(&node.name));
     let local_backends = || -> Vec<_> { nodes.iter().flat_map(backends_on).collect() };
     let cluster = endpoint(&spec.cluster_ip, port.port);
     let external = service.status.load_balancer.ingress.iter().map(|ingress| endpoint(&ingress.ip, port.port));
-    let node_ports = nodes.iter().filter(|_| port.node_port != 0).map(|node| (node, node.endpoint(port.node_port)));
+    let node_port = |node: &ServedNode| (port.node_port != 0).then(|| node.endpoint(port.node_port));
     let mut shared = Vec::new();
-    let mut frontend_groups = Vec::new();
+    let mut entries = Vec::new();
     if spec.internal_traffic_policy.as_deref() == Some("Local") {
         let mut local_backends = local_backends();
         if local_backends.is_empty() && !all_backends.is_empty() {
@@ -124,45 +133,101 @@ fn frontend_groups(
             // another node would respond instead. So route to port 0, where nothing listens.
             local_backends.extend(nodes.first().map(|node| node.endpoint(0)));
         }
-        frontend_groups.push((vec![cluster], local_backends));
+        entries.push(entry(vec![cluster], local_backends));
     } else {
         shared.push(cluster);
     }
-    if spec.external_traffic_policy == "Local" {
+    let is_external_local = spec.external_traffic_policy == "Local";
+    if is_external_local {
         // Like a load balancer, skip the nodes that have no local pod.
-        frontend_groups.push((external.collect(), local_backends()));
-        frontend_groups.extend(node_ports.map(|(node, frontend)| (vec![frontend], backends_on(node))));
+        entries.push(entry(external.collect(), local_backends()));
+        entries.extend(nodes.iter().filter_map(|node| Some(entry(vec![node_port(node)?], backends_on(node)))));
     } else {
         shared.extend(external);
-        shared.extend(node_ports.map(|(_, frontend)| frontend));
     }
-    frontend_groups.push((shared, all_backends));
-    frontend_groups
+    let mut groups = group_by_hints(slices, &port.name, nodes, &all_backends);
+    let node_ports = |group: &NodeGroup<'_>| -> Vec<_> {
+        group.nodes.iter().filter(|_| !is_external_local).filter_map(|node| node_port(node)).collect()
+    };
+    if groups.len() == 1
+        && let Some(group) = groups.pop()
+    {
+        shared.extend(node_ports(&group));
+        entries.push(entry(shared, group.backends));
+        return entries;
+    }
+    for group in groups {
+        entries.push(entry(node_ports(&group), group.backends.clone()));
+        let client_nodes = group.nodes.iter().map(|node| node.range.node().to_string()).collect();
+        entries.push(cri::ServicePort { client_nodes, ..entry(shared.clone(), group.backends) });
+    }
+    // A client on the host belongs to none of the groups.
+    entries.push(entry(shared, all_backends));
+    entries
+}
+
+/// Nodes that use the same backends.
+struct NodeGroup<'a> {
+    nodes: Vec<&'a ServedNode>,
+    backends: Vec<cri::Endpoint>,
+}
+
+/// Groups nodes by the backends that they prefer.
+fn group_by_hints<'a>(
+    slices: &'a [&'a Arc<EndpointSlice>],
+    port_name: &'a str,
+    nodes: &'a [ServedNode],
+    all: &[cri::Endpoint],
+) -> Vec<NodeGroup<'a>> {
+    let ready = endpoints(slices, port_name).filter(|(one, _)| is_ready(one));
+    let ready =
+        ready.flat_map(|(one, port)| one.addresses.iter().map(move |at| (one.hints.as_ref(), endpoint(at, port))));
+    let Some(hinted) = HintedBackends::new(ready) else {
+        return vec![NodeGroup { nodes: nodes.iter().collect(), backends: all.to_vec() }];
+    };
+    let mut by_scope: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for node in nodes {
+        by_scope.entry(hinted.scope_of(&node.name, node.zone.as_deref())).or_default().push(node);
+    }
+    let groups = by_scope.into_iter().map(|(scope, nodes)| NodeGroup {
+        nodes,
+        backends: scope.map_or_else(|| all.to_vec(), |scope| hinted.backends(scope)),
+    });
+    groups.collect()
 }
 
 /// Returns the ready endpoints on `node`, or on all nodes. If none is ready, falls back to the endpoints that are
 /// terminating but still serving (Kubernetes: `CategorizeEndpoints`).
 fn backends(slices: &[&Arc<EndpointSlice>], port_name: &str, node: Option<&str>) -> Vec<cri::Endpoint> {
-    let collect = |predicate: fn(&Endpoint) -> bool| {
-        let mut found = Vec::new();
-        for slice in slices {
-            // Like kube-proxy, match ports by name only. Skip slices that do not have the port.
-            let mut ports = slice.ports.iter();
-            let port = ports.find(|port| port.name.as_deref().unwrap_or_default() == port_name);
-            let Some(port) = port.and_then(|port| port.port) else { continue };
-            let on_node = slice.endpoints.iter().filter(|e| node.is_none() || e.node_name.as_deref() == node);
-            let endpoints = on_node.filter(|endpoint| predicate(endpoint));
-            found.extend(endpoints.flat_map(|e| e.addresses.iter().map(|address| endpoint(address, port))));
-        }
-        found
+    let collect = |predicate: fn(&Endpoint) -> bool| -> Vec<_> {
+        endpoints(slices, port_name)
+            .filter(|(one, _)| (node.is_none() || one.node_name.as_deref() == node) && predicate(one))
+            .flat_map(|(one, port)| one.addresses.iter().map(move |address| endpoint(address, port)))
+            .collect()
     };
-    let ready = collect(|endpoint| endpoint.conditions.ready.unwrap_or(true));
+    let ready = collect(is_ready);
     if ready.is_empty() {
         return collect(|endpoint| {
             endpoint.conditions.serving.unwrap_or(true) && endpoint.conditions.terminating.unwrap_or(false)
         });
     }
     ready
+}
+
+fn is_ready(endpoint: &Endpoint) -> bool {
+    endpoint.conditions.ready.unwrap_or(true)
+}
+
+/// Returns the endpoints that have a port, each with the port's number. Like kube-proxy, matches ports by name only.
+fn endpoints<'a>(
+    slices: &'a [&'a Arc<EndpointSlice>],
+    port_name: &'a str,
+) -> impl Iterator<Item = (&'a Endpoint, i32)> {
+    let of_slices = slices.iter().filter_map(move |slice| {
+        let port = slice.ports.iter().find(|port| port.name.as_deref().unwrap_or_default() == port_name)?.port?;
+        Some(slice.endpoints.iter().map(move |endpoint| (endpoint, port)))
+    });
+    of_slices.flatten()
 }
 
 #[cfg(test)]
@@ -204,6 +269,10 @@ mod tests {
             (&found[0].port.frontends, &found[0].port.backends),
             (&vec![endpoint("127.64.64.1", 8000)], &vec![endpoint("127.64.64.2", 80)])
         );
+        pod.spec.containers[0].ports[0].host_ip = "127.0.0.1".to_owned();
+        pod.spec.containers[0].ports[2].host_ip = "192.0.2.1".to_owned();
+        let clients: Vec<_> = host_ports(&pod).into_iter().map(|route| route.port.client_nodes).collect();
+        assert_eq!(clients, [["127.64.64.1"]], "the host listens at neither address");
         "Failed".clone_into(&mut pod.status.phase);
         assert!(host_ports(&pod).is_empty());
     }
@@ -258,6 +327,7 @@ mod tests {
                 .filter(|(name, _)| served.contains(name))
                 .map(|(name, range)| ServedNode {
                     name: name.to_owned(),
+                    zone: None,
                     range: PodRange::from_cidr(range.parse().unwrap()).unwrap(),
                 })
                 .collect();
@@ -298,6 +368,47 @@ mod tests {
         ] {
             let found = backends_for(&spec(internal, external), port, address, served);
             assert_eq!(found, expected, "{internal} {external} {address}:{port} at {served:?}");
+        }
+    }
+
+    #[test]
+    fn nodes_prefer_hinted_backends_and_fall_back() {
+        use serde_json::{from_value, json};
+        let node = |index: usize| ServedNode {
+            name: format!("n{index}"),
+            range: PodRange::from_cidr(format!("127.64.{index}.0/24").parse().unwrap()).unwrap(),
+            zone: ["east", "east", "west", "north"].get(index).map(|zone| (*zone).to_owned()),
+        };
+        let service = json!({"spec": {"clusterIP": "ip", "ports": [{"port": 80, "nodePort": 30080}]}});
+        let services: [Arc<Service>; 1] = [Arc::new(from_value(service).unwrap())];
+        let zone = |zone: &str| json!({"forZones": [{"name": zone}]});
+        let both = |zone: &str, node: &str| json!({"forZones": [{"name": zone}], "forNodes": [{"name": node}]});
+        // The hints of the backends a, b and c, and the backends that each node uses.
+        for (hints, expected) in [
+            ([zone("east"), zone("east"), zone("west")], ["ab", "ab", "c", "abc", "abc"]),
+            ([both("east", "n0"), both("east", "n9"), both("west", "n2")], ["a", "ab", "c", "abc", "abc"]),
+            ([both("east", "n0"), zone("east"), both("west", "n2")], ["ab", "ab", "c", "abc", "abc"]),
+            ([zone("east"), json!(null), zone("west")], ["abc"; 5]),
+        ] {
+            let mut slice = slice(&[("a", true, false), ("b", true, false), ("c", true, false), ("d", false, true)]);
+            for (endpoint, hints) in Arc::make_mut(&mut slice).endpoints.iter_mut().zip(&hints) {
+                endpoint.hints = from_value(hints.clone()).unwrap();
+            }
+            for (index, expected) in expected.into_iter().enumerate() {
+                let address = format!("127.64.{index}.1");
+                for served in [vec![node(index)], (0..5).map(node).collect()] {
+                    let mut routes = service_routes(&services, std::slice::from_ref(&slice), &served);
+                    routes.retain(|route| {
+                        route.port.client_nodes.is_empty() || route.port.client_nodes.contains(&address)
+                    });
+                    for frontend in [endpoint("ip", 80), endpoint(&address, 30_080)] {
+                        let route = routes.iter().find(|route| route.port.frontends.contains(&frontend)).unwrap();
+                        let found: String =
+                            route.port.backends.iter().map(|backend| backend.address.as_str()).collect();
+                        assert_eq!(found, expected, "{hints:?} at {frontend:?} of {} nodes", served.len());
+                    }
+                }
+            }
         }
     }
 }

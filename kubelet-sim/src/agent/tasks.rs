@@ -1,5 +1,6 @@
 //! Long-running container actions. Each action runs in its own task and sends its result to the pod worker.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,8 +19,10 @@ use super::inbox::{Inbox, Message};
 use super::volumes::PodAddresses;
 use super::{capacity, commands, config};
 use crate::environment::{self, Downward};
-use crate::lifecycle::{HandlerError, StartError, Termination, TerminationStage};
+use crate::lifecycle::{HandlerError, ResizeReport, StartError, Termination, TerminationStage, container_resources};
 use crate::service_links;
+use crate::volumes::mounts::image_mounts;
+use crate::volumes::sources::mounted_images;
 
 /// One container of a pod, with everything needed to act on it.
 pub struct ContainerTask {
@@ -36,18 +39,32 @@ pub struct ContainerTask {
 }
 
 impl ContainerTask {
-    /// Pulls the image if the pull policy requires it.
-    pub fn pull(self) {
-        let puller = Puller {
+    /// Pulls the images of the container's volumes and then its own image, as far as their pull policies require it.
+    pub fn pull(self, pod: &Pod) {
+        let puller = |image: &String, policy: &String| Puller {
             runtime: self.context.runtime.clone(),
             recorder: self.context.recorder.clone(),
             object: self.object.clone(),
-            image: self.container.image.clone(),
-            policy: self.container.image_pull_policy.clone(),
+            image: image.clone(),
+            policy: policy.clone(),
         };
+        let sources: BTreeMap<_, _> =
+            mounted_images(pod, &self.container).map(|(mount, source)| (&mount.name, source)).collect();
+        let of_volumes = sources.values().map(|source| puller(&source.reference, &source.pull_policy)).collect();
+        let own = puller(&self.container.image, &self.container.image_pull_policy);
         spawn(&self.inbox.clone(), async move {
-            let result = puller.get().await;
+            let result = own.get_after(of_volumes).await;
             self.notify(Message::Pulled(self.index, result)).await;
+        });
+    }
+
+    /// Changes the resources of the running container with this ID.
+    pub fn resize(self, id: String, resources: cri::Resources) {
+        spawn(&self.inbox.clone(), async move {
+            let request = cri::ResizeContainerRequest { id: id.clone(), resources: Some(resources) };
+            let result = self.context.runtime.clone().resize_container(request).await;
+            let error = result.err().map(|status| status.message().to_owned());
+            self.notify(Message::Resized(ResizeReport { index: self.index, container: id, resources, error })).await;
         });
     }
 
@@ -76,6 +93,10 @@ impl ContainerTask {
             whole_host_name: environment::fqdn(&pod).unwrap_or_default(),
             host_aliases: pod.spec.host_aliases.iter().map(alias).collect(),
             process: None,
+            resources: Some(container_resources(&pod, &self.container)),
+            node_ip: self.context.host_ip.clone(),
+            host_network_node: if pod.spec.host_network { pod.spec.node_name.clone() } else { String::new() },
+            image_mounts: Vec::new(),
             second_nanos: i64::try_from(self.context.timing.seconds(1).as_nanos()).unwrap_or(i64::MAX),
         };
         spawn(&self.inbox.clone(), async move {
@@ -133,11 +154,12 @@ impl ContainerTask {
         let process = self.is_process.then(|| commands::process_settings(pod, container, &variables));
         let real = self.is_process.then(|| Box::new(commands::real_settings(pod, container)));
         self.context.volumes.write_bundle(pod, container, &volumes, &variables, real).await?;
+        let image_mounts = image_mounts(pod, container, &variables).map_err(StartError::Config)?;
         let expanded = |parts: &[String]| parts.iter().map(|part| environment::expand(part, &variables)).collect();
         let command = expanded(&container.command);
         let args = expanded(&container.args);
         let environment = variables.into_iter().map(|(name, value)| cri::Variable { name, value }).collect();
-        Ok(cri::StartContainerRequest { command, args, environment, process, ..request })
+        Ok(cri::StartContainerRequest { command, args, environment, process, image_mounts, ..request })
     }
 
     async fn run(&self, request: cri::StartContainerRequest) -> Result<cri::Container, StartError> {

@@ -12,8 +12,11 @@ use squall_api::kinds::SchemaDefinedObject;
 use squall_api::{Kind, Object, Resource};
 use squall_client::{Api, Client, Error, ResourceRef};
 use squall_platform::task;
+use squall_sim_shell::network::node_hosts_file;
 use squall_sim_shell::volumes::bundle::{FilledBy, RealSettings};
-use squall_sim_shell::volumes::paths::{DataPaths, service_account_dir};
+use squall_sim_shell::volumes::paths::{
+    DataPaths, create_volume_dir, host_path_dir, is_host_path_dir, service_account_dir,
+};
 
 use super::attached::AttachedVolumes;
 use super::capacity;
@@ -78,6 +81,10 @@ impl Volumes {
             Downward { pod_ip: addresses.pod_ip, host_ip: addresses.host_ip, node: capacity::cpu_and_memory() };
         let volumes = volumes(VolumeInputs { pod, objects: &objects, downward }, &self.node)?;
         self.attached.acquire(client, pod, &attached(pod, &objects)).await?;
+        if volumes.values().any(|volume| is_host_path_dir(&volume.dir)) {
+            let created = self.create_node_files(addresses.host_ip).await;
+            created.map_err(|error| format!("MountVolume.SetUp failed : {error}"))?;
+        }
         let filled = volumes.values().filter(|volume| volume.filled_by == FilledBy::Kubelet);
         let filled: Vec<(PathBuf, Payload)> =
             filled.map(|volume| (self.paths.path(&volume.dir), volume.payload.clone())).collect();
@@ -86,6 +93,21 @@ impl Volumes {
             self.write(move || filled.iter().try_for_each(|(path, files)| writer::write(path, files, now).map(drop)));
         written.await.map_err(|error| format!("MountVolume.SetUp failed : {error}"))?;
         Ok(volumes)
+    }
+
+    /// Creates the directory behind the node's `hostPath` volumes, with the node's `/etc/hosts` in it. An existing
+    /// directory is left alone, because containers may have put symbolic links into it.
+    async fn create_node_files(&self, address: &str) -> io::Result<()> {
+        let root = self.paths.path(&host_path_dir(&self.node));
+        let hosts = File { data: node_hosts_file(&self.node, address).into_bytes(), mode: 0o644 };
+        let create = move || {
+            if root.exists() {
+                return Ok(());
+            }
+            create_volume_dir(&root)?;
+            writer::replace(&root.join("etc"), &[("hosts".to_owned(), hosts)].into())
+        };
+        self.write(create).await
     }
 
     /// Writes the container's bundle: a file from which the runtime learns the container's mounts.

@@ -23,8 +23,8 @@ use super::status_permits::{StatusPermit, Ticket, with_permit};
 use super::tasks::{ContainerTask, refresh, timestamp_from_nanos};
 use crate::catalog::ImageKind;
 use crate::lifecycle::{
-    Action, Addresses, ContainerView, PodEvent, ProbeKind, ProbeReport, ReadinessRule, Role, Views, all_containers,
-    decide, with_ephemeral,
+    Action, Addresses, ContainerView, PodEvent, PodResize, ProbeKind, ProbeReport, ReadinessRule, Role, Views,
+    all_containers, decide, with_ephemeral, with_reported_resources,
 };
 use crate::volumes::sources::needs_refresh;
 
@@ -40,6 +40,9 @@ const REFRESH_SECONDS: (i64, i64) = (60, 90);
 pub fn start(context: WorkerContext, pod: Arc<Pod>, rejection: Option<Rejection>) -> (Inbox, JoinHandle<()>) {
     let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
     let pod = with_ephemeral(pod);
+    let mut resize = PodResize::default();
+    let pod = resize.pod_changed(&with_reported_resources(&pod), pod);
+    context.allocations.lock().add(&pod);
     let probe_tasks = all_containers(&pod).map(|_| ProbeTasks::default()).collect();
     let address = Some(pod.status.pod_ip.clone()).filter(|address| !address.is_empty());
     let rule = if Mutant::NoReadiness.is_on() { ReadinessRule::Assumed } else { ReadinessRule::Probed };
@@ -51,6 +54,7 @@ pub fn start(context: WorkerContext, pod: Arc<Pod>, rejection: Option<Rejection>
     let worker = Worker {
         context,
         pod,
+        resize,
         rejection,
         views,
         probe_tasks,
@@ -88,7 +92,9 @@ struct ProbeTasks {
 
 struct Worker {
     context: WorkerContext,
+    /// The pod, with the resources that the node has allocated to it.
     pod: Arc<Pod>,
+    resize: PodResize,
     /// The reason why the node rejects the pod. Cleared once the rejection is reported.
     rejection: Option<Rejection>,
     views: Views,
@@ -177,6 +183,7 @@ impl Worker {
                 self.sync_probes(index);
             }
             Message::PreStopped(index, id) => self.views.pre_stopped(index, &id),
+            Message::Resized(report) => self.views.resized(report, &timing, now),
             Message::Probed(report) => {
                 let index = report.index;
                 let has_verdict = report.verdict.is_some();
@@ -207,10 +214,20 @@ impl Worker {
 
     /// Switches to another version of the pod, which may have more containers.
     fn set_pod(&mut self, pod: Arc<Pod>) {
-        let pod = with_ephemeral(pod);
+        let pod = self.resize.pod_changed(&self.pod, with_ephemeral(pod));
         self.views.pod_changed(&self.pod, &pod);
         self.probe_tasks.resize_with(self.views.all().len(), ProbeTasks::default);
         self.pod = pod;
+    }
+
+    /// Allocates the desired resources, if they have changed and fit on the node.
+    fn allocate(&mut self) {
+        if let Some(event) = self.resize.allocate(&mut self.pod, |pod| self.context.allocations.lock().resize(pod)) {
+            self.record(event);
+            // A downward API volume may show the resources.
+            self.refresh_at = self.refresh_at.map(|_| tokio::time::Instant::now());
+        }
+        self.views.apply_resize_policies(&self.pod);
     }
 
     /// Starts a volume refresh and schedules the next one.
@@ -299,10 +316,12 @@ impl Worker {
         if self.address.is_none() {
             self.address = self.context.addresses.lock().allocate();
         }
+        self.allocate();
         let now = squall_server::faults::now();
         let addresses =
             Addresses { pod_ip: self.address.as_deref().unwrap_or_default(), host_ip: &self.context.host_ip };
-        let decision = decide(&self.pod, self.views.all(), addresses, &self.context.timing, now);
+        let mut decision = decide(&self.pod, self.views.all(), addresses, &self.context.timing, now);
+        self.resize.report(&self.pod, self.views.all(), &mut decision, now);
         for action in &decision.actions {
             self.act(action);
         }
@@ -315,7 +334,8 @@ impl Worker {
             }
         }
         let wait = decision.wake_at.map(|at| Duration::try_from(at.duration_since(now)).unwrap_or_default());
-        let wake = wait.map(|wait| later(tokio::time::Instant::now(), wait));
+        let retry = self.resize.is_deferred().then(|| self.context.timing.seconds(1));
+        let wake = wait.into_iter().chain(retry).min().map(|wait| later(tokio::time::Instant::now(), wait));
         if decision.status != self.pod.status {
             let Some(permit) = permit.or_else(|| self.ticket.try_acquire(&self.context.permits)) else { return wake };
             if !with_permit(permit, &self.context.link.clone(), self.report(decision.status)).await {
@@ -326,6 +346,7 @@ impl Worker {
         if is_pod_terminal(&self.pod) && !self.views.all().iter().any(ContainerView::is_running) {
             // The pod object may remain for a long time, and other pods may be waiting for its volumes.
             self.context.volumes.attached.release(&self.pod.metadata.uid);
+            self.context.allocations.lock().release(&self.pod.metadata.uid);
         }
         if decision.actions.contains(&Action::Restart) {
             return Some(tokio::time::Instant::now());
@@ -352,7 +373,7 @@ impl Worker {
     fn act(&mut self, action: &Action) {
         self.views.action_started(action);
         match *action {
-            Action::Pull(index) => self.task(index).into_iter().for_each(ContainerTask::pull),
+            Action::Pull(index) => self.task(index).into_iter().for_each(|task| task.pull(&self.pod)),
             Action::Start(index, attempt) => {
                 self.task(index).into_iter().for_each(|task| task.start(self.pod.clone(), attempt));
             }
@@ -360,6 +381,11 @@ impl Worker {
                 let id = self.views.all()[index].current.as_ref().map(|current| current.id.clone());
                 if let (Some(task), Some(id)) = (self.task(index), id) {
                     task.terminate(id, termination);
+                }
+            }
+            Action::Resize(index, resources) => {
+                if let (Some(task), Some(current)) = (self.task(index), &self.views.all()[index].current) {
+                    task.resize(current.id.clone(), resources);
                 }
             }
             Action::Restart | Action::Finish => {}

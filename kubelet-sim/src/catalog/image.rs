@@ -1,5 +1,6 @@
 //! An entry of the catalog: the behavior of one image, with its defaults and what it inherits from another image.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::Deserialize;
@@ -84,6 +85,9 @@ pub struct Image {
     /// The other containers of the pod that each request depends on.
     #[serde(default)]
     pub forwards_to: Vec<Upstream>,
+    /// The paths and contents of the files in a volume of this image, or `None` if they are unknown.
+    #[serde(default)]
+    pub volume_files: Option<BTreeMap<String, String>>,
     /// The predefined results of commands that run in the container.
     #[serde(default)]
     exec: Vec<Exec>,
@@ -160,6 +164,7 @@ impl Image {
             shutdown_timeout: None,
             closes_silently: false,
             forwards_to: Vec::new(),
+            volume_files: None,
             exec: Vec::new(),
             is_fallback: true,
         }
@@ -194,6 +199,7 @@ impl Image {
             shutdown_timeout: self.shutdown_timeout.or(base.shutdown_timeout),
             closes_silently: self.closes_silently || base.closes_silently,
             forwards_to: if self.forwards_to.is_empty() { base.forwards_to } else { self.forwards_to.clone() },
+            volume_files: self.volume_files.clone().or(base.volume_files),
             exec: self.exec.iter().cloned().chain(base.exec).collect(),
             is_fallback: base.is_fallback,
         }

@@ -10,12 +10,14 @@ use super::ContainerView;
 
 /// Returns the restart delay after the latest attempt has exited. As in Kubernetes, the first restart is immediate, and
 /// the delay then doubles up to a limit. The delay resets when the container has run for twice that limit, or when the
-/// image changes.
+/// image or the resources change.
 pub fn restart_wait(view: &ContainerView, timing: &Timing) -> Duration {
     let Some(newest) = &view.current else { return Duration::ZERO };
     let attempts = std::iter::once(newest).chain(view.previous.iter().rev());
     let consecutive = attempts.take_while(|attempt| {
-        attempt.image == newest.image && run_time(attempt) < timing.backoff_max.saturating_mul(2)
+        attempt.image == newest.image
+            && attempt.resources == newest.resources
+            && run_time(attempt) < timing.backoff_max.saturating_mul(2)
     });
     exponential_delay(consecutive.count().max(1), timing)
 }

@@ -8,6 +8,7 @@ use squall_api::event_record::EventType;
 use squall_proto::squall::cri::v1 as cri;
 
 use super::backoff::{after, finished_at, restart_wait};
+use super::resources::is_outdated;
 use super::status::{running, terminated};
 use super::{Action, Failure, Image, Planner, PodEvent, Role, StartStep};
 
@@ -24,10 +25,11 @@ const RESTARTING_ALL: (&str, &str) =
 impl Planner<'_> {
     /// Returns the state of a container, and plans the action that it needs.
     pub fn state(&mut self, index: usize) -> ContainerState {
-        let (role, _, view) = self.slots[index];
+        let (role, container, view) = self.slots[index];
         let current = view.current.as_ref();
         if let Some(current) = current.filter(|current| current.exit.is_none()) {
             self.terminate_if_needed(index, current);
+            self.resize_if_needed(index);
         }
         if self.is_starting(index) {
             return self.before_start(index);
@@ -39,6 +41,10 @@ impl Planner<'_> {
             }
             Some(exited) if role == Role::Sidecar && self.mains_finished() => terminated(exited),
             Some(_) if role == Role::Main && !self.has_run_init_containers() => self.before_start(index),
+            // As in Kubernetes, a changed container does not wait for the back-off.
+            Some(exited) if exited.image != container.image || is_outdated(self.pod, container, exited) => {
+                self.start(index)
+            }
             Some(exited) => {
                 let wait = restart_wait(view, self.timing);
                 let due = after(finished_at(exited), wait);
@@ -161,7 +167,8 @@ impl Planner<'_> {
         if failure.reason != "ErrImagePull" || self.now < until {
             return waiting(failure.reason, &failure.message);
         }
-        let image = &self.slots[index].1.image;
+        let (_, container, view) = self.slots[index];
+        let image = view.failed_volume_image.as_ref().unwrap_or(&container.image);
         if !self.is_stored_as_waiting(index, "ImagePullBackOff") {
             let event = |event_type, reason, message| PodEvent { container: Some(index), event_type, reason, message };
             self.events.push(event(EventType::Normal, "BackOff", format!("Back-off pulling image {image:?}")));
@@ -171,7 +178,7 @@ impl Planner<'_> {
     }
 
     /// Returns the container's status as it was last written.
-    fn stored_status(&self, index: usize) -> Option<&ContainerStatus> {
+    pub fn stored_status(&self, index: usize) -> Option<&ContainerStatus> {
         super::statuses(self.pod).find(|status| status.name == self.slots[index].1.name)
     }
 

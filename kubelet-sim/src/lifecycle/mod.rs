@@ -6,10 +6,13 @@
 //! - `container` plans the next action for one container.
 //! - `restart` decides whether a container restarts, and `backoff` computes the delay before the restart.
 //! - `termination` decides how a container stops.
+//! - `resize` tracks an in-place resize of the pod, and `resources` applies it to one container.
 //! - `status` builds the pod status.
 
 mod backoff;
 mod container;
+mod resize;
+mod resources;
 mod restart;
 mod status;
 mod termination;
@@ -27,9 +30,11 @@ use squall_api::kinds::pod_spec::as_container;
 use squall_proto::squall::cri::v1 as cri;
 use squall_server::Timing;
 
+pub use resize::{PodResize, Shortage, with_reported_resources};
+pub use resources::{ResizeFailure, container_resources};
 pub use termination::{Termination, TerminationStage};
 pub use views::{HandlerError, PullFailure, StartError};
-pub use views::{ProbeReport, ReadinessRule, Views};
+pub use views::{ProbeReport, ReadinessRule, ResizeReport, Views};
 
 /// The number of previous attempts to keep per container. This is more than the restart back-off needs to reach its
 /// maximum.
@@ -68,6 +73,12 @@ pub struct ContainerView {
     pub start_failure: Option<Failure>,
     /// The error of the last postStart hook, or `None` once a hook has succeeded.
     pub hook_failure: Option<String>,
+    /// The image of a volume, if that is the image that could not be pulled.
+    pub failed_volume_image: Option<String>,
+    /// Whether the runtime has been asked to resize the container.
+    pub is_resizing: bool,
+    /// Why the last resize of the latest attempt failed, if it did.
+    pub resize_failure: Option<ResizeFailure>,
 }
 
 impl ContainerView {
@@ -97,6 +108,7 @@ impl ContainerView {
         self.termination = None;
         self.unhealthy = None;
         self.start_failure = None;
+        self.resize_failure = None;
         self.image = Image::Unknown;
     }
 }
@@ -165,6 +177,8 @@ pub enum Unhealthy {
     },
     /// The postStart hook has failed.
     PostStart,
+    /// A resource has changed for which the `resizePolicy` demands a restart.
+    Resized,
 }
 
 /// An action for the pod or for one container. A container is identified by its index in [`all_containers`].
@@ -174,6 +188,8 @@ pub enum Action {
     Pull(usize),
     /// Start the container. The second field is the attempt number, starting at 0.
     Start(usize, i32),
+    /// Change the resources of the running container.
+    Resize(usize, cri::Resources),
     /// Advance the container's termination to this stage.
     Terminate(usize, Termination),
     /// Restart all containers as if none had run, because an exit code matched a `RestartAllContainers` rule.

@@ -50,9 +50,10 @@ impl Planner<'_> {
         let (role, container, view) = self.slots[index];
         let code = exit_code(exited).unwrap_or(0);
         // As in Kubernetes, the exit code does not matter if the kubelet itself stopped the container for a restart
-        // (after an image change or a failed probe).
+        // (after an image change, a resize or a failed probe).
         let was_replaced = view.termination.is_some()
             && (exited.image != container.image
+                || view.unhealthy == Some(Unhealthy::Resized)
                 || matches!(view.unhealthy, Some(Unhealthy::Probe { .. })) && self.may_restart(container));
         match role {
             Role::Sidecar => true,

@@ -10,7 +10,7 @@ use squall_api::metav1::v1::Time;
 use squall_proto::squall::cri::v1 as cri;
 
 use super::restart::could_restart_all;
-use super::{Addresses, DEADLINE_EXCEEDED, Planner, Role};
+use super::{Addresses, DEADLINE_EXCEEDED, Image, Planner, Role, Unhealthy};
 
 /// The conditions that a kubelet writes, in the order that Kubernetes uses. Other conditions are left unchanged.
 const KUBELET_CONDITIONS: [&str; 6] =
@@ -79,7 +79,7 @@ pub fn status(planner: &Planner<'_>, states: Vec<ContainerState>, addresses: Add
         conditions,
         host_ip: addresses.host_ip.to_owned(),
         host_ips: vec![HostIp { ip: addresses.host_ip.to_owned() }],
-        pod_ips: vec![PodIp { ip: address.clone() }],
+        pod_ips: if address.is_empty() { Vec::new() } else { vec![PodIp { ip: address.clone() }] },
         pod_ip: address,
         start_time: Some(pod.status.start_time.unwrap_or_else(|| Time::from_timestamp(planner.now))),
         container_statuses: main,
@@ -95,6 +95,9 @@ pub fn status(planner: &Planner<'_>, states: Vec<ContainerState>, addresses: Add
 
 fn container_status(planner: &Planner<'_>, index: usize, state: ContainerState) -> ContainerStatus {
     let (role, container, view) = planner.slots[index];
+    if let Some(stored) = status_while_replaced(planner, index) {
+        return stored.clone();
+    }
     let is_running = state.running.is_some();
     let mut attempts = planner.attempts(index);
     let newest = attempts.next();
@@ -115,8 +118,24 @@ fn container_status(planner: &Planner<'_>, index: usize, state: ContainerState) 
         container_id: newest.map(|container| container_id(&container.id)).unwrap_or_default(),
         last_state: last.map(terminated).unwrap_or_default(),
         state,
+        allocated_resources: container.resources.requests.clone(),
+        resources: Some(planner.actual_resources(index)),
         ..ContainerStatus::default()
     }
+}
+
+/// Returns the stored status of a container that was stopped for a new image or new resources, and is about to start
+/// again. Kubernetes does both in one sync and reports nothing in between, so only a probe could make the pod unready.
+fn status_while_replaced<'a>(planner: &'a Planner<'_>, index: usize) -> Option<&'a ContainerStatus> {
+    let (_, container, view) = planner.slots[index];
+    let stopped = view.current.as_ref().filter(|current| current.exit.is_some() && view.termination.is_some())?;
+    let is_replaced = stopped.image != container.image || view.unhealthy == Some(Unhealthy::Resized);
+    let has_failed = matches!(view.image, Image::Failed(_)) || view.start_failure.is_some();
+    let is_pod_ending = planner.is_terminating() || planner.mains_finished();
+    if !is_replaced || has_failed || is_pod_ending || container.readiness_probe.is_some() {
+        return None;
+    }
+    planner.stored_status(index).filter(|stored| stored.state.running.is_some())
 }
 
 fn exit_code(status: &ContainerStatus) -> Option<i32> {

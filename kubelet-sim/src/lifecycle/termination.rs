@@ -95,6 +95,7 @@ impl Planner<'_> {
             _ if role != Role::Init && current.image != container.image => {
                 Some((pod_grace, to_restart(true, "definition changed")))
             }
+            Some(Unhealthy::Resized) => Some((pod_grace, format!("Container {name} resize requires restart"))),
             Some(Unhealthy::PostStart) => Some((pod_grace, "FailedPostStartHook".to_owned())),
             Some(Unhealthy::Probe { kind, grace_seconds }) => {
                 let problem = if kind == ProbeKind::Startup { "failed startup probe" } else { "failed liveness probe" };

@@ -10,6 +10,7 @@ use squall_proto::squall::cri::v1 as cri;
 use squall_server::Timing;
 
 use super::backoff::{after, pull_wait};
+use super::resources::{ResizeFailure, needs_restart};
 use super::status::{ID_SCHEME, container_id};
 use super::{
     Action, ContainerView, Failure, Image, PodEvent, ProbeKind, Role, StartStep, TerminationStage, Unhealthy,
@@ -18,6 +19,9 @@ use super::{
 
 /// Exit code of a container that was killed with its runtime (128 + SIGKILL).
 const KILLED_EXIT_CODE: i32 = 137;
+
+/// The delay before a refused resize is retried, in seconds.
+const RESIZE_RETRY_SECONDS: i64 = 10;
 
 /// Whether the readiness of containers follows their probes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,6 +46,19 @@ pub struct ProbeReport {
     pub outcome: Result<(), HandlerError>,
     /// Whether the probe has succeeded or failed. `None` until enough consecutive results agree.
     pub verdict: Option<bool>,
+}
+
+/// The runtime's response to a resize.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ResizeReport {
+    /// The container's index.
+    pub index: usize,
+    /// The ID of the resized container.
+    pub container: String,
+    /// The resources that were requested.
+    pub resources: cri::Resources,
+    /// The runtime's error, if any.
+    pub error: Option<String>,
 }
 
 /// The known state of each container of a pod, in the order of [`all_containers`].
@@ -70,6 +87,7 @@ impl Views {
             Action::Pull(index) => self.all[index].start_step = StartStep::Pulling,
             Action::Start(index, _) => self.all[index].start_step = StartStep::Starting,
             Action::Terminate(index, termination) => self.all[index].termination = Some(termination),
+            Action::Resize(index, _) => self.all[index].is_resizing = true,
             Action::Restart => self.all.iter_mut().for_each(ContainerView::reset),
             Action::Finish => {}
         }
@@ -231,6 +249,29 @@ impl Views {
         event
     }
 
+    /// Marks the running containers that must restart to get the resources of `pod`.
+    pub fn apply_resize_policies(&mut self, pod: &Pod) {
+        for (view, (_, container)) in self.all.iter_mut().zip(all_containers(pod)) {
+            let actual = view.current.as_ref().and_then(|current| current.resources);
+            if view.is_running() && actual.is_some_and(|actual| needs_restart(pod, container, actual)) {
+                view.unhealthy.get_or_insert(Unhealthy::Resized);
+            }
+        }
+    }
+
+    /// Records the result of a resize.
+    pub fn resized(&mut self, report: ResizeReport, timing: &Timing, now: Timestamp) {
+        let ResizeReport { index, container, resources, error } = report;
+        let view = &mut self.all[index];
+        view.is_resizing = false;
+        let Some(current) = view.current.as_mut().filter(|current| current.id == container) else { return };
+        if error.is_none() {
+            current.resources = Some(resources);
+        }
+        let retry_at = after(now, timing.seconds(RESIZE_RETRY_SECONDS));
+        view.resize_failure = error.map(|message| ResizeFailure { resources, message, retry_at });
+    }
+
     /// Records the result of a pull.
     pub fn pulled(&mut self, index: usize, result: Result<String, PullFailure>, timing: &Timing, now: Timestamp) {
         let view = &mut self.all[index];
@@ -240,7 +281,8 @@ impl Views {
                 view.image_id = id;
                 Image::Present
             }
-            Err(PullFailure { reason, message }) => {
+            Err(PullFailure { reason, message, volume_image }) => {
+                view.failed_volume_image = volume_image;
                 let failures = match &view.image {
                     Image::Failed(failure) => failure.failures.saturating_add(1),
                     Image::Unknown | Image::Present => 1,
@@ -303,6 +345,7 @@ fn attempt_from_status(pod: &Pod, spec: &Container) -> Option<cri::Container> {
         attempt: status.restart_count,
         started_at: nanos(started_at),
         exit,
+        resources: None,
     })
 }
 
@@ -342,6 +385,8 @@ pub struct PullFailure {
     pub reason: &'static str,
     /// The message in the container's waiting state.
     pub message: String,
+    /// The image, if it is that of a volume instead of the container's own.
+    pub volume_image: Option<String>,
 }
 
 /// The failure to start a container.
@@ -546,7 +591,7 @@ mod tests {
     fn pull_backoff_resets_on_image_change() {
         let mut views = running();
         let timing = Timing::KUBERNETES;
-        let failed = || Err(PullFailure { reason: "ErrImagePull", message: "no".to_owned() });
+        let failed = || Err(PullFailure { reason: "ErrImagePull", message: "no".to_owned(), volume_image: None });
         let mut waits = Vec::new();
         for _ in 0..3 {
             views.pulled(1, failed(), &timing, at(100));

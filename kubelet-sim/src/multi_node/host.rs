@@ -86,7 +86,7 @@ impl Host {
     /// Returns the node's name and addresses if its ports are being served, which is the case while its runtime is
     /// running.
     pub fn as_served_node(&self) -> Option<ServedNode> {
-        self.runtime.load().is_some().then(|| ServedNode { name: self.name.clone(), range: self.range })
+        self.runtime.load().is_some().then(|| ServedNode::new(&self.name, self.range, &self.shared.nodes))
     }
 
     fn kubelet(&self) -> MutexGuard<'_, Option<AbortHandle>> {
@@ -175,6 +175,7 @@ impl Host {
                 timing: *timing,
                 host_ip: self.range.node().to_string(),
                 addresses: Arc::new(Mutex::new(AddressPool::new(self.range))),
+                allocations: Arc::default(),
                 services: bound_pods.services.clone(),
                 network_policies: self.shared.network_policies.clone(),
                 link: self.link.clone(),

@@ -132,11 +132,12 @@ async fn run(flags: KubeletFlags, nodes: Range<usize>, stopping: CancellationTok
             host.notify(change);
         }
     };
+    let node_changed = |change| shared.bound_pods.node_changed(&change);
     let running = || hosts.values().filter_map(|host| host.as_served_node()).collect();
     tokio::select! {
         () = recording => bail!("the event recorder stopped"),
         error = client.follow_apiservers() => bail!("the API server watch failed permanently: {error}"),
-        error = shared.nodes.follow(client.clone(), Selection::all(Kind::Node), |_| {}) => {
+        error = shared.nodes.follow(client.clone(), Selection::all(Kind::Node), node_changed) => {
             bail!("the node watch failed permanently: {error}")
         }
         error = shared.bound_pods.follow(&client, "spec.nodeName!=".to_owned(), dispatch) => {

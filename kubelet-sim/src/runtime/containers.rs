@@ -19,7 +19,9 @@ use tonic::Status;
 use uuid::Uuid;
 
 use super::RuntimeConfig;
+use super::backend::Backend;
 use super::control::{Control, Exit, KILLED_EXIT_CODE};
+use super::image_volumes::ImageVolumes;
 use super::images::{PulledImages, Runnable};
 use super::log::Log;
 use super::network::Network;
@@ -45,6 +47,7 @@ struct Inner {
     config: RuntimeConfig,
     state: Mutex<State>,
     images: PulledImages,
+    image_volumes: ImageVolumes,
     events: broadcast::Sender<Arc<cri::Container>>,
 }
 
@@ -61,16 +64,6 @@ struct ContainerEntry {
     backend: Backend,
     termination_message: Arc<TerminationMessageSource>,
     task: Option<task::AbortHandle>,
-}
-
-/// The implementation behind a container.
-#[derive(Clone)]
-enum Backend {
-    Simulated(Box<Simulated>),
-    Real(Arc<Process>),
-    /// There is no program. Either it could not be started, and the string gives the reason, or this is an old attempt
-    /// whose resources were released.
-    Gone(String),
 }
 
 /// A container that is about to run.
@@ -90,6 +83,7 @@ impl Containers {
             config: config.clone(),
             state: Mutex::default(),
             images: PulledImages::default(),
+            image_volumes: ImageVolumes::default(),
             events: broadcast::Sender::new(EVENT_CAPACITY),
         };
         Self { inner: Arc::new(inner) }
@@ -148,13 +142,7 @@ impl Containers {
         task::spawn(async move {
             let mut progress = log.subscribe();
             let is_command = !request.command.is_empty();
-            let running = async {
-                match backend {
-                    Backend::Simulated(simulated) => simulated.exec(request, stdin, &output, log, control).await,
-                    Backend::Real(process) => process.exec(request, stdin, &output).await,
-                    Backend::Gone(_) => KILLED_EXIT_CODE,
-                }
-            };
+            let running = backend.exec(request, stdin, &output, log, control);
             let code = tokio::select! {
                 code = running => code,
                 _ = progress.wait_for(|count| count.ended), if is_command => KILLED_EXIT_CODE,
@@ -177,6 +165,7 @@ impl Containers {
         if let Some(running) = self.state().containers.values().find(|running| same(&running.info)) {
             return Ok(cri::StartContainerReply { container: Some(running.info.clone()), warnings: Vec::new() });
         }
+        let volume_warnings = Box::pin(self.inner.image_volumes.provide(config, &self.inner.images, &request)).await?;
         let no_address = |_| Status::invalid_argument(format!("{:?} is not an address", request.pod_ip));
         let ip = request.pod_ip.parse().map_err(no_address)?;
         let network =
@@ -192,6 +181,7 @@ impl Containers {
             attempt: request.attempt,
             started_at: nanos_now(),
             exit: None,
+            resources: request.resources,
         };
         let termination_message = Arc::new(TerminationMessageSource {
             path: request.message_path.clone(),
@@ -241,7 +231,7 @@ impl Containers {
             ContainerEntry { info: info.clone(), control, log, meter, backend, termination_message, task },
         );
         self.publish(&info);
-        Ok(cri::StartContainerReply { container: Some(info), warnings })
+        Ok(cri::StartContainerReply { container: Some(info), warnings: [volume_warnings, warnings].concat() })
     }
 
     /// Releases the files and logs of a real container's old attempts. Clients can request only the current and the
@@ -316,6 +306,18 @@ impl Containers {
         Ok(StartedContainer { backend, log, meter, warnings, run })
     }
 
+    /// Changes the resources of a container. Does nothing if the container has exited.
+    pub async fn resize(&self, id: &str, resources: cri::Resources) -> Result<(), Status> {
+        let parts = |entry: &ContainerEntry| (entry.backend.clone(), entry.info.name.clone());
+        let running = self.state().containers.get(id).filter(|entry| entry.info.exit.is_none()).map(parts);
+        let Some((backend, name)) = running else { return Ok(()) };
+        backend.resize(name, resources).await.map_err(|error| Status::failed_precondition(error.to_string()))?;
+        if let Some(entry) = self.state().containers.get_mut(id) {
+            entry.info.resources = Some(resources);
+        }
+        Ok(())
+    }
+
     /// Asks a container to terminate, and kills it after the grace period.
     pub fn stop(&self, id: &str, grace: Duration) {
         if let Some(running) = self.state().containers.get(id) {
@@ -367,6 +369,7 @@ impl Containers {
             self.abort(&id);
             self.state().containers.remove(&id);
         }
+        self.inner.image_volumes.release(uid);
     }
 
     /// Kills and removes all containers, and removes all images.
@@ -393,11 +396,7 @@ impl Containers {
         };
         log.end();
         // Read the files without holding the state lock.
-        let written = match backend {
-            Backend::Simulated(simulated) => simulated.take_message(&termination_message.path),
-            Backend::Real(process) => process.take_message(),
-            Backend::Gone(reason) => reason,
-        };
+        let written = backend.take_message(&termination_message.path);
         let message = termination_message.message(code, &written, &log);
         let exited = self.state().containers.get_mut(id).filter(is_running).map(|running| {
             running.info.exit = Some(cri::Exit { code, finished_at, reason, message });

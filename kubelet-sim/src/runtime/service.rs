@@ -101,6 +101,15 @@ impl Runtime for RuntimeService {
         Ok(Response::new(cri::StopContainerReply {}))
     }
 
+    async fn resize_container(
+        &self,
+        request: Request<cri::ResizeContainerRequest>,
+    ) -> Result<Response<cri::ResizeContainerReply>, Status> {
+        let request = request.into_inner();
+        self.containers.resize(&request.id, request.resources.unwrap_or_default()).await?;
+        Ok(Response::new(cri::ResizeContainerReply {}))
+    }
+
     async fn remove_pod(
         &self,
         request: Request<cri::RemovePodRequest>,

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use squall_api::core::v1::{Container, Volume, VolumeMount};
+use squall_api::core::v1::{Container, Pod, Volume, VolumeMount};
+use squall_proto::squall::cri::v1 as cri;
 use squall_sim_shell::volumes::bundle::{Bundle, FilledBy, Mount, canonical_mount_path, normalize_path};
 use squall_sim_shell::volumes::paths;
 
 use super::payload::{Payload, VolumeInputs, sub_payload};
-use super::sources::{claim_of, mounted};
+use super::sources::{claim_of, mounted, mounted_images};
 use crate::environment::{expand_with, whole_units};
 
 /// A volume that is ready to be mounted.
@@ -86,6 +87,9 @@ fn external_volume(inputs: VolumeInputs<'_>, volume: &Volume, node: &str) -> Res
         let filled_by = if is_new { FilledBy::Containers } else { FilledBy::Others };
         let is_file = matches!(host.r#type.as_deref(), Some("File" | "FileOrCreate"));
         return Ok(ReadyVolume { sub_path, is_file, ..ready(paths::host_path_dir(node), filled_by) });
+    }
+    if source.image.is_some() {
+        return Ok(ReadyVolume { is_read_only: true, ..ready(pod_dir(), FilledBy::Image) });
     }
     if let Some(server) = &source.nfs {
         let name = format!("{}{}", server.server, normalize_path(&server.path));
@@ -178,6 +182,19 @@ pub fn mounts(
         });
     }
     Ok(mounted)
+}
+
+/// Returns the mounts whose files the runtime takes from images, or an error message.
+pub fn image_mounts(
+    pod: &Pod,
+    container: &Container,
+    variables: &[(String, String)],
+) -> Result<Vec<cri::ImageMount>, String> {
+    let mounts = mounted_images(pod, container).map(|(mount, source)| {
+        let sub_path = resolve_sub_path(mount, variables)?;
+        Ok(cri::ImageMount { volume: mount.name.clone(), image: source.reference.clone(), sub_path })
+    });
+    mounts.collect()
 }
 
 /// Returns the expanded `subPath` of a mount, or an empty string for the whole volume.

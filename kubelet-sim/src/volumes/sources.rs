@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use squall_api::core::v1::{ConfigMap, Pod, Secret, Volume};
+use squall_api::core::v1::{ConfigMap, Container, ImageVolumeSource, Pod, Secret, Volume, VolumeMount};
 
 /// The default lifetime of a projected token, in seconds.
 pub const DEFAULT_TOKEN_SECONDS: i64 = 3_600;
@@ -61,6 +61,18 @@ pub fn mounted(pod: &Pod) -> impl Iterator<Item = &Volume> {
     pod.spec.volumes.iter().filter(|volume| {
         let mut containers = pod.spec.init_containers.iter().chain(&pod.spec.containers);
         containers.any(|container| container.volume_mounts.iter().any(|mount| mount.name == volume.name))
+    })
+}
+
+/// Returns a container's mounts of image volumes, each with its image.
+pub fn mounted_images<'a>(
+    pod: &'a Pod,
+    container: &'a Container,
+) -> impl Iterator<Item = (&'a VolumeMount, &'a ImageVolumeSource)> {
+    container.volume_mounts.iter().filter_map(|mount| {
+        let volume = pod.spec.volumes.iter().find(|volume| volume.name == mount.name)?;
+        let source: &ImageVolumeSource = volume.volume_source.image.as_ref()?;
+        Some((mount, source))
     })
 }
 

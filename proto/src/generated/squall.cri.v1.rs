@@ -33,6 +33,21 @@ pub struct Container {
     /// Absent while the container is running.
     #[prost(message, optional, tag = "10")]
     pub exit: ::core::option::Option<Exit>,
+    /// The resources that are in force.
+    #[prost(message, optional, tag = "11")]
+    pub resources: ::core::option::Option<Resources>,
+}
+/// The CPU and memory of a container. Each amount is 0 if it is not set.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Resources {
+    #[prost(uint64, tag = "1")]
+    pub cpu_request_millis: u64,
+    #[prost(uint64, tag = "2")]
+    pub cpu_limit_millis: u64,
+    #[prost(uint64, tag = "3")]
+    pub memory_request_bytes: u64,
+    #[prost(uint64, tag = "4")]
+    pub memory_limit_bytes: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Exit {
@@ -174,6 +189,28 @@ pub struct StartContainerRequest {
     /// Absent if the image is simulated.
     #[prost(message, optional, tag = "20")]
     pub process: ::core::option::Option<Process>,
+    #[prost(message, optional, tag = "21")]
+    pub resources: ::core::option::Option<Resources>,
+    /// The address of the pod's node.
+    #[prost(string, tag = "22")]
+    pub node_ip: ::prost::alloc::string::String,
+    /// The name of the node if the pod uses the node's network, and otherwise empty.
+    #[prost(string, tag = "23")]
+    pub host_network_node: ::prost::alloc::string::String,
+    #[prost(message, repeated, tag = "24")]
+    pub image_mounts: ::prost::alloc::vec::Vec<ImageMount>,
+}
+/// A mount of an image volume.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ImageMount {
+    /// The name of the volume in the pod.
+    #[prost(string, tag = "1")]
+    pub volume: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub image: ::prost::alloc::string::String,
+    /// The path in the image, or empty for the whole image.
+    #[prost(string, tag = "3")]
+    pub sub_path: ::prost::alloc::string::String,
 }
 /// The container settings that apply only to a real process.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -184,7 +221,7 @@ pub struct Process {
     /// Whether stdin is closed when the first attached client disconnects.
     #[prost(bool, tag = "2")]
     pub stdin_once: bool,
-    /// The memory limit, or 0 for none.
+    /// Not used. The limit is in the resources of the request.
     #[prost(uint64, tag = "3")]
     pub memory_bytes: u64,
     #[prost(uint32, tag = "4")]
@@ -242,6 +279,15 @@ pub struct StopContainerRequest {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct StopContainerReply {}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ResizeContainerRequest {
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    #[prost(message, optional, tag = "2")]
+    pub resources: ::core::option::Option<Resources>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ResizeContainerReply {}
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RemovePodRequest {
     #[prost(string, tag = "1")]
@@ -326,6 +372,10 @@ pub struct ServicePort {
     /// Whether the protocol is UDP instead of TCP.
     #[prost(bool, tag = "5")]
     pub udp: bool,
+    /// If not empty, the entry applies only to the pods on the nodes with these addresses, and the host does not listen on
+    /// its frontends. A pod uses the first entry that applies.
+    #[prost(string, repeated, tag = "6")]
+    pub client_nodes: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// A name in the cluster's DNS.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -624,6 +674,31 @@ pub mod runtime_client {
                 .insert(GrpcMethod::new("squall.cri.v1.Runtime", "StopContainer"));
             self.inner.unary(req, path, codec).await
         }
+        /// Changes the resources of a running container. Fails if the container uses more memory than its new limit.
+        pub async fn resize_container(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ResizeContainerRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ResizeContainerReply>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/squall.cri.v1.Runtime/ResizeContainer",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("squall.cri.v1.Runtime", "ResizeContainer"));
+            self.inner.unary(req, path, codec).await
+        }
         /// Runs a command in a running container, or attaches to the container's process. The first message is the request.
         /// Later messages carry stdin, which is closed when the stream ends.
         pub async fn exec(
@@ -815,6 +890,14 @@ pub mod runtime_server {
             request: tonic::Request<super::StopContainerRequest>,
         ) -> std::result::Result<
             tonic::Response<super::StopContainerReply>,
+            tonic::Status,
+        >;
+        /// Changes the resources of a running container. Fails if the container uses more memory than its new limit.
+        async fn resize_container(
+            &self,
+            request: tonic::Request<super::ResizeContainerRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ResizeContainerReply>,
             tonic::Status,
         >;
         /// Server streaming response type for the Exec method.
@@ -1152,6 +1235,51 @@ pub mod runtime_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = StopContainerSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/squall.cri.v1.Runtime/ResizeContainer" => {
+                    #[allow(non_camel_case_types)]
+                    struct ResizeContainerSvc<T: Runtime>(pub Arc<T>);
+                    impl<
+                        T: Runtime,
+                    > tonic::server::UnaryService<super::ResizeContainerRequest>
+                    for ResizeContainerSvc<T> {
+                        type Response = super::ResizeContainerReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ResizeContainerRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Runtime>::resize_container(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ResizeContainerSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

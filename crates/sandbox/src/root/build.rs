@@ -11,7 +11,7 @@ use rustix::fs::Mode;
 use rustix::mount::{self, MountFlags};
 use rustix::thread::UnshareFlags;
 
-use super::cgroups::Hierarchies;
+use super::cgroups::{Hierarchies, LIMITS_MOUNT};
 use super::layers::Layers;
 use super::mounts::{DetachedMount, bind_read_only, remount_read_only, remount_submounts_read_only};
 use super::{files, volumes};
@@ -60,6 +60,7 @@ pub fn build(root: &Root, identity: &Identity, dir: &Path) -> anyhow::Result<Vec
     let proc = DetachedMount::create("proc", &[], "/proc")?;
     // A kernel without cgroups has no such file.
     let cgroups = Hierarchies::parse(&fs::read_to_string("/proc/self/cgroup").unwrap_or_default());
+    let limits = root.limits_dir.as_ref().map(|dir| DetachedMount::from_path(dir, LIMITS_MOUNT.into())).transpose()?;
 
     let targets: Vec<&Path> =
         host_paths.iter().chain(&mounts).map(|tree| tree.at.as_path()).chain([dir, Path::new("/etc/hosts")]).collect();
@@ -71,11 +72,12 @@ pub fn build(root: &Root, identity: &Identity, dir: &Path) -> anyhow::Result<Vec
     }
     files::populate(root, identity).context("writing the files of the container")?;
     warnings.extend(cgroups.mount(root.resources).context("mounting /sys/fs/cgroup")?);
+    limits.iter().try_for_each(|limits| cgroups.attach_limits(limits))?;
     attach_host_paths(&host_paths, &root.hidden, &proc)?;
     warnings.extend(keep_files(&mut mounts, &root.volumes));
     mounts.extend(image_volumes);
     mounts.sort_by_key(|mount| mount.at.components().count());
-    mounts.iter().try_for_each(DetachedMount::attach)?;
+    attach_volumes(&mounts, &root.volumes, &proc)?;
     fs::create_dir_all(dir).with_context(|| format!("creating {}", dir.display()))?;
     mounts.iter().try_for_each(|mount| mount.restrict(&proc))?;
     repeat_below_var_run(&mounts)?;
@@ -123,6 +125,20 @@ fn keep_files(mounts: &mut Vec<DetachedMount>, volumes: &[Volume]) -> Vec<String
         format!("The container keeps its own {}, because the node has no such file to mount", mount.at.display())
     };
     mounts.extract_if(.., yields).map(warning).collect()
+}
+
+/// Attaches mounts in order. An image becomes read-only at once, so that no later mount point is created in it.
+fn attach_volumes(mounts: &[DetachedMount], volumes: &[Volume], proc: &DetachedMount) -> anyhow::Result<()> {
+    for mount in mounts {
+        // Find the mount point first, because the volume may hide a link that leads to it.
+        let point = mount.at.canonicalize();
+        mount.attach()?;
+        if volumes.iter().any(|volume| volume.is_image && mount.at == Path::new(&volume.mount_path)) {
+            mount.restrict(proc)?;
+            remount_submounts_read_only(&[&point.or_else(|_| mount.at.canonicalize())?], proc)?;
+        }
+    }
+    Ok(())
 }
 
 fn mount_points(mounts: &[DetachedMount]) -> Vec<&Path> {

@@ -5,18 +5,33 @@
 //! The JVM and Go look up the cgroup version in `/proc/self/cgroup`, and the mount point in `/proc/self/mountinfo`.
 //! Neither file can be replaced. So the container gets a real, read-only mount of each of the host's hierarchies, in a
 //! cgroup namespace that makes its own cgroup the top. The files with the limits are mounted over that.
+//! Those that a resize changes are mounted from a host directory, where [`write_limits`] updates them.
 
 use std::ffi::CString;
 use std::fs;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{FileExt, PermissionsExt, symlink};
 use std::path::Path;
 
-use rustix::mount::{self, MountFlags};
+use rustix::mount::{self, MountFlags, UnmountFlags};
 
-use super::mounts::{bind_read_only, mount_tmpfs, remount_read_only};
+use super::mounts::{DetachedMount, bind_read_only, mount_tmpfs, remount_read_only};
 use crate::wire::Resources;
 
 const TOP: &str = "/sys/fs/cgroup";
+/// Where the host directory with the limits is attached while its files are mounted.
+pub const LIMITS_MOUNT: &str = "/sys/limits";
+/// The files that a resize changes.
+const RESIZABLE: [&str; 7] = [
+    "cpu.cfs_quota_us",
+    "cpu.max",
+    "cpu.shares",
+    "cpu.weight",
+    "memory.limit_in_bytes",
+    "memory.max",
+    "memory.memsw.limit_in_bytes",
+];
+const MIN_CPU_SHARES: u64 = 2;
+const MAX_CPU_SHARES: u64 = 262_144;
 /// The size of each tmpfs with limit files.
 const FILES_BYTES: u64 = 1 << 20;
 /// The controllers without which the JVM ignores cgroups.
@@ -46,6 +61,26 @@ struct LimitFile {
     is_required: bool,
 }
 
+/// Returns the names and contents of the files that show these limits in cgroup version 2.
+#[must_use]
+pub fn limit_files(resources: Resources) -> Vec<(&'static str, String)> {
+    unified_files(resources).into_iter().chain([LimitFile::controllers()]).map(|file| (file.name, file.text)).collect()
+}
+
+/// Creates or updates the [`limits_dir`](crate::wire::Root::limits_dir) of a container.
+pub fn write_limits(dir: &Path, resources: Resources) -> std::io::Result<()> {
+    fs::create_dir_all(dir)?;
+    let separate = CONTROLLERS.iter().flat_map(|name| controller_files(name, resources));
+    for limit in separate.chain(unified_files(resources)).filter(|file| RESIZABLE.contains(&file.name)) {
+        // A mounted file cannot be replaced. Overwrite it before truncating it, so that it is never empty.
+        let file = fs::File::options().write(true).create(true).truncate(false).open(dir.join(limit.name))?;
+        file.write_all_at(limit.text.as_bytes(), 0)?;
+        file.set_len(u64::try_from(limit.text.len()).map_err(std::io::Error::other)?)?;
+        file.set_permissions(fs::Permissions::from_mode(0o644))?;
+    }
+    Ok(())
+}
+
 impl Hierarchies {
     /// Parses `/proc/self/cgroup`.
     pub fn parse(text: &str) -> Self {
@@ -65,7 +100,7 @@ impl Hierarchies {
         fs::create_dir_all(top)?;
         let Self::Separate(lists) = self else {
             let mut files = unified_files(resources);
-            files.push(LimitFile::new("cgroup.controllers", "cpuset cpu memory"));
+            files.push(LimitFile::controllers());
             mount_hierarchy(top, "cgroup2", "", &files)?;
             let is_tmpfs = !top.join("cgroup.procs").exists();
             return Ok((is_tmpfs && resources.memory_bytes.is_some()).then(|| TMPFS_WARNING.to_owned()));
@@ -81,6 +116,22 @@ impl Hierarchies {
             list.split(',').filter(|name| name != list).try_for_each(|name| symlink(list, top.join(name)))?;
         }
         remount_read_only(top).map(|()| None)
+    }
+
+    /// Covers the files that a resize changes with those in `limits`.
+    pub fn attach_limits(&self, limits: &DetachedMount) -> anyhow::Result<()> {
+        let lists = match self {
+            Self::Separate(lists) => lists.as_slice(),
+            Self::Unified => &[],
+        };
+        limits.attach()?;
+        for dir in lists.iter().map(|list| Path::new(TOP).join(list)).chain([TOP.into()]) {
+            for name in RESIZABLE.iter().filter(|name| dir.join(name).exists()) {
+                bind_read_only(&limits.at.join(name), &dir.join(name))?;
+            }
+        }
+        mount::unmount(&limits.at, UnmountFlags::DETACH)?;
+        Ok(fs::remove_dir(&limits.at)?)
     }
 
     /// Makes `/proc/cgroups` list the controllers of version 2. Since Linux 6.12 it may omit them.
@@ -101,7 +152,8 @@ fn mount_hierarchy(dir: &Path, file_system: &str, options: &str, files: &[LimitF
     let exists = |file: &&LimitFile| dir.join(file.name).exists();
     // Cover single files if possible, because some runtimes check the file system type of the directory.
     if is_mounted && files.iter().all(|file| !file.is_required || exists(&file)) {
-        return files.iter().filter(exists).try_for_each(|file| cover_file(&dir.join(file.name), &file.text));
+        let fixed = files.iter().filter(|file| !RESIZABLE.contains(&file.name));
+        return fixed.filter(exists).try_for_each(|file| cover_file(&dir.join(file.name), &file.text));
     }
     mount_tmpfs(dir, FILES_BYTES, "755")?;
     write_files(dir, files)?;
@@ -128,6 +180,7 @@ fn unified_files(resources: Resources) -> Vec<LimitFile> {
         LimitFile::new("memory.high", "max"),
         LimitFile::new("memory.current", 0),
         LimitFile::new("memory.swap.max", 0),
+        LimitFile::new("cpu.weight", cpu_weight(resources)),
         LimitFile::new("cpu.max", format!("{} {CPU_PERIOD_MICROS}", or_max(quota))).showing(quota),
     ]
 }
@@ -145,6 +198,7 @@ fn controller_files(controller: &str, resources: Resources) -> Vec<LimitFile> {
         "cpu" => vec![
             LimitFile::new("cpu.cfs_quota_us", quota.map_or(-1, i128::from)).showing(quota),
             LimitFile::new("cpu.cfs_period_us", CPU_PERIOD_MICROS),
+            LimitFile::new("cpu.shares", cpu_shares(resources)),
         ],
         _ => Vec::new(),
     }
@@ -154,7 +208,21 @@ fn cpu_quota(resources: Resources) -> Option<u64> {
     resources.cpu_millis.map(|millis| millis.saturating_mul(CPU_PERIOD_MICROS / 1_000).max(MIN_CPU_QUOTA_MICROS))
 }
 
+fn cpu_shares(resources: Resources) -> u64 {
+    (resources.cpu_request_millis.saturating_mul(1_024) / 1_000).clamp(MIN_CPU_SHARES, MAX_CPU_SHARES)
+}
+
+/// Maps the range of shares linearly to the weights 1 to 10,000.
+fn cpu_weight(resources: Resources) -> u64 {
+    const RANGE: u64 = MAX_CPU_SHARES - MIN_CPU_SHARES;
+    (cpu_shares(resources).saturating_sub(MIN_CPU_SHARES).saturating_mul(9_999) / RANGE).saturating_add(1)
+}
+
 impl LimitFile {
+    fn controllers() -> Self {
+        Self::new("cgroup.controllers", "cpuset cpu memory")
+    }
+
     fn new(name: &'static str, value: impl std::fmt::Display) -> Self {
         Self { name, text: format!("{value}\n"), is_required: false }
     }
@@ -186,9 +254,17 @@ mod tests {
             (Some(1_500), "150000 100000\n", "150000\n"),
             (Some(1), "1000 100000\n", "1000\n"),
         ] {
-            let resources = Resources { cpu_millis, memory_bytes: None };
+            let resources = Resources { cpu_millis, ..Resources::default() };
             assert_eq!(unified_files(resources).last().unwrap().text, unified);
             assert_eq!(controller_files("cpu", resources)[0].text, separate);
+        }
+    }
+
+    #[test]
+    fn cpu_request_sets_shares_and_weight() {
+        for (cpu_request_millis, expected) in [(0, (2, 1)), (1_000, (1_024, 39)), (u64::MAX, (262_144, 10_000))] {
+            let resources = Resources { cpu_request_millis, ..Resources::default() };
+            assert_eq!((cpu_shares(resources), cpu_weight(resources)), expected);
         }
     }
 }

@@ -8,5 +8,6 @@ mod mounts;
 mod volumes;
 
 pub use build::{MAX_PROCESSES, UMASK, build};
+pub use cgroups::{limit_files, write_limits};
 pub use mounts::bind_read_only;
 pub use volumes::{exceeds_disk_limit, open_volume, volume_path};

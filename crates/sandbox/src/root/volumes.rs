@@ -29,6 +29,9 @@ pub fn open_volume(volume: &Volume) -> io::Result<OwnedFd> {
         rustix::fs::openat2(&top, path, OFlags::PATH | OFlags::CLOEXEC, Mode::empty(), ResolveFlags::IN_ROOT)
     };
     let mut path = PathBuf::from(".");
+    if volume.is_image {
+        return Ok(find(&path.join(&volume.sub_path))?);
+    }
     let mut names = Path::new(&volume.sub_path).iter().peekable();
     while let Some(name) = names.next() {
         let created = if volume.is_file && names.peek().is_none() {

@@ -3,11 +3,12 @@
 //! - `walk` resolves a path one component at a time.
 //! - `tree` maps each component to a directory on the host (`host`), a volume, or a directory of the image (`image`).
 //! - `reading` and `writing` implement the file operations of commands.
-//! - `space` enforces the quota.
+//! - `space` enforces the quota, and `limits` fills `/sys/fs/cgroup`.
 
 mod error;
 mod host;
 mod image;
+mod limits;
 mod reading;
 mod space;
 mod tree;

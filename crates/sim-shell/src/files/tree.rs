@@ -7,11 +7,13 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use parking_lot::Mutex;
 use rustix::io::Errno;
 
 use super::error::FileError;
 use super::host::HostDir;
 use super::image::{ImageContents, ImageEntry, image_entry};
+use super::limits::{CGROUP_DIR, LimitFiles, write_limit_files};
 use super::space::Quota;
 use super::walk::{DirectoryTree, LastLink, LookupResult, Resolved, find};
 use crate::value::Provenance;
@@ -40,6 +42,7 @@ struct Inner {
     may_have_unknown_files: AtomicBool,
     /// Whether `private_dir` has been created.
     has_private_dir: AtomicBool,
+    limits: Mutex<Option<LimitFiles>>,
 }
 
 impl Inner {
@@ -97,8 +100,14 @@ impl Files {
             quotas: OnceLock::new(),
             may_have_unknown_files: AtomicBool::new(false),
             has_private_dir: AtomicBool::new(false),
+            limits: Mutex::default(),
         };
         Self { inner: Arc::new(inner) }
+    }
+
+    /// Sets the function that returns the names and contents of the files in `/sys/fs/cgroup`.
+    pub fn set_limits(&self, files: impl Fn() -> Vec<(&'static str, String)> + Send + 'static) {
+        *self.inner.limits.lock() = Some(Box::new(files));
     }
 
     /// Removes the files outside of the volumes.
@@ -162,6 +171,7 @@ impl Files {
             Some(mount) => match mount.filled_by {
                 FilledBy::Kubelet => false,
                 FilledBy::Others => true,
+                FilledBy::Image => !self.inner.paths.path(&mount.dir).is_symlink(),
                 FilledBy::Containers => unknown_writes_marker(&self.inner.paths.path(&mount.dir)).exists(),
             },
         }
@@ -262,7 +272,7 @@ impl DirectoryTree for Files {
         if let Some((index, mount)) = self.mount_at(&path) {
             return Ok(match self.open_mount(mount)? {
                 MountSource::Directory(None) if mount.filled_by == FilledBy::Kubelet => LookupResult::Missing,
-                MountSource::Directory(None) if mount.filled_by == FilledBy::Others => {
+                MountSource::Directory(None) if matches!(mount.filled_by, FilledBy::Others | FilledBy::Image) => {
                     LookupResult::Unknown(Location { path, host_dir: None, mount: Some(index) })
                 }
                 MountSource::Directory(host_dir) => {
@@ -272,6 +282,15 @@ impl DirectoryTree for Files {
             });
         }
         let mount = dir.mount;
+        if mount.is_none()
+            && path == CGROUP_DIR
+            && let Some(files) = &*self.inner.limits.lock()
+        {
+            let location = Location { path, host_dir: None, mount };
+            let host_dir = self.ensure_host_dir(&location)?;
+            write_limit_files(&host_dir, files)?;
+            return Ok(LookupResult::Directory(Location { host_dir: Some(host_dir), ..location }));
+        }
         if let Some(host_dir) = &dir.host_dir {
             match host_dir.stat(name) {
                 Ok(found) if found.is_dir() => {

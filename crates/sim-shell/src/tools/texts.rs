@@ -19,6 +19,7 @@ pub fn simulates(name: &str, arguments: &[&str]) -> bool {
     match name {
         "echo" | "printf" | "date" | "seq" | "tee" | "grep" | "egrep" | "fgrep" => true,
         "env" | "printenv" | "hostname" => files().len() <= 1,
+        "mount" => arguments == ["-t", "cgroup2"],
         _ => false,
     }
 }
@@ -33,6 +34,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
         "echo" => echo(call, &arguments),
         "printf" => call.print(&format_printf(&arguments)),
         "date" => date(call, arguments.iter().find_map(|word| word.strip_prefix('+'))),
+        "mount" => call.print("cgroup on /sys/fs/cgroup type cgroup2 (ro,nosuid,nodev,noexec,relatime)\n"),
         "seq" => seq(call, &arguments),
         "tee" => return tee(call),
         "hostname" => call.print(&(host_name(call, arguments.first().copied()) + "\n")),

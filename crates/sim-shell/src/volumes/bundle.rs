@@ -46,8 +46,6 @@ pub struct RealSettings {
     pub added_capabilities: Vec<String>,
     /// `capabilities.drop`.
     pub dropped_capabilities: Vec<String>,
-    /// The CPU limit, in thousandths of a CPU.
-    pub cpu_millis: Option<u64>,
     /// `lifecycle.stopSignal`.
     pub stop_signal: Option<String>,
 }
@@ -89,6 +87,9 @@ pub enum FilledBy {
     /// The containers, and also writers outside the simulation, as for a `hostPath` or NFS volume. The volume may
     /// therefore have unknown files.
     Others,
+    /// The runtime, which makes the volume's directory a link to the files of an image. Without the link, the files
+    /// are unknown.
+    Image,
 }
 
 impl Bundle {

@@ -1,6 +1,7 @@
 //! Tests of the actions, status and events that are computed for pods at given times. This file contains the
 //! fixtures that the tests share.
 
+mod resizing;
 mod restarting;
 mod starting;
 mod stopping;

@@ -13,6 +13,7 @@ pub mod proxy;
 mod relay;
 mod socket;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -81,12 +82,18 @@ impl Network {
     fn is_service(&self, address: IpAddr) -> bool {
         let text = address.to_string();
         let services = self.services.load();
-        services.ports.iter().flat_map(|port| &port.frontends).any(|frontend| frontend.address == text)
+        let public = services.ports.iter().filter(|port| port.client_nodes.is_empty());
+        public.flat_map(|port| &port.frontends).any(|frontend| frontend.address == text)
     }
 
     /// Returns the address that `host` resolves to, and the address of the pod that receives the connection. If there
     /// is no such pod, returns the outcome of the connection attempt as the error.
     fn route(&self, host: &str, port: u16) -> Result<(SocketAddr, SocketAddr), Connection> {
+        if matches!(host, "localhost" | "127.0.0.1")
+            && let Some(pod) = self.loopback_host_ports().get(&port)
+        {
+            return Ok(((Ipv4Addr::LOCALHOST, port).into(), *pod));
+        }
         let addresses = match self.look_up(host) {
             Lookup::Found(_, addresses) => addresses,
             Lookup::Missing => return Err(Connection::Unknown),
@@ -139,6 +146,29 @@ impl Network {
         }
     }
 
+    /// Returns whether an entry of the Service table applies to the pods on this pod's node.
+    fn may_use(&self, port: &cri::ServicePort) -> bool {
+        port.client_nodes.is_empty() || port.client_nodes.contains(&self.pod.node_address)
+    }
+
+    /// Returns the TCP host ports that other pods have at the node's `localhost`, with their backends. Only a pod with
+    /// `hostNetwork` reaches them.
+    pub fn loopback_host_ports(&self) -> BTreeMap<u16, SocketAddr> {
+        if self.pod.host_network_node.is_none() {
+            return BTreeMap::new();
+        }
+        let services = self.services.load();
+        let of_node =
+            services.ports.iter().filter(|port| !port.udp && port.client_nodes.contains(&self.pod.node_address));
+        let ports = of_node.filter_map(|port| {
+            let frontend = socket_address(port.frontends.first()?)?;
+            let backend = socket_address(port.backends.first()?)?;
+            (frontend.ip() == Ipv4Addr::LOCALHOST && backend.ip() != self.pod.address)
+                .then_some((frontend.port(), backend))
+        });
+        ports.collect()
+    }
+
     /// Returns the backends of a Service port, or `None` if the address does not belong to a Service.
     fn backends(&self, transport: Transport, address: SocketAddr) -> Option<Vec<SocketAddr>> {
         let text = address.ip().to_string();
@@ -149,7 +179,7 @@ impl Network {
         let is_port = |at: &cri::Endpoint| is_here(at) && at.port == u32::from(address.port());
         let is_match =
             |port: &&cri::ServicePort| port.udp == (transport == Transport::Udp) && port.frontends.iter().any(is_port);
-        let Some(port) = of_service.find(is_match) else { return Some(Vec::new()) };
+        let Some(port) = of_service.filter(is_match).find(|port| self.may_use(port)) else { return Some(Vec::new()) };
         let pods = port.backends.iter().filter_map(socket_address);
         if port.client_affinity {
             return Some(pods.max_by_key(|pod| rank(self.pod.address, *pod)).into_iter().collect());
@@ -168,6 +198,11 @@ impl Network {
     /// Returns whether NetworkPolicies allow this pod to reach one of its [`Self::targets`], or the name server.
     pub fn allows(&self, transport: Transport, target: SocketAddr) -> bool {
         self.dialer.firewall.allows(self.pod.address, transport, target)
+    }
+
+    /// Returns the address of the pod's node, if the pod has `hostNetwork`.
+    pub fn host_network_address(&self) -> Option<Ipv4Addr> {
+        self.pod.host_network_node.as_ref().and_then(|_| self.pod.node_address.parse().ok())
     }
 
     /// Returns the current Service table.
@@ -310,7 +345,15 @@ impl Network {
         let address = Ipv4Addr::new(127, 99, 0, 2).into();
         let namespace = "default".to_owned();
         let name = "p".to_owned();
-        let pod = PodIdentity { namespace, name, address, fqdn: String::new(), aliases: Vec::new() };
+        let pod = PodIdentity {
+            namespace,
+            name,
+            address,
+            fqdn: String::new(),
+            aliases: Vec::new(),
+            node_address: "127.99.0.1".to_owned(),
+            host_network_node: None,
+        };
         Self::new(Arc::new(ArcSwap::from_pointee(table)), dialer, pod)
     }
 }
@@ -419,5 +462,27 @@ mod tests {
         assert!(matches!(network.route("192.0.2.1", 80), Err(Connection::Outside)));
         set(vec![endpoint("192.0.2.1:5432".parse().unwrap())]);
         assert!(matches!(network.route("db.shop", 5432), Err(Connection::Outside)));
+    }
+
+    #[test]
+    fn loopback_host_port_is_reached_only_from_the_network_of_its_node() {
+        let at = |address: &str| vec![cri::Endpoint { address: address.to_owned(), port: 81 }];
+        for (node, host_network_node, expected) in [
+            ("127.99.0.1", Some("n"), "127.99.0.7:81"),
+            ("127.99.0.1", None, "127.99.0.2:81"),
+            ("127.99.1.1", Some("n"), "127.99.0.2:81"),
+        ] {
+            let mut network = Network::for_test();
+            network.pod.host_network_node = host_network_node.map(str::to_owned);
+            let client_nodes = vec![node.to_owned()];
+            let port = cri::ServicePort {
+                frontends: at("127.0.0.1"),
+                backends: at("127.99.0.7"),
+                client_nodes,
+                ..Default::default()
+            };
+            network.services.store(Arc::new(cri::SetServicesRequest { ports: vec![port], names: Vec::new() }));
+            assert_eq!(network.route("127.0.0.1", 81).unwrap().1.to_string(), expected);
+        }
     }
 }

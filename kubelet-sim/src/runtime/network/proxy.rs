@@ -91,7 +91,7 @@ impl Proxy {
     /// addresses that could not be bound as requested, with the reason. Existing connections stay open.
     pub fn set(&mut self, ports: &[cri::ServicePort]) -> Vec<cri::Unbound> {
         let mut desired: HashMap<SocketAddr, (Table, &str)> = HashMap::new();
-        for port in ports.iter().filter(|port| !port.udp) {
+        for port in ports.iter().filter(|port| !port.udp && port.client_nodes.is_empty()) {
             let backends: Vec<SocketAddr> = port.backends.iter().filter_map(socket_address).collect();
             for frontend in port.frontends.iter().filter_map(socket_address).filter(|_| !backends.is_empty()) {
                 let table = Table { backends: backends.clone(), client_affinity: port.client_affinity };

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use squall_proto::squall::cri::v1 as cri;
-use squall_sandbox::wire::{Base, FileAccess, Identity, Isolation, Launch, Resources, Root, UserMapping, Volume};
+use squall_sandbox::wire::{Base, FileAccess, Identity, Isolation, Launch, Root, UserMapping, Volume};
 use squall_sim_shell::network::PodNetwork;
 use squall_sim_shell::volumes::bundle::Bundle;
 
@@ -14,6 +14,7 @@ use super::invocation::{Invocation, default_variables};
 use super::supervisor::Supervisor;
 use super::{ProcessSpec, Program, mounts};
 use crate::catalog::{LinkedFiles, StopSignal};
+use crate::runtime::limits::cgroup_limits;
 
 /// The plan for starting a container.
 pub struct LaunchPlan {
@@ -86,15 +87,15 @@ fn in_container(
         ("/etc/hostname", format!("{}\n", settings.host_name)),
         ("/etc/resolv.conf", settings.resolver.clone()),
     ];
-
+    let resources = cgroup_limits(spec.request.resources.unwrap_or_default());
+    let limits_dir = private_dir.join(mounts::LIMITS_DIR);
+    squall_sandbox::write_limits(&limits_dir, resources)?;
     let mut root = Root {
         volumes: mounts::volumes(spec, bundle, private_dir)?,
         texts: texts.map(|(path, text)| (path.to_owned(), text)).into(),
         is_read_only: bundle.is_read_only,
-        resources: Resources {
-            memory_bytes: Some(settings.memory_bytes).filter(|bytes| *bytes > 0),
-            cpu_millis: bundle.real.as_ref().and_then(|real| real.cpu_millis),
-        },
+        resources,
+        limits_dir: Some(limits_dir),
         ..Root::default()
     };
     let mut warning = None;

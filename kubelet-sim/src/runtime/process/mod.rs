@@ -31,6 +31,7 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -42,6 +43,7 @@ use squall_sim_shell::volumes::paths::DataPaths;
 use tokio::sync::{mpsc, watch::Receiver};
 
 use super::control::{Control, Exit};
+use super::limits::cgroup_limits;
 use super::log::Log;
 use super::network::Network;
 use super::usage::Meter;
@@ -92,6 +94,9 @@ pub struct Process {
     supervisor: Arc<Supervisor>,
     sandbox: Option<Arc<Sandbox>>,
     pidfd: Arc<OwnedFd>,
+    /// The PID of the main process on the host.
+    pid: i32,
+    limits: Limits,
     /// The launch template for `exec`. The caller sets the arguments.
     exec_template: Launch,
     console: Console,
@@ -111,7 +116,6 @@ pub struct RunningProcess {
     pub warnings: Vec<String>,
     child: Child,
     streams: Streams,
-    limits: Limits,
     stop_signal: StopSignal,
 }
 
@@ -143,18 +147,21 @@ pub fn start(supervisors: &LazySupervisor, spec: &ProcessSpec) -> io::Result<Run
     };
     let exec_template = Launch { args: Vec::new(), isolation, ..plan.launch };
     let console = Console::new(&mut streams, &settings);
-    let limits = Limits { memory: settings.memory_bytes, volumes: plan.writable, has_namespaces: sandbox.is_some() };
+    let memory = spec.request.resources.unwrap_or_default().memory_limit_bytes.into();
+    let limits = Limits { memory, volumes: plan.writable, has_namespaces: sandbox.is_some() };
     let process = Arc::new(Process {
         supervisor,
         sandbox,
         pidfd: child.pidfd.clone(),
+        pid: child.pid,
+        limits,
         exec_template,
         console,
         private_dir: plan.private_dir,
         volume_dirs: bundle.mounts.into_iter().map(|mount| mount.dir).collect(),
         _image: if let Program::Image(image) = &spec.program { Some(image.clone()) } else { None },
     });
-    Ok(RunningProcess { process, warnings, child, streams, limits, stop_signal: plan.stop_signal })
+    Ok(RunningProcess { process, warnings, child, streams, stop_signal: plan.stop_signal })
 }
 
 fn remove_private_dir(dir: &Path) {
@@ -183,12 +190,13 @@ impl RunningProcess {
             on_line(&line);
             log.write(line);
         };
-        let Self { process, mut child, streams, limits, stop_signal, .. } = self;
+        let Self { process, mut child, streams, stop_signal, .. } = self;
         let net_proxy = process.sandbox.as_ref().map(|sandbox| &sandbox.net_proxy);
         let guard = net_proxy.map(net_proxy::NetProxy::register_program);
         let mut output = std::pin::pin!(process.console.forward_output(streams, &write));
         let mut is_output_closed = false;
-        let mut watching = std::pin::pin!(monitor::until_exceeded(child.pid, &limits, meter, &process.supervisor));
+        let mut watching =
+            std::pin::pin!(monitor::until_exceeded(child.pid, &process.limits, meter, &process.supervisor));
         let mut excess = None;
         let code = loop {
             let signal = tokio::select! {
@@ -258,6 +266,24 @@ impl Process {
                 NOT_STARTED_EXIT_CODE
             }
         }
+    }
+
+    /// Changes the limits of the container called `name`, unless it would be killed at once. This function blocks.
+    pub fn resize(&self, name: &str, resources: cri::Resources) -> io::Result<()> {
+        let limit = resources.memory_limit_bytes;
+        let is_lowered = limit > 0 && !(1..=limit).contains(&self.limits.memory.load(Ordering::Relaxed));
+        let usage = is_lowered.then(|| monitor::exact_memory(self.pid, &self.limits));
+        if let Some(usage) = usage.filter(|usage| *usage >= limit) {
+            return Err(io::Error::other(format!(
+                "cannot decrease memory limits: attempting to set container {name:?} memory limit ({limit}) below \
+                 current usage ({usage})"
+            )));
+        }
+        if self.sandbox.is_some() {
+            squall_sandbox::write_limits(&self.private_dir.join(mounts::LIMITS_DIR), cgroup_limits(resources))?;
+        }
+        self.limits.memory.store(limit, Ordering::Relaxed);
+        Ok(())
     }
 
     /// Returns the termination message, truncated to its last bytes, and removes the container's private files.

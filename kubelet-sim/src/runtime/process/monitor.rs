@@ -5,6 +5,7 @@
 use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use squall_sandbox::wire::Volume;
@@ -23,8 +24,8 @@ const MAX_PROCESSES: usize = 2_048;
 
 /// The limits of a container.
 pub struct Limits {
-    /// The memory limit in bytes, or 0 for none.
-    pub memory: u64,
+    /// The memory limit in bytes, or 0 for none. A resize changes it.
+    pub memory: AtomicU64,
     /// The directories on disk that the container may write to.
     pub volumes: Vec<Volume>,
     /// Whether the container has its own `/proc`.
@@ -45,8 +46,10 @@ pub async fn until_exceeded(pid: i32, limits: &Limits, meter: &Meter, supervisor
     let process_check = async {
         let mut counted = Duration::ZERO;
         loop {
-            sleep(if limits.memory > 0 { POLL_INTERVAL_WITH_LIMIT } else { POLL_INTERVAL }).await;
-            let all = if limits.has_namespaces { container_processes(pid) } else { process_tree(pid) };
+            sleep(if limits.memory.load(Ordering::Relaxed) > 0 { POLL_INTERVAL_WITH_LIMIT } else { POLL_INTERVAL })
+                .await;
+            let all = processes(pid, limits);
+            let limit = limits.memory.load(Ordering::Relaxed);
             if all.len() > MAX_PROCESSES {
                 return LimitExceeded::Global("more than 2,048 processes");
             }
@@ -61,13 +64,7 @@ pub async fn until_exceeded(pid: i32, limits: &Limits, meter: &Meter, supervisor
             counted = counted.max(time);
             // Forked processes share most of their pages, so `memory` overestimates. Measuring the exact share is slow,
             // so only do it when the estimate exceeds the limit.
-            let exact = || {
-                sum(all.iter().map(|dir| {
-                    let rollup = read_proc_file(dir, "smaps_rollup");
-                    bytes(&rollup, "Pss_Anon:").saturating_add(bytes(&rollup, "Pss_Shmem:"))
-                }))
-            };
-            if (1..memory).contains(&limits.memory) && exact() > limits.memory {
+            if (1..memory).contains(&limit) && exact_memory(pid, limits) > limit {
                 return LimitExceeded::Memory;
             }
         }
@@ -84,6 +81,18 @@ pub async fn until_exceeded(pid: i32, limits: &Limits, meter: &Meter, supervisor
         std::future::pending().await
     };
     tokio::select! { excess = process_check => excess, excess = disk_check => excess }
+}
+
+/// Returns the memory usage of the container whose main process is `pid`. Shared pages count once.
+pub fn exact_memory(pid: i32, limits: &Limits) -> u64 {
+    sum(processes(pid, limits).iter().map(|dir| {
+        let rollup = read_proc_file(dir, "smaps_rollup");
+        bytes(&rollup, "Pss_Anon:").saturating_add(bytes(&rollup, "Pss_Shmem:"))
+    }))
+}
+
+fn processes(pid: i32, limits: &Limits) -> Vec<PathBuf> {
+    if limits.has_namespaces { container_processes(pid) } else { process_tree(pid) }
 }
 
 /// Returns the `/proc` directories of all processes in a container.

@@ -16,6 +16,8 @@ use crate::runtime::termination_message::MAX_MESSAGE_BYTES;
 
 /// The name of the termination message file in the container's private directory.
 const MESSAGE_FILE: &str = "termination-log";
+/// The name of the directory with the container's limit files, in its private directory.
+pub const LIMITS_DIR: &str = "limits";
 /// The size of `/dev/shm`, as in containerd. The next two constants are the default and the maximum size of a
 /// memory-backed volume.
 const SHM_BYTES: u64 = 64 << 20;
@@ -61,7 +63,7 @@ pub fn volumes(spec: &ProcessSpec, bundle: &Bundle, private_dir: &Path) -> io::R
             FilledBy::Containers if !is_host_path_dir(&mount.dir) && !spec.is_mounted_by_sibling(&mount.dir) => {
                 group.map(|group| GroupAccess { group, mode: 0o660 })
             }
-            FilledBy::Containers | FilledBy::Others => None,
+            FilledBy::Containers | FilledBy::Others | FilledBy::Image => None,
         };
         all.push(Volume {
             sub_path,
@@ -69,6 +71,7 @@ pub fn volumes(spec: &ProcessSpec, bundle: &Bundle, private_dir: &Path) -> io::R
             is_read_only,
             memory,
             group_access,
+            is_image: mount.filled_by == FilledBy::Image && paths.path(&mount.dir).is_symlink(),
             // A `hostPath` such as `/etc/localtime` is a file on a real node.
             yields_to_file: is_host_path_dir(&mount.dir),
             ..volume_at(paths.path(&mount.dir), &mount.at)

@@ -155,8 +155,12 @@ impl Supervisor {
     /// Checks that namespaces work by creating an empty container, because a host may allow only some of the required
     /// steps.
     fn check_namespaces(self) -> io::Result<Self> {
-        let spec =
-            SandboxSpec { address: Ipv4Addr::new(127, 64, 0, 2), host_name: "trial".to_owned(), sysctls: Vec::new() };
+        let spec = SandboxSpec {
+            address: Ipv4Addr::new(127, 64, 0, 2),
+            node_address: None,
+            host_name: "trial".to_owned(),
+            sysctls: Vec::new(),
+        };
         let ((), fds): (_, [OwnedFd; 8]) =
             wire::receive_response(&self.send_request(&Request::CreateSandbox(spec), &[])?)?;
         self.launch_empty(Isolation::NewContainer(Box::default(), Identity::default()), &fds[..4])?;
@@ -202,7 +206,12 @@ impl Supervisor {
     pub fn create_sandbox(self: &Arc<Self>, settings: &cri::Process, network: Network) -> io::Result<Sandbox> {
         let IpAddr::V4(address) = network.pod().address else { return Err(io::ErrorKind::Unsupported.into()) };
         let sysctls = settings.sysctls.iter().map(|sysctl| (sysctl.name.clone(), sysctl.value.clone())).collect();
-        let spec = SandboxSpec { address, host_name: settings.host_name.clone(), sysctls };
+        let spec = SandboxSpec {
+            address,
+            node_address: network.host_network_address(),
+            host_name: settings.host_name.clone(),
+            sysctls,
+        };
         let ((), [net, uts, ipc, mounts, sockets @ ..]): (_, [OwnedFd; 8]) =
             wire::receive_response(&self.send_request(&Request::CreateSandbox(spec), &[])?)?;
         let namespaces = Arc::new([net, uts, ipc, mounts]);

@@ -33,6 +33,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
 use super::control::Control;
+use super::limits::cgroup_limits;
 use super::log::Log;
 use super::network::Network;
 use super::usage::Meter;
@@ -72,6 +73,7 @@ impl Simulated {
         let contents =
             if image.nature == ProgramKind::Server { ImageContents::Application } else { ImageContents::SystemFiles };
         let files = Files::new(paths, &request.pod_uid, &request.name, id, contents);
+        show_limits(&files, request.resources.unwrap_or_default());
         let read = |path: &str| files.text(path);
         let chosen = program::choose(&image, &request, &read);
         let warnings = warnings(&chosen, &image, &request, network.pod().address, &read);
@@ -124,12 +126,21 @@ impl Simulated {
         0
     }
 
+    /// Changes the limits that the container's commands see.
+    pub fn resize(&self, resources: cri::Resources) {
+        show_limits(&self.environment.files, resources);
+    }
+
     /// Returns the termination message, and removes the container's private files.
     pub fn take_message(&self, path: &str) -> String {
         let written = self.environment.files.seen_from("/").read(path).map(|value| readable(&value.text).into_owned());
         self.environment.files.clear();
         written.unwrap_or_default()
     }
+}
+
+fn show_limits(files: &Files, resources: cri::Resources) {
+    files.set_limits(move || squall_sandbox::limit_files(cgroup_limits(resources)));
 }
 
 impl PredefinedCommands for Image {

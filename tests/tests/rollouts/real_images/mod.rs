@@ -5,4 +5,5 @@
 mod benchmark;
 mod containers;
 mod host;
+mod node_features;
 mod servers;

@@ -5,7 +5,7 @@
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeSet, HashMap};
 use std::io;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::os::fd::OwnedFd;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -14,7 +14,6 @@ use std::time::Duration;
 use squall_platform::net::{TcpListener, TcpStream};
 use squall_sandbox::netlink::{self, Transport};
 use squall_server::privileged_ports::fallback;
-use tokio::net::TcpSocket;
 use tokio::sync::mpsc;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, timeout};
@@ -73,7 +72,9 @@ pub async fn mirror(shared: Arc<Shared>, sock_diag: OwnedFd, datagrams: Arc<Data
 fn ports(shared: &Shared, sock_diag: &OwnedFd, transport: Transport) -> BTreeSet<u16> {
     let all = netlink::listeners(sock_diag, transport, 0)
         .inspect_err(|error| tracing::warn!(%error, "could not list the sandbox's listening ports"));
-    let public = all.into_iter().flatten().filter(|at| at.ip().is_unspecified() || at.ip() == shared.address);
+    let node = shared.network.host_network_address().unwrap_or(shared.address);
+    let public =
+        all.into_iter().flatten().filter(|at| at.ip().is_unspecified() || at.ip() == shared.address || at.ip() == node);
     public.map(|at| at.port()).collect::<BTreeSet<_>>().into_iter().take(MAX_PORTS).collect()
 }
 
@@ -110,13 +111,14 @@ async fn forward(shared: Arc<Shared>, client: TcpStream, port: u16) {
 }
 
 async fn connect(shared: &Shared, port: u16) -> io::Result<TcpStream> {
-    let socket = loop {
-        if let Some(socket) = shared.spare.lock().pop() {
-            break socket;
-        }
-        let opener = shared.opener.clone();
-        let more = tokio::task::spawn_blocking(move || opener()).await??;
-        shared.spare.lock().extend(more);
-    };
-    TcpSocket::from_std_stream(socket.into()).connect((shared.address, port).into()).await.map(TcpStream::from)
+    let mut connected = shared.socket().await?.connect((shared.address, port).into()).await;
+    if connected.is_err()
+        && let Some(node) = shared.network.host_network_address()
+    {
+        // The program may listen at the node's address, which is in the sandbox only for a client at `localhost`.
+        let socket = shared.socket().await?;
+        socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
+        connected = socket.connect((node, port).into()).await;
+    }
+    connected.map(TcpStream::from)
 }

@@ -3,11 +3,13 @@
 //!
 //! - `inbound` listens at the pod's address on the host, on every port that the pod's programs listen on.
 //! - `outbound` opens TCP connections on behalf of those programs.
+//! - `host_ports` lets a pod with `hostNetwork` reach the host ports at its node's `localhost`.
 //! - `datagrams` relays UDP in both directions.
 //! - `name_server` responds to the programs' DNS queries.
 //! - `packet` parses and builds packets.
 
 mod datagrams;
+mod host_ports;
 mod inbound;
 mod name_server;
 mod outbound;
@@ -26,7 +28,7 @@ use squall_platform::net::{TcpListener, TcpStream};
 use squall_sandbox::netlink::{self, Transport};
 use squall_server::privileged_ports::fallback;
 use tokio::io::copy_bidirectional;
-use tokio::net::UdpSocket;
+use tokio::net::{TcpSocket, UdpSocket};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
@@ -79,6 +81,9 @@ impl NetProxy {
         let mut tasks = JoinSet::new();
         tasks.spawn(inbound::mirror(shared.clone(), sock_diag, datagrams.clone()));
         tasks.spawn(handle_outgoing(outgoing, relay, Outbound::new(shared.clone()), datagrams));
+        if shared.network.host_network_address().is_some() {
+            tasks.spawn(host_ports::mirror(shared.clone()));
+        }
         Ok(Self { shared, _tasks: tasks })
     }
 
@@ -139,6 +144,18 @@ async fn handle_outgoing(
 }
 
 impl Shared {
+    /// Returns a new TCP socket in the sandbox's network namespace.
+    async fn socket(&self) -> io::Result<TcpSocket> {
+        loop {
+            if let Some(socket) = self.spare.lock().pop() {
+                return Ok(TcpSocket::from_std_stream(socket.into()));
+            }
+            let opener = self.opener.clone();
+            let more = tokio::task::spawn_blocking(move || opener()).await??;
+            self.spare.lock().extend(more);
+        }
+    }
+
     /// Injects a packet into the sandbox. Errors are ignored, because TCP retransmits and UDP is unreliable.
     fn send(&self, packet: &[u8]) {
         rustix::net::sendto(&self.incoming, packet, SendFlags::empty(), &SocketAddrV4::new(self.address, 0)).ok();
