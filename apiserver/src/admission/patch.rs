@@ -28,10 +28,13 @@ pub fn patch(stored: &Object, patch: &Patch, validation: FieldValidation) -> Res
         }
     }
     let text = display_patch(patch, &json);
-    let decoded =
+    let mut decoded =
         read(expected(stored), json, validation).map_err(|rejection| invalid_patch_result(patch, &text, &rejection))?;
-    let new = decoded.object.meta();
+    let new = decoded.object.meta_mut();
     let old = stored.meta();
+    if new.namespace.is_empty() || old.namespace.is_empty() {
+        new.namespace.clone_from(&old.namespace);
+    }
     if new.name != old.name {
         let message =
             format!("the name of the object ({}) does not match the name on the URL ({})", new.name, old.name);

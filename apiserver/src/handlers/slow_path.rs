@@ -13,7 +13,7 @@ use uuid::Uuid;
 use super::{DeleteRequest, Handlers, derive_request_id};
 use crate::conversion::storage_resource;
 use crate::dynamic_admission::{Admission, ObjectPair, Operation, Request, may_apply};
-use crate::registry::{Reply, create_on_update, default_name_and_namespace};
+use crate::registry::{Reply, create_on_update, default_name_and_namespace, default_namespace};
 use crate::request::{ResourceRef, Subresource, WriteOptions};
 use crate::store::RequestId;
 
@@ -67,9 +67,7 @@ impl Handlers {
         let id = options.request_id.unwrap_or_else(|| Uuid::new_v4().into_bytes());
         let options = &WriteOptions { request_id: Some(id), uid: Some(Uuid::new_v4()), ..options.clone() };
         let mut admission = self.admission(resources, Operation::Create, options)?;
-        if new.object.meta().namespace.is_empty() {
-            new.object.meta_mut().namespace.clone_from(&resources.stored.namespace);
-        }
+        default_namespace(&mut new.object, &resources.stored.namespace)?;
         if let Some(object) = admission.mutate(Some(new.object.clone()), None).await? {
             new.object = object;
         }

@@ -71,7 +71,7 @@ pub use read::{ListOptions, Listing, Selection};
 pub use schema_defined::{GroupResource, list_schema_defined};
 pub use stored::{decode, decode_stored, encoded_any_len, stored_to_any};
 pub use tokens::TokenError;
-pub use write::{Reply, create_on_update, default_name_and_namespace};
+pub use write::{Reply, create_on_update, default_name_and_namespace, default_namespace};
 
 /// Time limit of a request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);

@@ -257,9 +257,12 @@ pub(super) fn require_existing<'a>(old: Option<&'a Object>, resource: &ResourceR
     old.ok_or_else(|| Error::not_found(resource.kind, &resource.name))
 }
 
-fn default_namespace(object: &mut Object, namespace: &str) -> Result<(), Error> {
+/// Fills in an object's missing namespace from the request path, and fails if the two differ. A cluster-scoped object
+/// loses its namespace instead, because Go clients often set one.
+pub fn default_namespace(object: &mut Object, namespace: &str) -> Result<(), Error> {
+    let is_namespaced = object.kind().info().is_namespaced();
     let meta = object.meta_mut();
-    if meta.namespace.is_empty() {
+    if meta.namespace.is_empty() || !is_namespaced {
         namespace.clone_into(&mut meta.namespace);
     }
     if meta.namespace == namespace {
@@ -362,4 +365,25 @@ pub(super) fn scale_any(object: &mut Object) -> Result<Any, Error> {
     let scale =
         admission::scale_of(object).ok_or_else(|| Error::method_not_allowed("get", &format!("{plural}/scale")))?;
     Ok(Any { type_url: format!("{TYPE_PREFIX}autoscaling.v1.Scale"), value: scale.encode_to_vec() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn namespace_comes_from_the_request_path() {
+        for (kind, in_object, in_path, expected) in [
+            (Kind::Namespace, "pond", "", Some("")),
+            (Kind::ClusterRole, "pond", "", Some("")),
+            (Kind::Pod, "", "pond", Some("pond")),
+            (Kind::Pod, "pond", "pond", Some("pond")),
+            (Kind::Pod, "lake", "pond", None),
+        ] {
+            let mut object = Object::decode(kind, &[]).unwrap();
+            in_object.clone_into(&mut object.meta_mut().namespace);
+            let accepted = default_namespace(&mut object, in_path).is_ok();
+            assert_eq!(accepted.then_some(object.meta().namespace.as_str()), expected, "{kind:?} in {in_object:?}");
+        }
+    }
 }
