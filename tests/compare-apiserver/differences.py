@@ -88,6 +88,7 @@ def _why(response: Response) -> str:
 
 def _gist(message: str) -> str:
     """Reduce a message to the words that do not depend on the object."""
+    message = message.partition(" map[")[0]
     message = re.sub(r'\S+ (in version )?"[^"]*" (cannot be handled as a \w+)?|"[^"]*"|\([^)]*\)|\d+', "", message)
     return " ".join(_general(message).split())[:70]
 

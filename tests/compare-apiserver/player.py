@@ -14,7 +14,8 @@ from steps import CONTINUE, FIRST_VERSION, METHODS, STORED, UID, VERSION, Episod
 
 # Controllers inside kube-apiserver write the status of these kinds shortly after a client's write.
 SELF_UPDATING = {"CustomResourceDefinition", "APIService"}
-SETTLE_SECONDS = 0.03
+POLL_SECONDS = 0.05
+MAX_POLLS = 40
 
 
 def play(server: Connection, episode: Episode) -> list[Response]:
@@ -71,13 +72,21 @@ def _create_namespace(server: Connection, name: str) -> None:
 
 
 def _settled(server: Connection, url: str, stored: Json) -> Json:
-    """Read an object until it stops changing."""
-    while True:
-        time.sleep(SETTLE_SECONDS)
+    """Read an object until the server has acted on it, and it has stopped changing."""
+    for _ in range(MAX_POLLS):
+        time.sleep(POLL_SECONDS)
         response = server.call("GET", url)
-        if not response.ok or response.body == stored:
-            return stored
+        if not response.ok or (response.body == stored and _is_reconciled(stored)):
+            break
         stored = response.body
+    return stored
+
+
+def _is_reconciled(stored: Json) -> bool:
+    conditions = {one["type"]: one["status"] for one in lookup(stored, ("status", "conditions")) or []}
+    if "deletionTimestamp" in stored["metadata"] and "Terminating" in conditions:
+        return bool(conditions["Terminating"] == "False")
+    return "Available" in conditions or conditions.get("Established") == "True"
 
 
 def _remove(server: Connection, resource: Resource, url: str) -> None:
