@@ -2,9 +2,10 @@
 
 use serde_json::{Value, json};
 use squall_api::apply::{Manager, OnConflict, ambiguities, applied};
-use squall_api::decode::{Decoded, FieldValidation, from_json, unknown_fields};
+use squall_api::decode::{DecodeError, Decoded, FieldValidation, read, read_request, unknown_fields};
 use squall_api::{Error, Object};
 
+use super::metadata::keep_identity;
 use super::patch::expected;
 use crate::request::ResourceRef;
 
@@ -16,9 +17,6 @@ pub fn apply(
     on_conflict: OnConflict,
     validation: FieldValidation,
 ) -> Result<Decoded, Error> {
-    let meta = stored.meta();
-    let metadata_field =
-        |field: &str| config.get("metadata").and_then(|m| m.get(field)).and_then(Value::as_str).unwrap_or_default();
     if config
         .get("metadata")
         .and_then(|metadata| metadata.get("managedFields"))
@@ -26,25 +24,17 @@ pub fn apply(
     {
         return Err(Error::bad_request("metadata.managedFields must be nil"));
     }
-    if !metadata_field("name").is_empty() && metadata_field("name") != meta.name {
-        let message = format!(
-            "the name of the object ({}) does not match the name on the URL ({})",
-            metadata_field("name"),
-            meta.name
-        );
-        return Err(Error::bad_request(message));
-    }
-    if !metadata_field("resourceVersion").is_empty() && metadata_field("resourceVersion") != meta.resource_version {
-        return Err(Error::modified(stored.kind(), &meta.name));
-    }
     reject_undeclared_fields(stored, config)?;
-    // Report unknown fields in the configuration in the same way as for a whole object.
-    let warnings = from_json(expected(stored), config.clone(), validation)?.warnings;
+    if let Err(DecodeError::Mismatch { text, .. }) = read(expected(stored), config.clone(), FieldValidation::Ignore) {
+        reject_type_errors(stored, &[text])?;
+    }
     reject_ambiguous_elements(stored, config)?;
     let merged =
         applied(stored, config, &manager, on_conflict).map_err(|conflicts| Error::apply_conflict(&conflicts))?;
-    let object = from_json(expected(stored), merged, FieldValidation::Ignore)?.object;
-    Ok(Decoded { object, warnings })
+    let mut decoded = read_request(expected(stored), merged, &[], validation)
+        .map_err(|error| Error::unexplained(format!("failed to convert new object to proper version: {error}")))?;
+    keep_identity(&mut decoded.object, stored.meta())?;
+    Ok(decoded)
 }
 
 /// Rejects fields that the schema does not declare. Kubernetes does so regardless of `fieldValidation`.
@@ -107,9 +97,7 @@ pub fn apply_create(
     empty.attach_version(resource.version.as_ref());
     empty.meta_mut().name.clone_from(&resource.name);
     empty.meta_mut().namespace.clone_from(&resource.namespace);
-    let mut decoded = apply(&empty, config, manager, OnConflict::Refuse, validation)?;
-    decoded.object.meta_mut().resource_version.clear();
-    Ok(decoded)
+    apply(&empty, config, manager, OnConflict::Refuse, validation)
 }
 
 #[cfg(test)]

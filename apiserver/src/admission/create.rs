@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use squall_api::field::Errors;
-use squall_api::metav1::v1::Time;
+use squall_api::metav1::v1::{ObjectMeta, Time};
 use squall_api::{Error, Object, meta};
 
 /// The non-deterministic inputs for creating an object.
@@ -27,15 +27,13 @@ pub fn create(mut object: Object, context: &CreateContext) -> Result<Object, Err
         let mut random = fastrand::Rng::with_seed(context.seed);
         metadata.name = meta::generate_name(&metadata.generate_name, |below| random.usize(..below));
     }
+    clear_server_fields(metadata);
     metadata.uid.clone_from(&context.uid);
     metadata.creation_timestamp = Time::from_timestamp(context.now);
-    metadata.deletion_timestamp = None;
-    metadata.deletion_grace_period_seconds = None;
-    metadata.generation = 0;
-    metadata.self_link.clear();
     object.set_defaults();
     object.prepare_create();
     let mut errors = Errors::default();
+    meta::validate_prefix(&object.meta().generate_name, kind.info().name_rule, &mut errors);
     meta::validate(kind, object.meta(), &mut errors);
     object.validate(&mut errors);
     if !errors.is_empty() {
@@ -46,6 +44,15 @@ pub fn create(mut object: Object, context: &CreateContext) -> Result<Object, Err
         return Err(Error::bad_request("resourceVersion should not be set on objects to be created"));
     }
     Ok(object)
+}
+
+/// Clears the metadata that a client cannot set when it creates something.
+pub fn clear_server_fields(metadata: &mut ObjectMeta) {
+    metadata.uid.clear();
+    metadata.creation_timestamp = Time::default();
+    metadata.deletion_timestamp = None;
+    metadata.deletion_grace_period_seconds = None;
+    metadata.self_link.clear();
 }
 
 #[cfg(test)]

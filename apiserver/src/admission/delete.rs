@@ -1,10 +1,11 @@
 //! Decides what a delete does: remove the object, mark it for deletion (grace period, finalizers), or nothing.
 
 use jiff::Timestamp;
+use squall_api::field::{Errors, Path};
 use squall_api::kinds::{CUSTOM_RESOURCE_CLEANUP, condition, is_pod_terminal, set_condition};
 use squall_api::metav1::v1::Time;
 use squall_api::timing::shifted;
-use squall_api::{Error, Kind, Object};
+use squall_api::{Error, Kind, Object, metav1};
 
 /// Namespaces that Kubernetes' NamespaceLifecycle admission protects from deletion.
 const PROTECTED_NAMESPACES: [&str; 3] = ["default", "kube-system", "kube-public"];
@@ -31,6 +32,20 @@ pub enum Deletion {
     Mark(Box<Object>),
     /// Change nothing: the object is already being deleted.
     Nothing,
+}
+
+/// Validates the options of a delete or an eviction, as the client sent them.
+pub fn validate_delete_options(options: &metav1::v1::DeleteOptions, errors: &mut Errors) {
+    if let Some(policy) = &options.propagation_policy {
+        let path = Path::new("propagationPolicy");
+        if options.orphan_dependents.is_some() {
+            errors.invalid(&path, policy, "orphanDependents and deletionPropagation cannot be both set");
+        }
+        errors.one_of(&path, policy, &["Foreground", "Background", "Orphan"]);
+    }
+    if options.dry_run.iter().any(|value| value != "All") {
+        errors.not_supported(&Path::new("dryRun"), &options.dry_run, &["All"]);
+    }
 }
 
 /// Decides what a delete request does to the object. `now` is the time of the request.
@@ -72,8 +87,9 @@ pub fn delete(object: &Object, options: &DeleteOptions, now: Timestamp) -> Resul
     if first_time || shortens {
         let new = marked.meta_mut();
         new.deletion_timestamp = Some(Time::from_timestamp(deadline.max(now)));
-        new.deletion_grace_period_seconds = Some(grace);
-        if first_time && new.generation > 0 {
+        new.deletion_grace_period_seconds =
+            Some(grace).filter(|_| !matches!(kind, Kind::Namespace | Kind::CustomResourceDefinition));
+        if first_time && new.generation > 0 && new.deletion_grace_period_seconds.is_some() {
             new.generation = new.generation.saturating_add(1);
         }
     }
@@ -137,13 +153,31 @@ fn request_time(object: &Object) -> Option<Timestamp> {
     Some(shifted(deadline, meta.deletion_grace_period_seconds.unwrap_or(0).saturating_neg()))
 }
 
+/// Returns the warning for a delete of a Job that leaves its pods behind without asking for that.
+#[must_use]
+pub fn orphan_warning(kind: Kind, options: &DeleteOptions) -> Option<String> {
+    let warning = "child pods are preserved by default when jobs are deleted; set propagationPolicy=Background to \
+                   remove them or set propagationPolicy=Orphan to suppress this warning";
+    (is_job(kind) && options.propagation.is_empty()).then(|| warning.to_owned())
+}
+
+/// Kubernetes: the oldest workload kinds keep their pods unless the request names a policy.
+fn orphans_by_default(kind: Kind) -> bool {
+    kind == Kind::ReplicationController || is_job(kind)
+}
+
+fn is_job(kind: Kind) -> bool {
+    kind.info().message == "batch.v1.Job"
+}
+
 fn set_propagation(object: &mut Object, propagation: &str) -> Result<(), Error> {
     let kind = object.kind();
     let finalizers = &mut object.meta_mut().finalizers;
     let desired = match propagation {
-        // Kubernetes: deleting a ReplicationController orphans its pods by default.
+        // The garbage collector does not watch events, so it would never remove the finalizer.
+        _ if kind == Kind::Event => return Ok(()),
         "" if finalizers.iter().any(|f| f == FOREGROUND || f == ORPHAN) => return Ok(()),
-        "" if kind == Kind::ReplicationController => Some(ORPHAN),
+        "" if orphans_by_default(kind) => Some(ORPHAN),
         "" | "Background" => None,
         "Foreground" => Some(FOREGROUND),
         "Orphan" => Some(ORPHAN),
@@ -286,5 +320,12 @@ mod tests {
                 .to_string()
                 .contains("the UID in the precondition (other)")
         );
+    }
+
+    #[test]
+    fn job_orphans_its_pods_by_default() {
+        let job = Object::from(squall_api::batch::v1::Job::default());
+        assert_eq!(marked(&job, &DeleteOptions::default(), 5).meta().finalizers, [ORPHAN]);
+        assert!(orphan_warning(job.kind(), &DeleteOptions::default()).is_some());
     }
 }

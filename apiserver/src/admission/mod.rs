@@ -7,10 +7,12 @@ mod create;
 mod definition;
 mod delete;
 mod limits;
+mod metadata;
 mod node;
 mod patch;
 mod quota;
 mod resize;
+mod review;
 mod scale;
 mod services;
 mod update;
@@ -18,10 +20,13 @@ mod update;
 pub use apply::{apply, apply_create, config_from_scale};
 pub use binding::{apply_binding, check_binding};
 pub use classes::{default_class, set_priority, set_runtime};
-pub use create::{CreateContext, create};
+pub use create::{CreateContext, clear_server_fields, create};
 pub use definition::{awaits_objects, is_reconciled, reconcile_definition};
-pub use delete::{DeleteOptions, Deletion, delete, has_finalizers, mark_before_removal};
+pub use delete::{
+    DeleteOptions, Deletion, delete, has_finalizers, mark_before_removal, orphan_warning, validate_delete_options,
+};
 pub use limits::{Limits, claim_violations, pod_violations, set_default_resources};
+pub use metadata::{clean_metadata, is_unconditional, require_version};
 pub use node::{
     claim_of, is_volume, no_relationship, pod_references, requires_pod_reference, restrict_node, restrict_node_change,
     restrict_node_get, restrict_node_list,
@@ -29,6 +34,7 @@ pub use node::{
 pub use patch::{patch, patch_scale, read_patch};
 pub use quota::{charge, may_count, recount};
 pub use resize::{check_resize_fits, resize};
-pub use scale::{missing_replicas, scale_of, set_scale};
+pub use review::check_access_review;
+pub use scale::{check_scale, missing_replicas, scale_of, set_scale};
 pub use services::{Claim, Range, allocate_addresses, claims};
 pub use update::{add_ephemeral, approve, finalize, update, update_status};

@@ -2,49 +2,35 @@
 
 use serde_json::Value;
 use squall_api::autoscaling::v1::Scale;
-use squall_api::decode::{DecodeError, Decoded, ExpectedKind, FieldValidation, read};
+use squall_api::decode::{DecodeError, Decoded, ExpectedKind, FieldValidation, check_message, read_request};
 use squall_api::field::{Errors, Path};
 use squall_api::patch::{Patch, PatchType, Problem};
 use squall_api::{Error, Object};
 use squall_proto::schema::Message;
+
+use super::metadata::keep_identity;
+
+const SCALE: &str = "autoscaling.v1.Scale";
 
 /// Parses a patch of the given content type.
 pub fn read_patch(content_type: &str, bytes: &[u8]) -> Result<Patch, Error> {
     Patch::parse(PatchType::parse(content_type)?, bytes).map_err(patch_error)
 }
 
-/// Applies the patch to the stored object. The result has the patch's resource version, if the patch sets one.
+/// Applies the patch to the stored object. A resource version in the patch is a precondition.
 pub fn patch(stored: &Object, patch: &Patch, validation: FieldValidation) -> Result<Decoded, Error> {
-    if stored.kind().is_custom() && matches!(patch, Patch::Strategic(_)) {
-        // Kubernetes: strategic merge patches need a built-in type.
-        return Err(Error::unsupported_patch_type());
-    }
-    let before = stored.to_json();
-    let mut json = before.clone();
-    patch.apply(&mut json, Message::find(stored.kind().info().message)).map_err(patch_error)?;
-    for field in ["apiVersion", "kind"] {
-        if json.get(field) != before.get(field) {
-            return Err(Error::bad_request(format!("the patch must not change {field}")));
+    let info = stored.kind().info();
+    let mut json = stored.to_json();
+    patch.apply(&mut json, Message::find(info.message)).map_err(patch_error)?;
+    let text = display_patch(patch, &json);
+    let invalid = |rejection: DecodeError| invalid_patch_result(patch, &text, &rejection);
+    for (field, expected) in [("apiVersion", info.api_version().as_str()), ("kind", info.kind)] {
+        if json.get(field).is_some_and(|value| value != expected) {
+            return Err(invalid(DecodeError::Value(format!("the patch must not change {field}"))));
         }
     }
-    let text = display_patch(patch, &json);
-    let mut decoded =
-        read(expected(stored), json, validation).map_err(|rejection| invalid_patch_result(patch, &text, &rejection))?;
-    let new = decoded.object.meta_mut();
-    let old = stored.meta();
-    if new.namespace.is_empty() || old.namespace.is_empty() {
-        new.namespace.clone_from(&old.namespace);
-    }
-    if new.name != old.name {
-        let message =
-            format!("the name of the object ({}) does not match the name on the URL ({})", new.name, old.name);
-        return Err(Error::bad_request(message));
-    }
-    if new.namespace != old.namespace {
-        return Err(Error::bad_request(
-            "the namespace of the provided object does not match the namespace sent on the request",
-        ));
-    }
+    let mut decoded = read_request(expected(stored), json, &[], validation).map_err(invalid)?;
+    keep_identity(&mut decoded.object, stored.meta())?;
     Ok(decoded)
 }
 
@@ -53,11 +39,15 @@ pub(super) fn expected(stored: &Object) -> ExpectedKind<'_> {
     ExpectedKind { kind: stored.kind(), version: stored.version() }
 }
 
-/// Applies the patch to a scale.
-pub fn patch_scale(scale: &Scale, patch: &Patch) -> Result<Scale, Error> {
-    let mut json = serde_json::to_value(scale).map_err(Error::internal)?;
-    patch.apply(&mut json, Message::find("autoscaling.v1.Scale")).map_err(patch_error)?;
-    serde_json::from_value(json).map_err(|error| Error::bad_request(error.to_string()))
+/// Applies the patch to a scale, and returns the warnings about the result.
+pub fn patch_scale(scale: &mut Scale, patch: &Patch, validation: FieldValidation) -> Result<Vec<String>, Error> {
+    let mut json = serde_json::to_value(&*scale).map_err(Error::internal)?;
+    patch.apply(&mut json, Message::find(SCALE)).map_err(patch_error)?;
+    let text = display_patch(patch, &json);
+    let warnings =
+        check_message(SCALE, &mut json, validation).map_err(|error| invalid_patch_result(patch, &text, &error))?;
+    *scale = serde_json::from_value(json).map_err(|error| Error::bad_request(error.to_string()))?;
+    Ok(warnings)
 }
 
 fn patch_error(problem: Problem) -> Error {

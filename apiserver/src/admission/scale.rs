@@ -2,9 +2,10 @@
 
 use serde_json::{Map, Value};
 use squall_api::autoscaling::v1::{Scale, ScaleSpec, ScaleStatus};
+use squall_api::field::{Errors, Path};
 use squall_api::kinds::CustomObject;
 use squall_api::labels::Selector;
-use squall_api::{Error, Object};
+use squall_api::{Error, Object, meta};
 
 use super::update::update;
 
@@ -69,6 +70,16 @@ fn set_custom_replicas(object: &mut CustomObject, replicas: i32) -> Option<()> {
     }
     fields.insert(last.to_owned(), replicas.into());
     Some(())
+}
+
+/// Validates a submitted `Scale` of the object `old`.
+pub fn check_scale(scale: &Scale, old: &Object) -> Result<(), Error> {
+    meta::validate_update(old.kind(), &scale.metadata, old.meta())?;
+    let mut errors = Errors::default();
+    if !old.kind().is_custom() {
+        errors.non_negative(&Path::new("spec").child("replicas"), scale.spec.replicas.into());
+    }
+    if errors.is_empty() { Ok(()) } else { Err(Error::invalid(old.kind(), &old.meta().name, &errors)) }
 }
 
 /// Returns the object with its replica count set to `replicas`.

@@ -4,20 +4,30 @@ use std::collections::HashSet;
 
 use squall_api::field::{Errors, Path};
 use squall_api::kinds::{StatusUpdate, pod_spec};
-use squall_api::{Error, Object, meta};
+use squall_api::{Error, Kind, Object, finalizers, meta, names};
+
+use super::metadata::forbid_deletion_mark;
 
 /// Returns the object to store in place of `old`, or its validation errors.
 pub fn update(mut new: Object, old: &Object) -> Result<Object, Error> {
     let kind = old.kind();
     meta::validate_update(kind, new.meta(), old.meta())?;
+    let mut errors = Errors::default();
+    forbid_deletion_mark(new.meta(), old.meta(), &mut errors);
     meta::keep_immutable(new.meta_mut(), old.meta());
     new.set_defaults();
     new.prepare_update(old);
-    let mut errors = Errors::default();
-    meta::validate(kind, new.meta(), &mut errors);
-    forbid_new_finalizers(&new, old, &mut errors);
+    validate_metadata(&new, old, &mut errors);
     new.validate_update(old, &mut errors);
     if errors.is_empty() { Ok(new) } else { Err(Error::invalid(kind, &old.meta().name, &errors)) }
+}
+
+fn validate_metadata(new: &Object, old: &Object, errors: &mut Errors) {
+    if new.meta().generate_name != old.meta().generate_name {
+        meta::validate_prefix(&new.meta().generate_name, names::path_segment, errors);
+    }
+    meta::validate(old.kind(), new.meta(), errors);
+    forbid_new_finalizers(new, old, errors);
 }
 
 fn forbid_new_finalizers(new: &Object, old: &Object, errors: &mut Errors) {
@@ -62,24 +72,34 @@ fn update_subresource(
 ) -> Result<Object, Error> {
     let kind = old.kind();
     meta::validate_update(kind, new.meta(), old.meta())?;
+    let mut errors = Errors::default();
+    if kind != Kind::Pod && !kind.is_custom() {
+        forbid_deletion_mark(new.meta(), old.meta(), &mut errors);
+    }
     meta::keep_immutable(new.meta_mut(), old.meta());
     prepare(&mut new)?;
-    let mut errors = Errors::default();
-    meta::validate(kind, new.meta(), &mut errors);
-    forbid_new_finalizers(&new, old, &mut errors);
+    validate_metadata(&new, old, &mut errors);
     new.validate_subresource_update(old, &mut errors);
     if errors.is_empty() { Ok(new) } else { Err(Error::invalid(kind, &old.meta().name, &errors)) }
 }
 
-/// Returns the stored namespace with the `spec.finalizers` of `new`. These finalizers block the removal of the
-/// namespace until it is empty.
-pub fn finalize(new: Object, old: &Object) -> Result<Object, Error> {
+/// Returns the stored namespace with the metadata and `spec.finalizers` of `new`. These finalizers block the removal of
+/// the namespace until it is empty.
+pub fn finalize(mut new: Object, old: &Object) -> Result<Object, Error> {
     meta::validate_update(old.kind(), new.meta(), old.meta())?;
-    let mut updated = old.clone();
-    if let (Object::Namespace(updated), Object::Namespace(new)) = (&mut updated, new) {
-        updated.spec.finalizers = new.spec.finalizers;
+    meta::keep_immutable(new.meta_mut(), old.meta());
+    new.set_defaults();
+    let mut errors = Errors::default();
+    validate_metadata(&new, old, &mut errors);
+    if let (Object::Namespace(new), Object::Namespace(old)) = (&mut new, old) {
+        new.status.clone_from(&old.status);
+        let known: HashSet<&String> = old.spec.finalizers.iter().collect();
+        for (index, finalizer) in new.spec.finalizers.iter().enumerate().filter(|(_, name)| !known.contains(name)) {
+            let path = Path::new("spec").child("finalizers").index(index);
+            finalizers::validate_one(finalizer, &path, &path, &mut errors);
+        }
     }
-    Ok(updated)
+    if errors.is_empty() { Ok(new) } else { Err(Error::invalid(old.kind(), &old.meta().name, &errors)) }
 }
 
 /// Returns the stored pod with the ephemeral containers of `new`.

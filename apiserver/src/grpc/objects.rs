@@ -225,7 +225,11 @@ impl Objects for ObjectsService {
                 version: String::new(),
             };
             let deleted = handlers.delete_collection(&resource, &query, &delete_request, options).await?;
-            let items = deleted.iter().map(squall_api::Object::to_any).collect();
+            let items = deleted
+                .entries
+                .iter()
+                .map(|entry| stored_to_any(&deleted.served, &entry.value, entry.mod_revision))
+                .collect();
             Ok(proto::ListReply { items, ..proto::ListReply::default() })
         })
         .await

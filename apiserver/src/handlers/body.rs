@@ -92,11 +92,22 @@ impl Body {
     /// Decodes a message that is not a stored object: a scale, a binding, an eviction or delete options. An empty body
     /// is an empty message.
     pub fn message<M: Message + Default + DeserializeOwned>(self, name: &str) -> Result<M, Error> {
+        Ok(self.checked_message(name, FieldValidation::Ignore)?.0)
+    }
+
+    /// Like [`Self::message`], but also returns the warnings about unknown fields.
+    pub fn checked_message<M: Message + Default + DeserializeOwned>(
+        self,
+        name: &str,
+        validation: FieldValidation,
+    ) -> Result<(M, Vec<String>), Error> {
         let short = name.rsplit('.').next().unwrap_or(name);
-        let decoded = |bytes: &[u8]| M::decode(bytes).map_err(|error| Error::bad_request(error.to_string()));
-        let value = match self {
+        let decoded = |bytes: &[u8]| {
+            M::decode(bytes).map(|message| (message, Vec::new())).map_err(|error| Error::bad_request(error.to_string()))
+        };
+        let mut value = match self {
             Self::Json(bytes) | Self::Yaml(bytes) | Self::Protobuf(bytes) if bytes.is_empty() => {
-                return Ok(M::default());
+                return Ok(Default::default());
             }
             Self::Object(any) if any.type_url.strip_prefix(TYPE_PREFIX) == Some(name) => return decoded(&any.value),
             Self::Object(_) => return Err(wrong_type_error(short)),
@@ -104,7 +115,9 @@ impl Body {
             Self::Json(bytes) => json(&bytes, short)?,
             Self::Yaml(bytes) => yaml(&bytes, short)?,
         };
-        serde_json::from_value(value).map_err(|error| Error::bad_request(error.to_string()))
+        let warnings = decode::check_message(name, &mut value, validation)
+            .map_err(|error| Error::bad_request(error.to_string()))?;
+        Ok((serde_json::from_value(value).map_err(|error| Error::bad_request(error.to_string()))?, warnings))
     }
 }
 

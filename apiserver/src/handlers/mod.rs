@@ -31,7 +31,7 @@ pub use metrics::metrics_kind;
 pub use read::{ListQuery, WatchQuery};
 pub use streams::{Command, Output, Ports};
 pub use tapped::{Watch, is_lost_response};
-pub use write::{DeleteRequest, PatchBody, TOKEN_REQUEST};
+pub use write::{DeleteRequest, PatchBody, TOKEN_REQUEST, check_patch_type};
 
 /// Performs API operations on behalf of one caller.
 #[derive(Clone)]

@@ -14,7 +14,7 @@ use super::{DeleteRequest, Handlers, derive_request_id};
 use crate::conversion::storage_resource;
 use crate::dynamic_admission::{Admission, ObjectPair, Operation, Request, may_apply};
 use crate::registry::{Reply, create_on_update, default_name_and_namespace, default_namespace};
-use crate::request::{ResourceRef, Subresource, WriteOptions};
+use crate::request::{Ownership, ResourceRef, Subresource, WriteOptions};
 use crate::store::RequestId;
 
 /// A resource in both the requested version and the storage version.
@@ -56,9 +56,11 @@ impl Handlers {
     pub(super) async fn create_slow(
         &self,
         resources: ResourcePair<'_>,
-        new: Decoded,
+        mut new: Decoded,
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
+        self.registry.record_owner(None, &mut new.object, resources.requested, options);
+        let options = &WriteOptions { ownership: Ownership::AlreadyRecorded, ..options.clone() };
         let mut new = self.for_storage(resources, new).await?;
         if !may_apply(&self.registry, resources.stored.kind) {
             return self.convert_reply(resources, self.registry.create(resources.stored, new, options).await?).await;

@@ -64,6 +64,16 @@ pub(super) trait TapResponse {
 }
 
 impl Handlers {
+    /// Tells the tap about a request for a path that is not served. Such a call has no verb, and `request` as its name.
+    pub async fn report_unknown_path(&self, request: String) {
+        if self.is_tapped() {
+            let agent = self.user_agent().unwrap_or_default().to_owned();
+            let (user, groups) = (self.caller.user().to_owned(), self.caller.groups().to_vec());
+            let call = Call { id: taps::next_id(), user, groups, agent, name: request, ..Call::default() };
+            Box::pin(taps::request_ruling(Step { code: 404, ..step(&call, Stage::Done) })).await;
+        }
+    }
+
     /// Returns an error if the caller may not make a request, and reports the denial to the tap.
     pub async fn authorize_tapped(&self, verb: Verb, resource: &ResourceRef) -> Result<(), Error> {
         match self.authorize(verb, resource) {
@@ -329,12 +339,6 @@ impl TapResponse for Listing {
     fn describe(&self, step: &mut Step) {
         let objects = self.entries.iter().filter_map(|entry| decode_stored(&self.served, entry).ok());
         (step.objects, step.revision) = (objects.map(|object| sighting(&object)).collect(), self.revision);
-    }
-}
-
-impl TapResponse for Vec<Object> {
-    fn describe(&self, step: &mut Step) {
-        step.objects = self.iter().map(sighting).collect();
     }
 }
 

@@ -20,6 +20,7 @@ use crate::request::{Ownership, ResourceRef, Subresource, WriteOptions};
 
 /// A change of an object in the version of the request.
 pub(super) enum Change<'a> {
+    Replace(&'a Decoded),
     Patch(&'a Patch),
     Apply { config: &'a serde_json::Value, on_conflict: squall_api::apply::OnConflict },
 }
@@ -107,7 +108,7 @@ impl Handlers {
         })
     }
 
-    /// Patches an object, or applies a configuration to it, in the version of the request.
+    /// Replaces or patches an object, or applies a configuration to it, in the version of the request.
     pub(super) async fn change_slow(
         &self,
         resources: ResourcePair<'_>,
@@ -115,7 +116,7 @@ impl Handlers {
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
         let options = match change {
-            Change::Patch(_) => options.clone(),
+            Change::Replace(_) | Change::Patch(_) => options.clone(),
             Change::Apply { .. } => WriteOptions { ownership: Ownership::AlreadyRecorded, ..options.clone() },
         };
         let id = options.request_id.unwrap_or_else(|| Uuid::new_v4().into_bytes());
@@ -147,18 +148,24 @@ impl Handlers {
         self.registry.state(Freshness::MostRecent).await?;
         let whole = stored.with_subresource(Subresource::Whole);
         let old = match (self.registry.get(&whole, "").await, change) {
-            (Err(error), Change::Apply { config, .. }) if error.is(Reason::NotFound) => {
+            (Err(error), Change::Apply { config, .. })
+                if error.is(Reason::NotFound) && resource.subresource.is_whole() =>
+            {
                 options.create_denied.clone().map_or(Ok(()), Err)?;
                 let now = Time::from_timestamp(self.registry.now());
                 let manager = Manager { name: &options.field_manager, subresource: "", now };
                 let new = admission::apply_create(resource, config, manager, options.validation)?;
                 return self.create_slow(resources, new, options).await;
             }
+            (Err(error), Change::Replace(new)) if error.is(Reason::NotFound) => {
+                return Box::pin(self.update_slow(resources, Decoded::clone(new), options)).await;
+            }
             (found, _) => Object::from_any(&self.convert_response(resource, &whole, &found?).await?)?,
         };
         let mut old = old;
         old.attach_version(resource.version.as_ref());
-        let new = match change {
+        let mut new = match change {
+            Change::Replace(new) => based_on(Decoded::clone(new), &old)?,
             Change::Patch(patch) => admission::patch(&old, patch, options.validation)?,
             Change::Apply { config, on_conflict } => {
                 let now = Time::from_timestamp(self.registry.now());
@@ -166,6 +173,18 @@ impl Handlers {
                 admission::apply(&old, config, manager, *on_conflict, options.validation)?
             }
         };
-        self.update_slow(resources, new, options).await
+        self.registry.record_owner(Some(&old), &mut new.object, resource, options);
+        self.update_slow(resources, new, &WriteOptions { ownership: Ownership::AlreadyRecorded, ..options.clone() })
+            .await
     }
+}
+
+/// Makes a replacement conditional on the version of `old`, from which its field ownership is computed.
+fn based_on(mut new: Decoded, old: &Object) -> Result<Decoded, Error> {
+    let version = &mut new.object.meta_mut().resource_version;
+    if !version.is_empty() && *version != old.meta().resource_version {
+        return Err(Error::modified(old.kind(), &old.meta().name));
+    }
+    version.clone_from(&old.meta().resource_version);
+    Ok(new)
 }

@@ -12,7 +12,7 @@ use squall_api::error::Reason;
 use squall_api::field::{Errors, Path};
 use squall_api::patch;
 use squall_api::policy::v1::Eviction;
-use squall_api::{Error, Kind, Object};
+use squall_api::{Error, Kind, Object, metav1};
 use squall_proto::TYPE_PREFIX;
 
 use super::slow_path::ResourcePair;
@@ -24,8 +24,8 @@ use crate::admission::{self, DeleteOptions};
 use crate::authorization::{Action, Target, Verb};
 use crate::conversion::storage_resource;
 use crate::heavy::run_on;
-use crate::registry::{Reply, decode_stored};
-use crate::request::{ResourceRef, Subresource, WriteOptions};
+use crate::registry::{Freshness, Listing, Reply, decode_stored, default_name_and_namespace};
+use crate::request::{Protocol, ResourceRef, Subresource, WriteOptions};
 use crate::store::RequestId;
 
 /// A patch as the client sent it.
@@ -48,6 +48,20 @@ pub struct DeleteRequest {
     pub version: String,
 }
 
+impl From<metav1::v1::DeleteOptions> for DeleteRequest {
+    fn from(given: metav1::v1::DeleteOptions) -> Self {
+        let required = given.preconditions.unwrap_or_default();
+        // `orphanDependents` is the older form of the propagation policy.
+        let older = given.orphan_dependents.map(|orphan| if orphan { "Orphan" } else { "Background" }.to_owned());
+        let options = DeleteOptions {
+            grace_period: given.grace_period_seconds,
+            propagation: given.propagation_policy.or(older).unwrap_or_default(),
+            uid: required.uid.unwrap_or_default(),
+        };
+        Self { options, version: required.resource_version.unwrap_or_default() }
+    }
+}
+
 /// A write in progress. The future is boxed because it takes several kilobytes, which would otherwise be part of the
 /// future of every caller.
 type WriteFuture = BoxFuture<'static, Result<Reply, Error>>;
@@ -56,6 +70,11 @@ fn missing_field_manager_error() -> Error {
     let mut errors = Errors::default();
     errors.required(&Path::new("fieldManager"), "is required for apply patch");
     Error::invalid_request("meta.k8s.io", "PatchOptions", &errors)
+}
+
+/// Rejects a strategic merge patch of a custom object, because the strategies are part of the built-in types.
+pub fn check_patch_type(kind: Kind, content_type: &str) -> Result<(), Error> {
+    if kind.is_custom() && content_type == patch::STRATEGIC { Err(Error::unsupported_patch_type()) } else { Ok(()) }
 }
 
 /// The protobuf message name of a `TokenRequest`.
@@ -115,25 +134,16 @@ impl Handlers {
     async fn create_authorized(self, resource: ResourceRef, body: Body, options: WriteOptions) -> Result<Reply, Error> {
         let options = self.with_caller(options);
         match resource.subresource {
-            Subresource::Binding => self.registry.bind(&resource, &body.message("core.v1.Binding")?, &options).await,
-            Subresource::Eviction => {
-                let eviction: Eviction = body.message("policy.v1.Eviction")?;
-                let given = eviction.delete_options.unwrap_or_default();
-                let required = given.preconditions.unwrap_or_default();
-                let delete_options = DeleteOptions {
-                    grace_period: given.grace_period_seconds,
-                    propagation: given.propagation_policy.unwrap_or_default(),
-                    uid: required.uid.unwrap_or_default(),
-                };
-                let version = required.resource_version.unwrap_or_default();
-                let dry_run = options.dry_run || !given.dry_run.is_empty();
-                self.registry.evict(&resource, &delete_options, &version, &WriteOptions { dry_run, ..options }).await
+            Subresource::Binding => {
+                let (binding, warnings) = body.checked_message("core.v1.Binding", options.validation)?;
+                Ok(Reply { warnings, ..self.registry.bind(&resource, &binding, &options).await? })
             }
+            Subresource::Eviction => self.evict(&resource, body, options).await,
             Subresource::Token => {
-                let requested: TokenRequest = body.message(TOKEN_REQUEST)?;
+                let (requested, warnings) = body.checked_message::<TokenRequest>(TOKEN_REQUEST, options.validation)?;
                 let issued = self.registry.issue_token(&resource, requested, self.caller.node()).await?;
                 let object = Any { type_url: format!("{TYPE_PREFIX}{TOKEN_REQUEST}"), value: issued.encode_to_vec() };
-                Ok(Reply { object, warnings: Vec::new(), deleted: false, created: true })
+                Ok(Reply { object, warnings, deleted: false, created: true })
             }
             Subresource::Whole
             | Subresource::Status
@@ -147,6 +157,19 @@ impl Handlers {
             | Subresource::Proxy(_)
             | Subresource::Unknown(_) => self.create_object(&resource, body, &options).await,
         }
+    }
+
+    async fn evict(&self, pod: &ResourceRef, body: Body, mut options: WriteOptions) -> Result<Reply, Error> {
+        let (eviction, warnings) = body.checked_message::<Eviction>("policy.v1.Eviction", options.validation)?;
+        let given = eviction.delete_options.unwrap_or_default();
+        let mut errors = Errors::default();
+        admission::validate_delete_options(&given, &mut errors);
+        if !errors.is_empty() {
+            return Err(Error::invalid_request("meta.k8s.io", "DeleteOptions", &errors));
+        }
+        options.dry_run |= !given.dry_run.is_empty();
+        let delete = DeleteRequest::from(given);
+        Ok(Reply { warnings, ..self.registry.evict(pod, &delete.options, &delete.version, &options).await? })
     }
 
     async fn create_object(&self, resource: &ResourceRef, body: Body, options: &WriteOptions) -> Result<Reply, Error> {
@@ -213,14 +236,42 @@ impl Handlers {
         let may_create = resource.subresource.is_whole() && resource.kind.info().create_on_update;
         let options = if may_create { self.upsert_options(&resource, options) } else { self.with_caller(options) };
         if resource.subresource == Subresource::Scale {
-            let scale: Scale = body.message("autoscaling.v1.Scale")?;
-            return self.registry.update_scale(&resource, &scale, &options).await;
+            let (scale, warnings) = body.checked_message::<Scale>("autoscaling.v1.Scale", options.validation)?;
+            return Ok(Reply { warnings, ..self.registry.update_scale(&resource, &scale, &options).await? });
         }
-        let new = body.object(&resource, options.validation)?;
+        let mut new = body.object(&resource, options.validation)?;
+        if options.protocol == Protocol::Rest {
+            self.check_replacement(&resource, &mut new.object).await?;
+        }
         match self.slow_path_resource(&resource)? {
-            Some(stored) => Box::pin(self.update_slow(ResourcePair::new(&resource, &stored), new, &options)).await,
+            Some(stored) if options.field_manager.is_empty() => {
+                Box::pin(self.update_slow(ResourcePair::new(&resource, &stored), new, &options)).await
+            }
+            // The manager's fields are found before conversion and webhooks, which needs the stored object.
+            Some(stored) => {
+                Box::pin(self.change_slow(ResourcePair::new(&resource, &stored), &Change::Replace(&new), &options))
+                    .await
+            }
             None => self.registry.update(&resource, new, &options).await,
         }
+    }
+
+    /// Checks that the object of a PUT has the name and the resource version that Kubernetes requires.
+    async fn check_replacement(&self, resource: &ResourceRef, new: &mut Object) -> Result<(), Error> {
+        if new.meta().name.is_empty() {
+            return Err(Error::bad_request(format!(
+                "the name of the object ({} based on URL) was undeterminable: name must be provided",
+                resource.name
+            )));
+        }
+        default_name_and_namespace(new, resource)?;
+        if admission::is_unconditional(&new.meta().resource_version) {
+            new.meta_mut().resource_version.clear();
+        }
+        let Err(missing) = admission::require_version(new) else { return Ok(()) };
+        // An object that does not exist has no version to name.
+        let state = self.registry.state(Freshness::MostRecent).await?;
+        if state.get(&resource.key()?).is_some() { Err(missing) } else { Ok(()) }
     }
 
     /// Returns the resource to write to. A scale is written in the storage version of its object.
@@ -261,12 +312,16 @@ impl Handlers {
             }
             let options = self.upsert_options(&resource, options);
             let config = Body::Yaml(body.bytes).document(resource.kind)?;
+            if options.protocol == Protocol::Rest && !(config["apiVersion"].is_string() && config["kind"].is_string()) {
+                return Err(Error::bad_request("invalid object type: an applied object needs apiVersion and kind"));
+            }
             if let Some(stored) = &stored {
                 let change = Change::Apply { config: &config, on_conflict: body.on_conflict };
                 return Box::pin(self.change_slow(ResourcePair::new(&resource, stored), &change, &options)).await;
             }
             return self.registry.apply(&resource, &config, body.on_conflict, &options).await;
         }
+        check_patch_type(resource.kind, &body.content_type)?;
         let patch = admission::read_patch(&body.content_type, &body.bytes)?;
         match &stored {
             Some(stored) => {
@@ -311,7 +366,7 @@ impl Handlers {
         query: &ListQuery,
         delete_request: &DeleteRequest,
         options: WriteOptions,
-    ) -> Result<Vec<Object>, Error> {
+    ) -> Result<Listing, Error> {
         let guard = self
             .start_request(Verb::DeleteCollection, resource, RequestPayload::Query(query), DryRun(options.dry_run))
             .await?;
@@ -324,7 +379,7 @@ impl Handlers {
         query: &ListQuery,
         delete_request: &DeleteRequest,
         options: WriteOptions,
-    ) -> Result<Vec<Object>, Error> {
+    ) -> Result<Listing, Error> {
         // The request ID covers the whole request. If each delete used it, all but the first would look like retries.
         let options = WriteOptions { request_id: None, ..self.with_caller(options) };
         let reader = Self::new(self.registry.clone(), squall_server::identity::Caller::server());
@@ -337,13 +392,13 @@ impl Handlers {
             // The reply is discarded, so it need not be converted to the requested version.
             let target = storage_resource(&self.registry, &target)?.unwrap_or(target);
             match self.delete_authorized(&target, delete_request, &options).await {
-                Ok(_) => deleted.push(object),
+                Ok(_) => deleted.push(entry.clone()),
                 // Another request deleted it first.
                 Err(error) if error.is(Reason::NotFound) => {}
                 Err(error) => return Err(error),
             }
         }
-        Ok(deleted)
+        Ok(Listing { entries: deleted, ..listing })
     }
 
     /// Returns the options for a write that may create the object.

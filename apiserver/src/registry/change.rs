@@ -14,7 +14,7 @@ use super::attempt::{Attempt, MAX_ATTEMPTS};
 use super::dedup::PreviousResult;
 use super::definitions::{definition_changed_error, definition_key};
 use super::freshness::Freshness;
-use super::ownership::record_owner;
+use super::ownership::has_same_owners;
 use super::service::Claims;
 use super::transaction::{
     TransactionDraft, WriteOutcome, compare_revision, put, removal, revision_of, with_resource_version,
@@ -219,17 +219,16 @@ impl Registry {
         let seed = request.attempt(round.number).seed(round.id);
         let context = DecisionContext { now: self.now(), state: self.member().view().state(), seed, uid };
         let decision = decide(old.as_ref(), &context)?;
-        self.complete_decision(request, old, decision, context.now)
+        self.complete_decision(request, old, decision)
     }
 
-    /// Turns a decision into a write. Checks the new object, records field ownership, computes the status of a
+    /// Turns a decision into a write. Checks the new object, computes the status of a
     /// ResourceQuota, and reserves service addresses.
     fn complete_decision(
         &self,
         request: &ChangeRequest<'_>,
         old: Option<Object>,
         Decision { action, related }: Decision,
-        now: Timestamp,
     ) -> Result<Prepared, Error> {
         let (mut new, remove, claims) = match (action, &old) {
             (ObjectAction::Store(new), _) => {
@@ -239,7 +238,6 @@ impl Registry {
                 if request.resource.subresource.is_whole() && new.meta().deletion_timestamp.is_none() {
                     self.check_classes(&new)?;
                 }
-                record_owner(old.as_ref(), &mut new, request.resource, request.options, now);
                 new.meta_mut().resource_version.clear();
                 self.count_quota(&mut new, old.as_ref())?;
                 let claims = self.claim_addresses(&mut new, old.as_ref())?;
@@ -354,7 +352,10 @@ enum ReadResult {
 /// resource version of `new`.
 fn is_unchanged(new: &mut Object, old: &Object) -> bool {
     new.meta_mut().resource_version.clone_from(&old.meta().resource_version);
-    let is_unchanged = *new == *old && !old.is_outdated();
+    // A manager gets a new time even if admission undoes its change, and that alone must not cause a write.
+    let owners = std::mem::replace(&mut new.meta_mut().managed_fields, old.meta().managed_fields.clone());
+    let is_unchanged = *new == *old && !old.is_outdated() && has_same_owners(&owners, &old.meta().managed_fields);
+    new.meta_mut().managed_fields = owners;
     new.meta_mut().resource_version.clear();
     is_unchanged
 }

@@ -7,7 +7,7 @@ use super::change::{ChangeOutcome, ChangeRequest, ObjectAction, ReadFrom};
 use super::write::{Reply, require_existing};
 use super::{Registry, decode_stored};
 use crate::admission::{self, DeleteOptions, Deletion};
-use crate::request::{Ownership, ResourceRef, WriteOptions};
+use crate::request::{ResourceRef, WriteOptions};
 use crate::store::RequestId;
 
 impl Registry {
@@ -19,14 +19,12 @@ impl Registry {
         version: &str,
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
-        // Marking for deletion does not change field ownership.
-        let write_options = WriteOptions { ownership: Ownership::AlreadyRecorded, ..options.clone() };
-        let marked = self.mark_first(resource, delete, version, &write_options).await?;
+        let marked = self.mark_first(resource, delete, version, options).await?;
         let uid = marked.as_ref().map_or(&delete.uid, |marked| &marked.meta().uid).clone();
         let delete = &DeleteOptions { uid, ..delete.clone() };
         // Marking has already checked and changed the resource version.
         let version = if marked.is_some() { "" } else { version };
-        let request = ChangeRequest { resource, options: &write_options, read_from: ReadFrom::MostRecent, version };
+        let request = ChangeRequest { resource, options, read_from: ReadFrom::MostRecent, version };
         let deleted = self.change(&request, |old, context| {
             let deletion = admission::delete(require_existing(old, resource)?, delete, context.now)?;
             Ok(action_for(deletion).into())
@@ -40,7 +38,8 @@ impl Registry {
             }
             (deleted, _) => deleted?,
         };
-        Ok(Reply { deleted: removed, ..Reply::new(&object, Vec::new()) })
+        let warnings = admission::orphan_warning(resource.kind, delete).into_iter().collect();
+        Ok(Reply { deleted: removed, ..Reply::new(&object, warnings) })
     }
 
     /// Returns whether this apiserver's local state still has an object with this name and UID.

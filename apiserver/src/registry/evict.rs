@@ -14,7 +14,7 @@ use super::write::{Reply, require_existing};
 use super::{Registry, decode_stored};
 use crate::admission::{self, DeleteOptions};
 use crate::keys;
-use crate::request::{Ownership, ResourceRef, WriteOptions};
+use crate::request::{ResourceRef, WriteOptions};
 use crate::store::{RequestId, State};
 
 const CONDITION_TYPE: &str = "DisruptionTarget";
@@ -30,10 +30,7 @@ impl Registry {
         version: &str,
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
-        // Adding the condition does not change field ownership.
-        let write_options = WriteOptions { ownership: Ownership::AlreadyRecorded, ..options.clone() };
-        let mark_options =
-            WriteOptions { request_id: options.request_id.map(mark_request_id), ..write_options.clone() };
+        let mark_options = WriteOptions { request_id: options.request_id.map(mark_request_id), ..options.clone() };
         let request = ChangeRequest { resource, options: &mark_options, read_from: ReadFrom::MostRecent, version };
         let marked = self
             .change(&request, |old, context| mark_evicted(require_existing(old, resource)?, delete_options, context))
@@ -44,7 +41,7 @@ impl Registry {
             return Err(Error::not_found(Kind::Pod, &resource.name));
         }
         let delete_options = DeleteOptions { uid: marked.meta().uid.clone(), ..delete_options.clone() };
-        self.delete(resource, &delete_options, "", &write_options).await?;
+        self.delete(resource, &delete_options, "", options).await?;
         Ok(Reply::new(&marked, Vec::new()))
     }
 }

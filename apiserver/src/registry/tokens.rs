@@ -74,6 +74,9 @@ impl Registry {
         let expires = Timestamp::from_second(claims.exp).unwrap_or(Timestamp::MAX);
         request.status = TokenRequestStatus { token, expiration_timestamp: Time::from_timestamp(expires) };
         (request.metadata.namespace, request.metadata.name) = (namespace.to_owned(), name.to_owned());
+        crate::admission::clear_server_fields(&mut request.metadata);
+        request.metadata.uid.clone_from(&account.uid);
+        request.metadata.creation_timestamp = Time::from_timestamp(self.now());
         Ok(request)
     }
 

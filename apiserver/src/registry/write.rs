@@ -57,6 +57,8 @@ impl Registry {
         let Decoded { mut object, mut warnings } = decoded;
         default_namespace(&mut object, &resource.namespace)?;
         self.check_namespace(&object).await?;
+        warnings.extend(admission::clean_metadata(&mut object, None));
+        self.record_owner(None, &mut object, resource, options);
         self.admit(&mut object, &options.caller).await?;
         let named = ResourceRef::object(resource.kind, &resource.namespace, &object.meta().name);
         let request = ChangeRequest { resource: &named, options, read_from: ReadFrom::None, version: "" };
@@ -96,7 +98,7 @@ impl Registry {
         let version = object.meta().resource_version.clone();
         let request = ChangeRequest { resource, options, read_from: ReadFrom::Local, version: &version };
         let result = self.change_existing(&request, |old| {
-            let admitted = admit_update(self, resource, "update", new.clone(), old)?;
+            let admitted = admit_update(self, &request, "update", new.clone(), old)?;
             warnings = admitted.warnings;
             Ok(admitted.object)
         });
@@ -117,13 +119,13 @@ impl Registry {
         let request = ChangeRequest { resource, options, read_from: ReadFrom::Local, version: "" };
         let patched = self.change_existing(&request, |old| {
             if resource.subresource == Subresource::Scale {
-                return patch_scale(old, patch);
+                let mut scale =
+                    admission::scale_of(&mut old.clone()).ok_or_else(|| resource.unsupported_verb("patch"))?;
+                warnings = admission::patch_scale(&mut scale, patch, options.validation)?;
+                return self.admit_scale(resource, &scale, old, options);
             }
             let decoded = admission::patch(old, patch, options.validation)?;
-            if decoded.object.meta().resource_version != old.meta().resource_version {
-                return Err(Error::modified(old.kind(), &old.meta().name));
-            }
-            let admitted = admit_update(self, resource, "patch", decoded, old)?;
+            let admitted = admit_update(self, &request, "patch", decoded, old)?;
             warnings = admitted.warnings;
             Ok(admitted.object)
         });
@@ -140,8 +142,25 @@ impl Registry {
     ) -> Result<Reply, Error> {
         let request =
             ChangeRequest { resource, options, read_from: ReadFrom::Local, version: &scale.metadata.resource_version };
-        let object = self.change_existing(&request, |old| admission::set_scale(old, scale.spec.replicas)).await?;
+        let object = self.change_existing(&request, |old| self.admit_scale(resource, scale, old, options)).await?;
         reply_for(resource, object, Vec::new())
+    }
+
+    fn admit_scale(
+        &self,
+        resource: &ResourceRef,
+        scale: &Scale,
+        old: &Object,
+        options: &WriteOptions,
+    ) -> Result<Object, Error> {
+        let version = &scale.metadata.resource_version;
+        if !admission::is_unconditional(version) && *version != old.meta().resource_version {
+            return Err(Error::modified(old.kind(), &old.meta().name));
+        }
+        admission::check_scale(scale, old)?;
+        let mut new = admission::set_scale(old, scale.spec.replicas)?;
+        self.record_owner(Some(old), &mut new, resource, options);
+        Ok(new)
     }
 
     /// Applies a configuration to an object and creates the object if it is missing.
@@ -163,7 +182,7 @@ impl Registry {
         let applied = self.change(&request, |old, context| {
             let old = require_existing(old, resource)?;
             let decoded = admission::apply(old, config, manager(context.now), on_conflict, options.validation)?;
-            let admitted = admit_update(self, resource, "apply", decoded, old)?;
+            let admitted = admit_update(self, &request, "apply", decoded, old)?;
             warnings = admitted.warnings;
             Ok(admitted.object.into())
         });
@@ -304,16 +323,21 @@ pub fn create_on_update(resource: &ResourceRef, new: &Object, missing: Error) ->
     }
 }
 
-/// Admits an update. Returns the object to store, and all warnings. If `resource` names a subresource, only that part
+/// Admits an update. Returns the object to store, and all warnings. If the request names a subresource, only that part
 /// of `old` is replaced with `new`.
 fn admit_update(
     registry: &Registry,
-    resource: &ResourceRef,
+    request: &ChangeRequest<'_>,
     verb: &str,
     new: Decoded,
     old: &Object,
 ) -> Result<Decoded, Error> {
-    let Decoded { object: new, mut warnings } = new;
+    let ChangeRequest { resource, options, .. } = *request;
+    let Decoded { object: mut new, mut warnings } = new;
+    warnings.extend(admission::clean_metadata(&mut new, Some(old)));
+    registry.record_owner(Some(old), &mut new, resource, options);
+    // The owners change even if the subresource ignores the submitted metadata.
+    let owners = std::mem::take(&mut new.meta_mut().managed_fields);
     let object = match resource.subresource {
         Subresource::Whole => {
             let object = admission::update(new, old)?;
@@ -334,7 +358,9 @@ fn admit_update(
         | Subresource::Proxy(_)
         | Subresource::Unknown(_) => Err(resource.unsupported_verb(verb)),
     };
-    Ok(Decoded { object: object?, warnings })
+    let mut object = object?;
+    object.meta_mut().managed_fields = owners;
+    Ok(Decoded { object, warnings })
 }
 
 fn reply_for(resource: &ResourceRef, mut object: Object, warnings: Vec<String>) -> Result<Reply, Error> {
@@ -342,17 +368,6 @@ fn reply_for(resource: &ResourceRef, mut object: Object, warnings: Vec<String>) 
         return Ok(Reply { object: scale_any(&mut object)?, warnings, deleted: false, created: false });
     }
     Ok(Reply::new(&object, warnings))
-}
-
-fn patch_scale(old: &Object, patch: &Patch) -> Result<Object, Error> {
-    let mut copy = old.clone();
-    let unsupported = || Error::method_not_allowed("patch", &format!("{}/scale", old.kind().info().plural));
-    let scale = admission::scale_of(&mut copy).ok_or_else(unsupported)?;
-    let patched = admission::patch_scale(&scale, patch)?;
-    if patched.metadata.resource_version != scale.metadata.resource_version {
-        return Err(Error::modified(old.kind(), &old.meta().name));
-    }
-    admission::set_scale(old, patched.spec.replicas)
 }
 
 /// Returns the scale of an object, ready to send.

@@ -7,7 +7,7 @@ mod resource;
 mod served;
 mod subresource;
 
-pub use options::{Ownership, WriteOptions};
+pub use options::{Ownership, Protocol, WriteOptions};
 pub use percent::percent_decode;
 pub use resource::ResourceRef;
 pub use served::{BuiltInKinds, KindResolver, ServedKind};

@@ -33,6 +33,18 @@ pub struct WriteOptions {
     pub uid: Option<Uuid>,
     /// Whether `managedFields` still has to be updated for this write.
     pub ownership: Ownership,
+    /// The API that received the write.
+    pub protocol: Protocol,
+}
+
+/// The API of a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Protocol {
+    /// Squall's own API. An object may omit what the request already says, and any update may be unconditional.
+    #[default]
+    Grpc,
+    /// The Kubernetes API, which is as strict as Kubernetes.
+    Rest,
 }
 
 /// How a write changes the ownership of fields.

@@ -6,9 +6,11 @@ use http::{HeaderMap, HeaderName, HeaderValue, Uri};
 use squall_api::Error;
 use squall_api::field_selector::FieldSelector;
 use squall_api::labels::Selector;
+use squall_api::metav1::v1::DeleteOptions;
 use squall_server::identity::Caller;
 
 use super::accept::Format;
+use super::options::{Write, delete_options, write_options};
 use super::path::{self, Target};
 use super::proxy;
 use super::query::Query;
@@ -32,8 +34,7 @@ pub fn url(bytes: &[u8]) -> Result<bool, Error> {
     if let Ok(page) = Continuation::parse(&list.continue_token) {
         assert_eq!(Continuation::parse(&page.token()).ok().as_ref(), Some(&page));
     }
-    query.write(&HeaderMap::new())?;
-    query.delete_request()?;
+    write_options(Write::Delete(&delete_options(DeleteOptions::default(), &query)?), &query, &HeaderMap::new())?;
     Ok(is_resolved)
 }
 
@@ -49,7 +50,7 @@ pub fn headers(bytes: &[u8]) -> Result<(), Error> {
         }
     }
     effective_caller(Caller::server(), &headers, |_| true)?;
-    Query::default().write(&headers)?;
+    write_options(Write::Create, &Query::default(), &headers)?;
     Format::negotiate(&headers).map(drop)
 }
 

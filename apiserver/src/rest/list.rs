@@ -12,7 +12,7 @@ use prost::encoding::{encode_varint, encoded_len_varint};
 use serde_json::json;
 use squall_api::kinds::Typed;
 use squall_api::metav1::v1::ListMeta;
-use squall_api::{Error, Kind, Object};
+use squall_api::{Error, Kind};
 use squall_platform::task;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
@@ -208,15 +208,4 @@ fn put_framed(tag: u8, content: &[u8], out: &mut Vec<u8>) {
     out.push(tag);
     encode_varint(content.len() as u64, out);
     out.extend(content);
-}
-
-/// Responds to a `deletecollection` request with the deleted objects.
-pub fn respond_deleted(served: &ServedKind, objects: &[Object], writer: &ResponseWriter) -> Result<Response, Error> {
-    let (mut text, tail) = json_frame(served, &ListMeta::default(), Shape::Objects)?;
-    for (index, object) in objects.iter().enumerate() {
-        text.extend(if index == 0 { &b""[..] } else { &b","[..] });
-        text.extend(object.to_json_text(Typed::No));
-    }
-    text.extend(tail);
-    writer.text(text, StatusCode::OK)
 }

@@ -21,6 +21,7 @@ mod list;
 mod metrics;
 mod objects;
 mod openapi;
+mod options;
 mod path;
 mod proxy;
 mod query;
@@ -131,7 +132,11 @@ async fn dispatch(rest: &RestState, request: Request) -> Result<Response, Error>
         Some(path::Target::Bindings(namespace)) => objects::bind(handlers, &namespace, request).await,
         Some(path::Target::Review(review)) => review::serve(handlers, review, request).await,
         Some(path::Target::Metrics(resource)) => metrics::serve(handlers, resource, request).await,
-        None => handlers.authorize_path(&path).and(Err(Error::no_such_path())),
+        None => {
+            let line = format!("{} {path}", request.method());
+            handlers.report_unknown_path(line).await;
+            handlers.authorize_path(&path).and(Err(Error::no_such_path()))
+        }
     }
 }
 

@@ -1,24 +1,24 @@
 //! Requests for objects: translates HTTP requests to handler calls, and translates the results to HTTP responses.
 
 use axum::extract::Request;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
 use squall_api::apply::OnConflict;
-use squall_api::decode::FieldValidation;
 use squall_api::error::Reason;
 use squall_api::metav1::v1::{DeleteOptions, Status, StatusDetails};
-use squall_api::{Error, Object};
+use squall_api::{Error, Kind, Object};
 
 use super::accept::{Encoding, Format};
 use super::body::read_body;
 use super::encode::{ResponseWriter, success};
 use super::failure::layout;
-use super::query::{Query, dry_run};
+use super::options::{Write, delete_options, write_options};
+use super::query::Query;
 use super::warnings::add_warnings;
 use super::{list, table, watch};
 use crate::authorization::Verb;
-use crate::handlers::{Body, DeleteRequest, Handlers, LogQuery, PatchBody, WatchQuery};
+use crate::handlers::{Body, Handlers, LogQuery, PatchBody, WatchQuery, check_patch_type};
 use crate::registry::Reply;
 use crate::request::{ResourceRef, Subresource, WriteOptions};
 
@@ -60,6 +60,12 @@ impl RequestHead {
         })
     }
 
+    /// Returns the options of a write. Call this after reading the body: an HTTP/1.1 connection is closed after a response
+    /// that leaves the body unread, which fails the client's next request.
+    pub(super) fn options(&self, write: Write<'_>) -> Result<WriteOptions, Error> {
+        write_options(write, &self.query, &self.headers)
+    }
+
     fn respond(&self, reply: &Reply) -> Result<Response, Error> {
         let code = if reply.created { StatusCode::CREATED } else { StatusCode::OK };
         let mut response = self.writer.object(&reply.object, code)?;
@@ -78,6 +84,10 @@ pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) 
     }
     if let Subresource::Unknown(part) = &resource.subresource {
         return Err(Error::no_such_subresource(resource.kind, &resource.name, part));
+    }
+    if !allows(&resource, &parts.method) {
+        read_body(body).await?;
+        return Err(Error::no_such_method());
     }
     let mut head = RequestHead::read(handlers, &parts.uri, parts.headers)?;
     head.writer.set_kind(&resource.served(), &head.headers)?;
@@ -108,9 +118,17 @@ pub async fn bind(handlers: Handlers, namespace: &str, request: Request) -> Resu
     }
     handlers.authorize_binding(namespace)?;
     let head = RequestHead::read(handlers, &parts.uri, parts.headers)?;
-    let options = head.query.write(&head.headers)?;
-    head.handlers.bind(namespace, head.body(body).await?, options).await?;
-    head.created()
+    let reply = head.handlers.bind(namespace, head.body(body).await?, head.options(Write::Create)?).await?;
+    head.created(&reply)
+}
+
+/// Returns whether a resource that has only some of the usual methods has this one.
+fn allows(resource: &ResourceRef, method: &Method) -> bool {
+    match resource.subresource {
+        Subresource::Binding | Subresource::Eviction | Subresource::Token => method == Method::POST,
+        Subresource::Finalize => method == Method::PUT,
+        _ => !(resource.kind == Kind::Namespace && resource.name.is_empty() && method == Method::DELETE),
+    }
 }
 
 /// Returns the verb of a request that has a body.
@@ -164,45 +182,51 @@ impl RequestHead {
         if !resource.name.is_empty() && resource.subresource.is_whole() {
             return Err(Error::no_such_method());
         }
-        let options = self.query.write(&self.headers)?;
-        let reply = self.handlers.create(resource, self.body(body).await?, options).await?;
+        let reply = self.handlers.create(resource, self.body(body).await?, self.options(Write::Create)?).await?;
         if resource.subresource.is_whole() || resource.subresource == Subresource::Token {
             return self.respond(&reply);
         }
-        self.created()
+        self.created(&reply)
     }
 
     /// Responds with a success `Status`, because Kubernetes does not return the Binding or Eviction.
-    fn created(&self) -> Result<Response, Error> {
-        self.writer.status(&success(Status { code: 201, ..Status::default() }))
+    fn created(&self, reply: &Reply) -> Result<Response, Error> {
+        self.success(Status { code: 201, ..Status::default() }, reply)
+    }
+
+    fn success(&self, status: Status, reply: &Reply) -> Result<Response, Error> {
+        let mut response = self.writer.status(&success(status))?;
+        add_warnings(&mut response, &reply.warnings);
+        Ok(response)
     }
 
     async fn update(&self, resource: &ResourceRef, body: axum::body::Body) -> Result<Response, Error> {
-        let options = self.query.write(&self.headers)?;
-        let reply = self.handlers.update(resource, self.body(body).await?, options).await?;
+        let reply = self.handlers.update(resource, self.body(body).await?, self.options(Write::Update)?).await?;
         self.respond(&reply)
     }
 
     async fn patch(&self, resource: &ResourceRef, body: axum::body::Body) -> Result<Response, Error> {
-        let mut options = self.query.write(&self.headers)?;
-        let content_type = self.content_type().to_owned();
-        if content_type == squall_api::patch::APPLY {
-            // Apply has no default manager: the client must name the owner of the fields.
-            self.query.text("fieldManager").clone_into(&mut options.field_manager);
-        }
         let body = PatchBody {
-            content_type,
+            content_type: self.content_type().to_owned(),
             bytes: read_body(body).await?,
             on_conflict: OnConflict::of(self.query.flag("force")),
         };
+        check_patch_type(resource.kind, &body.content_type)?;
+        let options = self.options(Write::Patch(&body.content_type))?;
         let reply = self.handlers.patch(resource, body, options).await?;
         self.respond(&reply)
     }
 
     async fn delete(&self, resource: &ResourceRef, body: axum::body::Body) -> Result<Response, Error> {
-        let (delete_request, options) = self.read_delete_options(body).await?;
-        let reply = self.handlers.delete(resource, &delete_request, options).await?;
-        if !reply.deleted || resource.kind.is_returned_when_deleted() {
+        let given = self.read_delete_options(body).await?;
+        let options = self.options(Write::Delete(&given))?;
+        // Kubernetes reports an unfinished deletion with 202 only to a client that asks for cascading in this way.
+        let unfinished = if given.orphan_dependents == Some(false) { StatusCode::ACCEPTED } else { StatusCode::OK };
+        let reply = self.handlers.delete(resource, &given.into(), options).await?;
+        if !reply.deleted {
+            return Ok((unfinished, self.respond(&reply)?).into_response());
+        }
+        if resource.kind.is_returned_when_deleted() {
             return self.respond(&reply);
         }
         let object = Object::from_any(&reply.object)?;
@@ -214,32 +238,18 @@ impl RequestHead {
             uid: object.meta().uid.clone(),
             ..StatusDetails::default()
         };
-        self.writer.status(&success(Status { details: Some(details), ..Status::default() }))
+        self.success(Status { details: Some(details), ..Status::default() }, &reply)
     }
 
     async fn delete_collection(&self, resource: &ResourceRef, body: axum::body::Body) -> Result<Response, Error> {
-        let (delete_request, options) = self.read_delete_options(body).await?;
-        let deleted = self.handlers.delete_collection(resource, &self.query.list()?, &delete_request, options).await?;
-        list::respond_deleted(&resource.served(), &deleted, &self.writer)
+        let given = self.read_delete_options(body).await?;
+        let options = self.options(Write::Delete(&given))?;
+        let deleted = self.handlers.delete_collection(resource, &self.query.list()?, &given.into(), options).await?;
+        list::respond(deleted, &self.writer, self.handlers.registry().heavy())
     }
 
     /// Reads the delete options from the body, falling back to the query parameters.
-    async fn read_delete_options(&self, body: axum::body::Body) -> Result<(DeleteRequest, WriteOptions), Error> {
-        let mut options = WriteOptions { validation: FieldValidation::Ignore, ..self.query.write(&self.headers)? };
-        let given: DeleteOptions = self.body(body).await?.message("meta.v1.DeleteOptions")?;
-        let mut delete_request = self.query.delete_request()?;
-        options.dry_run |= dry_run(given.dry_run.iter().map(String::as_str))?;
-        delete_request.options.grace_period = given.grace_period_seconds.or(delete_request.options.grace_period);
-        if let Some(policy) = given.propagation_policy {
-            delete_request.options.propagation = policy;
-        } else if let Some(orphan) = given.orphan_dependents {
-            // `orphanDependents` is the older form of the propagation policy.
-            delete_request.options.propagation = if orphan { "Orphan" } else { "Background" }.to_owned();
-        }
-        if let Some(preconditions) = given.preconditions {
-            delete_request.options.uid = preconditions.uid.unwrap_or_default();
-            delete_request.version = preconditions.resource_version.unwrap_or_default();
-        }
-        Ok((delete_request, options))
+    async fn read_delete_options(&self, body: axum::body::Body) -> Result<DeleteOptions, Error> {
+        delete_options(self.body(body).await?.message("meta.v1.DeleteOptions")?, &self.query)
     }
 }

@@ -1,17 +1,10 @@
 //! The parameters of a URL. Pure functions.
 
 use axum::extract::Query as Pairs;
-use http::{HeaderMap, Uri, header::USER_AGENT};
+use http::Uri;
 use squall_api::Error;
-use squall_api::decode::FieldValidation;
-use squall_api::field::{Errors, Path};
 
-use crate::admission::DeleteOptions;
-use crate::handlers::{DeleteRequest, ListQuery, WatchQuery};
-use crate::request::WriteOptions;
-
-/// Kubernetes: maximum length of a field manager's name.
-const MAX_FIELD_MANAGER_LEN: usize = 128;
+use crate::handlers::{ListQuery, WatchQuery};
 
 /// The parameters of a URL, in order.
 #[derive(Debug, Clone, Default)]
@@ -42,7 +35,8 @@ impl Query {
         self.optional_flag(name).unwrap_or(false)
     }
 
-    fn optional_flag(&self, name: &str) -> Option<bool> {
+    /// Like [`Self::flag`], but `None` if the parameter is missing.
+    pub(super) fn optional_flag(&self, name: &str) -> Option<bool> {
         let (_, value) = self.0.iter().find(|(key, _)| key == name)?;
         Some(!matches!(value.to_ascii_lowercase().as_str(), "false" | "0"))
     }
@@ -83,60 +77,6 @@ impl Query {
                 .unwrap_or(0),
         })
     }
-
-    /// Returns the options of a write.
-    pub fn write(&self, headers: &HeaderMap) -> Result<WriteOptions, Error> {
-        let manager = match self.text("fieldManager") {
-            "" => default_field_manager(headers),
-            named => named.to_owned(),
-        };
-        if manager.len() > MAX_FIELD_MANAGER_LEN {
-            return Err(Error::bad_request(format!(
-                "fieldManager: may not be more than {MAX_FIELD_MANAGER_LEN} bytes"
-            )));
-        }
-        Ok(WriteOptions {
-            validation: FieldValidation::parse(self.text("fieldValidation"))?,
-            dry_run: dry_run(self.all("dryRun"))?,
-            field_manager: manager,
-            ..WriteOptions::default()
-        })
-    }
-
-    /// Returns the options of a delete.
-    pub fn delete_request(&self) -> Result<DeleteRequest, Error> {
-        Ok(DeleteRequest {
-            options: DeleteOptions {
-                grace_period: self.number("gracePeriodSeconds")?,
-                propagation: self.text("propagationPolicy").to_owned(),
-                uid: String::new(),
-            },
-            version: String::new(),
-        })
-    }
-}
-
-/// Parses the values of `dryRun`.
-pub fn dry_run<'a>(values: impl Iterator<Item = &'a str>) -> Result<bool, Error> {
-    let mut dry = false;
-    for value in values.filter(|value| !value.is_empty()) {
-        if value != "All" {
-            let mut errors = Errors::default();
-            errors.not_supported(&Path::new("dryRun"), &value, &["All"]);
-            return Err(Error::invalid_request("meta.k8s.io", "WriteOptions", &errors));
-        }
-        dry = true;
-    }
-    Ok(dry)
-}
-
-/// Returns the default field manager. As in Kubernetes, it is the part of the user agent before the first slash, or
-/// "unknown" if there is no user agent.
-fn default_field_manager(headers: &HeaderMap) -> String {
-    let agent = headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
-    let product = agent.split('/').next().unwrap_or_default();
-    let name: String = product.chars().filter(|c| !c.is_control()).take(MAX_FIELD_MANAGER_LEN).collect();
-    if name.is_empty() { "unknown".to_owned() } else { name }
 }
 
 #[cfg(test)]
@@ -159,17 +99,5 @@ mod tests {
     #[test]
     fn invalid_parameters_are_rejected() {
         assert!(query("limit=many").list().is_err());
-        let headers = HeaderMap::new();
-        assert!(query("dryRun=All").write(&headers).unwrap().dry_run);
-        assert!(query("dryRun=Some").write(&headers).unwrap_err().to_string().contains("supported values: \"All\""));
-        assert!(query("fieldValidation=Maybe").write(&headers).is_err());
-    }
-
-    #[test]
-    fn field_manager_defaults_to_user_agent() {
-        let mut headers = HeaderMap::new();
-        headers.insert(USER_AGENT, "kubectl/v1.32.0 (linux/amd64)".parse().unwrap());
-        assert_eq!(query("").write(&headers).unwrap().field_manager, "kubectl");
-        assert_eq!(query("fieldManager=me").write(&headers).unwrap().field_manager, "me");
     }
 }

@@ -1,24 +1,32 @@
 //! Serves access reviews, rules reviews, `SelfSubjectReview` and `TokenReview`.
 
+use std::future::ready;
+
 use axum::extract::Request;
 use axum::response::Response;
 use http::{Method, StatusCode};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use squall_api::Error;
 use squall_api::authentication::v1::{
     ExtraValue, SelfSubjectReview, SelfSubjectReviewStatus, TokenReview, TokenReviewSpec, TokenReviewStatus, UserInfo,
 };
 use squall_api::authorization::v1::{
-    LocalSubjectAccessReview, NonResourceAttributes, NonResourceRule, ResourceAttributes, ResourceRule,
-    SelfSubjectAccessReview, SelfSubjectRulesReview, SubjectAccessReview, SubjectAccessReviewSpec,
-    SubjectAccessReviewStatus, SubjectRulesReviewStatus,
+    LocalSubjectAccessReview, NonResourceRule, ResourceAttributes, ResourceRule, SelfSubjectAccessReview,
+    SelfSubjectRulesReview, SubjectAccessReview, SubjectAccessReviewSpec, SubjectAccessReviewStatus,
+    SubjectRulesReviewStatus,
 };
+use squall_api::metav1::v1::{ObjectMeta, Time};
 use squall_server::identity::Caller;
 
 use super::accept::{Encoding, Shape};
 use super::objects::RequestHead;
+use super::options::Write;
 use super::path::Review;
+use super::warnings::add_warnings;
+use crate::admission::{check_access_review, clear_server_fields};
 use crate::authorization::{Action, Target, Verb};
-use crate::handlers::Handlers;
+use crate::handlers::{Body, Handlers};
 use crate::registry::TokenError;
 use crate::tokens::ISSUER;
 
@@ -37,37 +45,62 @@ pub async fn serve(handlers: Handlers, review: Review, request: Request) -> Resu
         // Kubernetes: a review cannot be returned as a table or as partial metadata.
         return Err(Error::not_acceptable(&Encoding::ALL.map(Encoding::content_type)));
     }
-    let access = format!("{AUTHORIZATION}/v1");
-    let writer = &head.writer;
     match review {
         Review::Access => {
-            let requested: SelfSubjectAccessReview = body.message("authorization.v1.SelfSubjectAccessReview")?;
-            let reviewed = review_self_access(&handlers, requested);
-            writer.message(&reviewed, "SelfSubjectAccessReview", &access, StatusCode::CREATED)
+            answer(&head, body, "authorization.v1.SelfSubjectAccessReview", |given| {
+                ready(review_self_access(&handlers, given))
+            })
+            .await
         }
         Review::Rules => {
-            let requested = body.message("authorization.v1.SelfSubjectRulesReview")?;
-            writer.message(&rules(&handlers, requested)?, "SelfSubjectRulesReview", &access, StatusCode::CREATED)
+            answer(&head, body, "authorization.v1.SelfSubjectRulesReview", |given| ready(rules(&handlers, &given)))
+                .await
         }
         Review::AccessOfOthers => {
-            let mut requested: SubjectAccessReview = body.message("authorization.v1.SubjectAccessReview")?;
-            requested.status = review_subject_access(&handlers, &requested.spec)?;
-            writer.message(&requested, "SubjectAccessReview", &access, StatusCode::CREATED)
+            let review = |mut given: SubjectAccessReview| {
+                let status = review_subject_access(&handlers, &mut given.metadata, &given.spec, "");
+                ready(status.map(|status| SubjectAccessReview { status, ..given }))
+            };
+            answer(&head, body, "authorization.v1.SubjectAccessReview", review).await
         }
         Review::LocalAccess(namespace) => {
-            let requested = body.message("authorization.v1.LocalSubjectAccessReview")?;
-            let reviewed = review_local_access(&handlers, requested, &namespace)?;
-            writer.message(&reviewed, "LocalSubjectAccessReview", &access, StatusCode::CREATED)
+            let review = |mut given: LocalSubjectAccessReview| {
+                let status = review_subject_access(&handlers, &mut given.metadata, &given.spec, &namespace);
+                ready(status.map(|status| LocalSubjectAccessReview { status, ..given }))
+            };
+            answer(&head, body, "authorization.v1.LocalSubjectAccessReview", review).await
         }
         Review::Subject => {
-            writer.message(&subject(&handlers), "SelfSubjectReview", "authentication.k8s.io/v1", StatusCode::CREATED)
+            answer(&head, body, "authentication.v1.SelfSubjectReview", |_| ready(Ok(subject(&handlers)))).await
         }
         Review::Token => {
-            let mut requested: TokenReview = body.message("authentication.v1.TokenReview")?;
-            requested.status = token(&handlers, &requested.spec).await?;
-            writer.message(&requested, "TokenReview", "authentication.k8s.io/v1", StatusCode::CREATED)
+            let review = |mut given: TokenReview| async move {
+                clear_server_fields(&mut given.metadata);
+                given.status = token(&handlers, &given.spec).await?;
+                Ok(given)
+            };
+            answer(&head, body, "authentication.v1.TokenReview", review).await
         }
     }
+}
+
+/// Decodes the message called `name`, and responds with what `review` makes of it.
+async fn answer<M, F>(
+    head: &RequestHead,
+    body: Body,
+    name: &str,
+    review: impl FnOnce(M) -> F,
+) -> Result<Response, Error>
+where
+    M: prost::Message + Default + Serialize + DeserializeOwned,
+    F: Future<Output = Result<M, Error>>,
+{
+    let (given, warnings) = body.checked_message(name, head.options(Write::Create)?.validation)?;
+    let (group, kind) = name.split_once(".v1.").unwrap_or_default();
+    let reviewed = review(given).await?;
+    let mut response = head.writer.message(&reviewed, kind, &format!("{group}.k8s.io/v1"), StatusCode::CREATED)?;
+    add_warnings(&mut response, &warnings);
+    Ok(response)
 }
 
 /// Authorizes a review. Any authenticated caller may review itself. A review of another user needs the `create`
@@ -85,58 +118,42 @@ fn authorize_review(handlers: &Handlers, review: &Review) -> Result<(), Error> {
     handlers.authorize_action(&Action { verb: Verb::Create.as_str(), target })
 }
 
-fn review_self_access(handlers: &Handlers, mut requested: SelfSubjectAccessReview) -> SelfSubjectAccessReview {
-    let resource = &requested.spec.resource_attributes;
-    let path = &requested.spec.non_resource_attributes;
-    requested.status = access(handlers, handlers.caller(), resource.as_ref(), path.as_ref());
-    requested
-}
-
-/// Reviews another user's access. As in Kubernetes, the spec must have either a resource or a path, but not both. It
-/// must also have a user or groups.
-fn review_subject_access(
+fn review_self_access(
     handlers: &Handlers,
-    spec: &SubjectAccessReviewSpec,
-) -> Result<SubjectAccessReviewStatus, Error> {
-    let resource = spec.resource_attributes.as_ref();
-    let path = spec.non_resource_attributes.as_ref();
-    if resource.is_some() == path.is_some() {
-        return Err(Error::bad_request(
-            "spec: exactly one of `resourceAttributes` and `nonResourceAttributes` must be specified",
-        ));
-    }
-    if spec.user.is_empty() && spec.groups.is_empty() {
-        return Err(Error::bad_request("spec: at least one of `user` and `groups` must be specified"));
-    }
-    // Use exactly the groups in the request, without adding implicit ones.
-    let caller = Caller::reviewed(&spec.user, &spec.groups);
-    Ok(access(handlers, &caller, resource, path))
-}
-
-fn review_local_access(
-    handlers: &Handlers,
-    mut requested: LocalSubjectAccessReview,
-    namespace: &str,
-) -> Result<LocalSubjectAccessReview, Error> {
-    if requested.spec.non_resource_attributes.is_some() {
-        return Err(Error::bad_request("spec.nonResourceAttributes: must not be set in a local review"));
-    }
-    let resource = requested.spec.resource_attributes.as_ref();
-    if resource.is_some_and(|resource| resource.namespace != namespace) {
-        let detail = format!("spec.resourceAttributes.namespace must match the namespace: {namespace}");
-        return Err(Error::bad_request(detail));
-    }
-    requested.status = review_subject_access(handlers, &requested.spec)?;
+    mut requested: SelfSubjectAccessReview,
+) -> Result<SelfSubjectAccessReview, Error> {
+    let spec = SubjectAccessReviewSpec {
+        resource_attributes: requested.spec.resource_attributes.clone(),
+        non_resource_attributes: requested.spec.non_resource_attributes.clone(),
+        user: handlers.caller().user().to_owned(),
+        ..SubjectAccessReviewSpec::default()
+    };
+    admit(&mut requested.metadata, &spec, "")?;
+    requested.status = access(handlers, handlers.caller(), &spec);
     Ok(requested)
 }
 
-fn access(
+/// Reviews another user's access.
+fn review_subject_access(
     handlers: &Handlers,
-    caller: &Caller,
-    resource: Option<&ResourceAttributes>,
-    path: Option<&NonResourceAttributes>,
-) -> SubjectAccessReviewStatus {
-    let (verb, target) = match (resource, path) {
+    metadata: &mut ObjectMeta,
+    spec: &SubjectAccessReviewSpec,
+    namespace: &str,
+) -> Result<SubjectAccessReviewStatus, Error> {
+    admit(metadata, spec, namespace)?;
+    // Use exactly the groups in the request, without adding implicit ones.
+    Ok(access(handlers, &Caller::reviewed(&spec.user, &spec.groups), spec))
+}
+
+fn admit(metadata: &mut ObjectMeta, spec: &SubjectAccessReviewSpec, namespace: &str) -> Result<(), Error> {
+    clear_server_fields(metadata);
+    metadata.managed_fields.clear();
+    namespace.clone_into(&mut metadata.namespace);
+    check_access_review(metadata, spec, namespace)
+}
+
+fn access(handlers: &Handlers, caller: &Caller, spec: &SubjectAccessReviewSpec) -> SubjectAccessReviewStatus {
+    let (verb, target) = match (&spec.resource_attributes, &spec.non_resource_attributes) {
         (Some(resource), _) => (resource.verb.as_str(), resource_target(resource)),
         (None, Some(path)) => (path.verb.as_str(), Target::Path(&path.path)),
         (None, None) => ("", Target::Path("")),
@@ -155,7 +172,7 @@ fn resource_target(resource: &ResourceAttributes) -> Target<'_> {
     }
 }
 
-fn rules(handlers: &Handlers, mut requested: SelfSubjectRulesReview) -> Result<SelfSubjectRulesReview, Error> {
+fn rules(handlers: &Handlers, requested: &SelfSubjectRulesReview) -> Result<SelfSubjectRulesReview, Error> {
     if requested.spec.namespace.is_empty() {
         return Err(Error::bad_request("no namespace on request"));
     }
@@ -169,17 +186,19 @@ fn rules(handlers: &Handlers, mut requested: SelfSubjectRulesReview) -> Result<S
     });
     let non_resource_rules =
         paths.into_iter().map(|rule| NonResourceRule { verbs: rule.verbs, non_resource_urls: rule.non_resource_urls });
-    requested.status = SubjectRulesReviewStatus {
+    let status = SubjectRulesReviewStatus {
         resource_rules: resource_rules.collect(),
         non_resource_rules: non_resource_rules.collect(),
         ..SubjectRulesReviewStatus::default()
     };
-    Ok(requested)
+    Ok(SelfSubjectRulesReview { status, ..SelfSubjectRulesReview::default() })
 }
 
 fn subject(handlers: &Handlers) -> SelfSubjectReview {
     let user_info = user_info(handlers.caller());
-    SelfSubjectReview { status: SelfSubjectReviewStatus { user_info }, ..SelfSubjectReview::default() }
+    let metadata =
+        ObjectMeta { creation_timestamp: Time::from_timestamp(handlers.registry().now()), ..ObjectMeta::default() };
+    SelfSubjectReview { metadata, status: SelfSubjectReviewStatus { user_info } }
 }
 
 fn user_info(caller: &Caller) -> UserInfo {

@@ -18,6 +18,7 @@ use squall_proto::schema::{Field, Kind as ValueKind, MESSAGES, Message, Shape};
 
 use crate::error::Error;
 use crate::kinds::{Kind, Object, Version};
+use crate::quantity;
 use crate::structural::{Root, prune};
 
 #[doc(hidden)]
@@ -141,10 +142,12 @@ pub fn from_json<'a>(
     json: Value,
     validation: FieldValidation,
 ) -> Result<Decoded, Error> {
-    from_json_with(expected, json, &[], validation)
+    let expected = expected.into();
+    read(expected, json, validation).map_err(|error| bad_request(expected.kind, &error))
 }
 
-/// Like [`from_json`], for input that contained the duplicate fields in `duplicates`.
+/// Like [`from_json`], for the body of a request that contained the duplicate fields in `duplicates`. It checks formats
+/// like [`read_request`].
 pub fn from_json_with<'a>(
     expected: impl Into<ExpectedKind<'a>>,
     json: Value,
@@ -152,15 +155,28 @@ pub fn from_json_with<'a>(
     validation: FieldValidation,
 ) -> Result<Decoded, Error> {
     let expected = expected.into();
-    let info = expected.kind.info();
-    read_with(expected, json, duplicates, validation).map_err(|error| match (&error, expected.kind) {
+    read_request(expected, json, duplicates, validation).map_err(|error| bad_request(expected.kind, &error))
+}
+
+fn bad_request(kind: Kind, error: &DecodeError) -> Error {
+    let info = kind.info();
+    match (error, kind) {
         // Kubernetes decodes custom resources as unstructured objects.
         (DecodeError::Strict(_), Kind::Custom(_)) => Error::bad_request(error.to_string()),
         _ => Error::bad_request(format!(
             "{} in version {:?} cannot be handled as a {}: {error}",
             info.kind, info.version, info.kind
         )),
-    })
+    }
+}
+
+/// Checks the JSON of a message that is not a stored object, such as a `Scale`, and returns the warnings.
+pub fn check_message(name: &str, json: &mut Value, validation: FieldValidation) -> Result<Vec<String>, DecodeError> {
+    let mut walk = Walk::default();
+    if let Some(message) = Message::find(name) {
+        walk.object(json, message, &mut Vec::new());
+    }
+    walk.finish(&[], validation)
 }
 
 /// Returns the paths of the fields that the kind does not have.
@@ -177,10 +193,21 @@ pub fn read<'a>(
     json: Value,
     validation: FieldValidation,
 ) -> Result<Decoded, DecodeError> {
-    read_with(expected.into(), json, &[], validation)
+    read_with(Walk::default(), expected.into(), json, &[], validation)
+}
+
+/// Like [`read`], but also rejects the quantities and times that Go cannot parse, as an apiserver does.
+pub fn read_request(
+    expected: ExpectedKind<'_>,
+    json: Value,
+    duplicates: &[String],
+    validation: FieldValidation,
+) -> Result<Decoded, DecodeError> {
+    read_with(Walk { checks_formats: true, ..Walk::default() }, expected, json, duplicates, validation)
 }
 
 fn read_with(
+    mut walk: Walk,
     ExpectedKind { kind, version }: ExpectedKind<'_>,
     mut json: Value,
     duplicates: &[String],
@@ -190,20 +217,10 @@ fn read_with(
         check_objects([&json]).map_err(DecodeError::Value)?;
     }
     preserve_empty_managed_fields(&mut json);
-    let mut walk = Walk::default();
     walk.root(&mut json, ExpectedKind { kind, version });
-    if let Some(mismatch) = walk.mismatch {
-        return Err(mismatch);
-    }
-    let duplicates = duplicates.iter().map(|path| format!("duplicate field {path:?}"));
-    let unknown = walk.unknown.iter().map(|path| format!("unknown field {path:?}"));
-    let warnings: Vec<String> = unknown.chain(duplicates).collect();
-    if validation == FieldValidation::Strict && !warnings.is_empty() {
-        return Err(DecodeError::Strict(warnings));
-    }
+    let warnings = walk.finish(duplicates, validation)?;
     let mut object = Object::from_json(kind, json).map_err(|error| DecodeError::Value(error.to_string()))?;
     object.attach_version(version);
-    let warnings = if validation == FieldValidation::Ignore { Vec::new() } else { warnings };
     Ok(Decoded { object, warnings })
 }
 
@@ -225,12 +242,27 @@ fn replace_null(json: &mut Value, field: &'static Field) {
 /// maps.
 #[derive(Default)]
 struct Walk {
+    /// Whether to apply [`format_problem`].
+    checks_formats: bool,
     unknown: Vec<String>,
     /// The first value of the wrong type.
     mismatch: Option<DecodeError>,
 }
 
 impl Walk {
+    /// Returns the warnings, or the reason to reject the input.
+    fn finish(self, duplicates: &[String], validation: FieldValidation) -> Result<Vec<String>, DecodeError> {
+        self.mismatch.map_or(Ok(()), Err)?;
+        let duplicates = duplicates.iter().map(|path| format!("duplicate field {path:?}"));
+        let unknown = self.unknown.iter().map(|path| format!("unknown field {path:?}"));
+        let warnings: Vec<String> = unknown.chain(duplicates).collect();
+        match validation {
+            FieldValidation::Strict if !warnings.is_empty() => Err(DecodeError::Strict(warnings)),
+            FieldValidation::Strict | FieldValidation::Warn => Ok(warnings),
+            FieldValidation::Ignore => Ok(Vec::new()),
+        }
+    }
+
     fn root(&mut self, json: &mut Value, ExpectedKind { kind, version }: ExpectedKind<'_>) {
         if kind.is_custom() {
             self.custom_object(json, version);
@@ -289,7 +321,8 @@ impl Walk {
             "intstr.IntOrString" => IntOrString::deserialize(json).map(drop),
             _ => return,
         };
-        if let Err(error) = checked {
+        let format = json.as_str().filter(|_| self.checks_formats).and_then(|text| format_problem(message, text));
+        if let Some(error) = checked.err().map(|error| error.to_string()).as_deref().or(format) {
             self.mismatch.get_or_insert_with(|| DecodeError::Value(format!("{}: {error}", dotted(path))));
         }
     }
@@ -367,6 +400,18 @@ impl Walk {
             simple => format!("unrecognized type: {simple}"),
         };
         self.mismatch.get_or_insert(DecodeError::Mismatch { text, found_in });
+    }
+}
+
+/// Returns why Go cannot parse a string that Squall's own types can hold.
+fn format_problem(message: &Message, text: &str) -> Option<&'static str> {
+    let fraction = || text.split_once('.').map(|(_, rest)| rest.bytes().take_while(u8::is_ascii_digit).count());
+    match message.name {
+        "resource.Quantity" if quantity::parse(&Quantity { string: text.trim().to_owned() }).is_none() => {
+            Some(quantity::SYNTAX)
+        }
+        "meta.v1.MicroTime" if fraction() != Some(6) => Some("expected a time like 2006-01-02T15:04:05.000000Z"),
+        _ => None,
     }
 }
 
@@ -456,5 +501,21 @@ mod tests {
             "volumes": [{"name": "a", "emptyDir": {}}],
             "containers": [{"name": "a", "livenessProbe": {"httpGet": {"port": "http"}, "periodSeconds": 1}}]}}}});
         from_json(Kind::Deployment, json, FieldValidation::Strict).unwrap();
+    }
+
+    #[test]
+    fn request_needs_formats_that_go_can_parse() {
+        for (kind, json, is_valid) in [
+            (Kind::Node, json!({"status": {"capacity": {"memory": "1G"}}}), true),
+            (Kind::Node, json!({"status": {"capacity": {"memory": "1GB"}}}), false),
+            (Kind::Lease, json!({"spec": {"renewTime": "2020-01-02T03:04:05.000000+02:00"}}), true),
+            (Kind::Lease, json!({"spec": {"renewTime": "2020-01-02T03:04:05Z"}}), false),
+        ] {
+            assert_eq!(
+                read_request(kind.into(), json.clone(), &[], FieldValidation::Strict).is_ok(),
+                is_valid,
+                "{json}"
+            );
+        }
     }
 }

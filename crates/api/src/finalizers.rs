@@ -35,18 +35,30 @@ pub fn validate(names: AllowedNames, finalizers: &[String], path: &Path, errors:
 
 /// Validates a finalizer. A malformed name is reported at `path`, and an unknown unqualified name at `item_path`.
 pub fn validate_one(finalizer: &str, path: &Path, item_path: &Path, errors: &mut Errors) {
-    let is_name = validate_name(finalizer, path, errors);
-    if is_name && !finalizer.contains('/') && !STANDARD_FINALIZERS.contains(&finalizer) {
+    validate_name(finalizer, path, errors);
+    if is_unqualified(finalizer) {
         errors.invalid(item_path, &finalizer, "name is neither a standard finalizer name nor is it fully qualified");
     }
 }
 
-fn validate_name(finalizer: &str, path: &Path, errors: &mut Errors) -> bool {
-    let problems = names::qualified_name(finalizer);
-    for problem in &problems {
-        errors.invalid(path, &finalizer, problem);
-    }
-    problems.is_empty()
+/// Returns the warning about a finalizer of a custom object that has no domain.
+#[must_use]
+pub fn warning(finalizer: &str) -> Option<String> {
+    let path = if finalizer.contains('.') { " including a path (/)" } else { "" };
+    is_unqualified(finalizer).then(|| {
+        format!(
+            "metadata.finalizers: {finalizer:?}: prefer a domain-qualified finalizer name{path} to avoid accidental \
+             conflicts with other finalizer writers"
+        )
+    })
+}
+
+fn is_unqualified(finalizer: &str) -> bool {
+    !finalizer.contains('/') && !STANDARD_FINALIZERS.contains(&finalizer)
+}
+
+fn validate_name(finalizer: &str, path: &Path, errors: &mut Errors) {
+    errors.named(path, finalizer, names::qualified_name);
 }
 
 #[cfg(test)]
@@ -64,7 +76,7 @@ mod tests {
             ("foregroundDeletion", 0, 0),
             ("a.b/c", 0, 0),
             ("customresourcecleanup.apiextensions.k8s.io", 1, 0),
-            ("a b", 1, 1),
+            ("a b", 2, 1),
         ] {
             assert_eq!(problems(AllowedNames::Known, name), known, "{name}");
             assert_eq!(problems(AllowedNames::Any, name), any, "{name}");

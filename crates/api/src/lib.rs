@@ -54,7 +54,8 @@ pub mod error;
 pub mod event_record;
 pub mod field;
 pub mod field_selector;
-mod finalizers;
+#[doc(hidden)]
+pub mod finalizers;
 pub mod hash;
 pub mod jsonpath;
 pub mod kinds;

@@ -13,7 +13,14 @@ pub use crate::compat::meta::*;
 
 /// The API groups whose objects may have finalizers with any valid name, like custom resources. Kubernetes does not
 /// apply its standard finalizer check to these groups.
-const ANY_FINALIZER_GROUPS: [&str; 2] = ["admissionregistration.k8s.io", "apiextensions.k8s.io"];
+const ANY_FINALIZER_GROUPS: [&str; 6] = [
+    "admissionregistration.k8s.io",
+    "apiextensions.k8s.io",
+    "apiregistration.k8s.io",
+    "coordination.k8s.io",
+    "node.k8s.io",
+    "policy",
+];
 
 /// Validates the metadata of an object that is created or changed.
 pub fn validate(kind: Kind, meta: &ObjectMeta, errors: &mut Errors) {
@@ -38,6 +45,7 @@ pub fn validate(kind: Kind, meta: &ObjectMeta, errors: &mut Errors) {
         }
         Scope::Cluster => {}
     }
+    errors.non_negative(&path.child("generation"), meta.generation);
     crate::labels::validate(&meta.labels, &path.child("labels"), errors);
     annotations::validate(&meta.annotations, &path.child("annotations"), errors);
     validate_owners(meta, &path.child("ownerReferences"), errors);
@@ -46,9 +54,19 @@ pub fn validate(kind: Kind, meta: &ObjectMeta, errors: &mut Errors) {
     finalizers::validate(finalizer_names, &meta.finalizers, &path.child("finalizers"), errors);
 }
 
+/// Validates `generateName` with the rule for names. A prefix may end with a dash.
+pub fn validate_prefix(prefix: &str, rule: names::Rule, errors: &mut Errors) {
+    if prefix.is_empty() {
+        return;
+    }
+    let name = prefix.strip_suffix('-').map_or_else(|| prefix.to_owned(), |start| format!("{start}a"));
+    for problem in rule(&name) {
+        errors.invalid(&Path::new("metadata").child("generateName"), &prefix, &problem);
+    }
+}
+
 fn validate_owners(meta: &ObjectMeta, path: &Path, errors: &mut Errors) {
-    for (index, owner) in meta.owner_references.iter().enumerate() {
-        let path = path.index(index);
+    for owner in &meta.owner_references {
         for (name, value) in
             [("apiVersion", &owner.api_version), ("kind", &owner.kind), ("name", &owner.name), ("uid", &owner.uid)]
         {

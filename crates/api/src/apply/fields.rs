@@ -73,7 +73,10 @@ impl FieldSet {
     /// Adds `set` under `element`. An empty set is ignored.
     pub(super) fn put(&mut self, element: PathElement, set: Self) {
         if !set.is_empty() {
-            let merged = self.children.remove(&element).unwrap_or_default().union(&set);
+            let merged = match self.children.remove(&element) {
+                Some(earlier) => earlier.union(&set),
+                None => set,
+            };
             self.children.insert(element, merged);
         }
     }

@@ -29,6 +29,8 @@ pub(super) enum FieldSchema<'a> {
     Field(&'static Field),
     /// A field of a custom resource.
     Custom(&'a structural::Schema),
+    /// An item of a list or a value of a map, with the schema of its fields. Without a schema, it is atomic.
+    Item(Schema<'a>),
 }
 
 impl<'a> Schema<'a> {
@@ -42,11 +44,6 @@ impl<'a> Schema<'a> {
 
     fn within(schema: &'a structural::Schema) -> Self {
         if schema.is_resource() { Self::Resource(schema) } else { Self::Custom(schema) }
-    }
-
-    /// Returns whether the object has a schema.
-    pub(super) fn is_some(self) -> bool {
-        !matches!(self, Self::None)
     }
 
     /// Returns the schema of a field.
@@ -81,8 +78,8 @@ pub(super) enum Granularity<'a> {
     Atomic,
     /// An object whose fields are owned separately.
     Fields(Schema<'a>),
-    /// A map whose keys are owned separately. If the values have a schema, their fields are owned separately too.
-    Keys(Schema<'a>),
+    /// A map whose keys are owned separately, with the schema of its values.
+    Keys(FieldSchema<'a>),
     /// An associative list whose items are owned separately. The named key fields identify each item.
     Elements(Vec<&'a str>, Schema<'a>),
     /// A set whose values are owned separately.
@@ -93,17 +90,15 @@ impl<'a> Granularity<'a> {
     /// Returns the form of a field. For a field that is not in the schema, the value determines the form.
     pub(super) fn of(field: FieldSchema<'a>, value: &Value) -> Self {
         match field {
-            FieldSchema::Unknown if value.is_object() => Self::Keys(Schema::None),
-            FieldSchema::Unknown => Self::Atomic,
+            FieldSchema::Unknown if value.is_object() => Self::Keys(FieldSchema::Unknown),
+            FieldSchema::Unknown | FieldSchema::Item(Schema::None) => Self::Atomic,
+            FieldSchema::Item(schema) => Self::Fields(schema),
             FieldSchema::Field(field) => Self::of_message(field, value),
             FieldSchema::Custom(_) if value.is_null() => Self::Atomic,
             FieldSchema::Custom(schema) => match schema.parts() {
                 Parts::Atomic => Self::Atomic,
                 Parts::Fields => Self::Fields(Schema::within(schema)),
-                Parts::Keys(values) => Self::Keys(match values.map(|values| (values.parts(), values)) {
-                    Some((Parts::Fields, values)) => Schema::within(values),
-                    _ => Schema::None,
-                }),
+                Parts::Keys(values) => Self::Keys(values.map_or(FieldSchema::Unknown, FieldSchema::Custom)),
                 Parts::Elements(keys, item) => {
                     Self::Elements(keys.iter().map(String::as_str).collect(), Schema::within(item))
                 }
@@ -121,21 +116,30 @@ impl<'a> Granularity<'a> {
         let schema = granular.map_or(Schema::None, Schema::Message);
         match field.shape {
             _ if field.atomic || value.is_null() => Self::Atomic,
+            Shape::Single if message.is_some_and(|message| message.name == "runtime.RawExtension") => {
+                Self::of(FieldSchema::Unknown, value)
+            }
             Shape::Single => granular.map_or(Self::Atomic, |_| Self::Fields(schema)),
-            Shape::Map => Self::Keys(schema),
+            Shape::Map => Self::Keys(FieldSchema::Item(schema)),
             Shape::List if !field.map_keys.is_empty() => Self::Elements(field.map_keys.to_vec(), schema),
-            Shape::List if field.patch_strategy.contains(&"merge") => Self::Values,
+            Shape::List if field.set || field.patch_strategy.contains(&"merge") => Self::Values,
             Shape::List => Self::Atomic,
         }
     }
 }
 
-/// Returns the default value of a key field in an associative list. Among the built-in kinds, only the key `protocol`
-/// has a default.
+/// Returns the default value of a key field in an associative list. In a built-in kind, a required key defaults
+/// to its zero value.
 fn default_of(key: &str, schema: Schema<'_>) -> Option<Value> {
     match schema {
         Schema::Custom(_) | Schema::Resource(_) => schema.default(key).cloned(),
-        Schema::Message(_) | Schema::None => (key == "protocol").then(|| "TCP".into()),
+        _ if key == "protocol" => Some("TCP".into()),
+        Schema::Message(message) => {
+            let field = message.field(key).filter(|field| field.required && !field.pointer)?;
+            Some(if matches!(field.kind, Type::String) { "".into() } else { 0.into() })
+        }
+        // The keys of atomic items, such as the UID of an owner reference, are strings.
+        Schema::None => Some("".into()),
     }
 }
 

@@ -7,6 +7,7 @@ use serde_json::{Map, Value};
 use super::fields::{FieldSet, PathElement};
 use super::form::{FieldSchema, Granularity, Schema, element_of, value_of};
 use super::order::{self, Item};
+use super::walk::parts;
 
 /// Merges a configuration into an object. The object's other fields are unchanged.
 pub(super) fn merge(object: &mut Map<String, Value>, config: &Map<String, Value>, schema: Schema<'_>) {
@@ -22,26 +23,22 @@ pub(super) fn merge(object: &mut Map<String, Value>, config: &Map<String, Value>
 }
 
 fn merge_in(old: &mut Value, new: &Value, field: FieldSchema<'_>) {
+    // Null sets none of the parts of a value, so it leaves them to their owners.
+    if new.is_null() && parts(old, field).is_some_and(|parts| !parts.is_empty()) {
+        return;
+    }
     match (Granularity::of(field, new), old, new) {
         (Granularity::Fields(schema), Value::Object(old), Value::Object(new)) => merge(old, new, schema),
         (Granularity::Keys(schema), Value::Object(old), Value::Object(new)) => {
             for (key, value) in new {
-                match (old.get_mut(key), value) {
-                    (Some(Value::Object(old)), Value::Object(value)) if schema.is_some() => merge(old, value, schema),
-                    _ => {
-                        old.insert(key.clone(), value.clone());
-                    }
-                }
+                merge_in(old.entry(key).or_insert(Value::Null), value, schema);
             }
         }
         (Granularity::Elements(keys, schema), Value::Array(old), Value::Array(new)) => {
-            let combine = |old: &Value, new: &Value| match (old, new) {
-                (Value::Object(old), Value::Object(new)) => {
-                    let mut both = old.clone();
-                    merge(&mut both, new, schema);
-                    Value::Object(both)
-                }
-                _ => new.clone(),
+            let combine = |old: &Value, new: &Value| {
+                let mut both = old.clone();
+                merge_in(&mut both, new, FieldSchema::Item(schema));
+                both
             };
             *old = merge_list(old, new, |item| element_of(&keys, schema, item), combine);
         }
@@ -117,8 +114,8 @@ fn remove_in(value: &mut Value, removed: &FieldSet, retained: &FieldSet, field: 
                 let PathElement::Field(key) = element else { continue };
                 if set.member {
                     entries.remove(key);
-                } else if let Some(Value::Object(inner)) = entries.get_mut(key) {
-                    remove(inner, set, retained.child(element).unwrap_or(&empty), schema);
+                } else if let Some(inner) = entries.get_mut(key) {
+                    remove_in(inner, set, retained.child(element).unwrap_or(&empty), schema);
                 }
             }
             entries.is_empty()

@@ -7,6 +7,7 @@
 //! - `merge` merges a configuration into a document, and removes fields.
 //! - `order` determines the order of items in a merged list.
 //! - `owners` tracks the owners of fields, and `entries` stores them in `managedFields`.
+//! - `scope` limits ownership to the fields that a subresource writes.
 //! - `last_applied` handles the migration from client-side apply.
 
 mod conflict;
@@ -17,6 +18,7 @@ mod last_applied;
 mod merge;
 mod order;
 mod owners;
+mod scope;
 #[cfg(test)]
 mod suite;
 mod walk;

@@ -9,30 +9,36 @@ use super::fields::FieldSet;
 use super::form::Schema;
 use super::last_applied::{self, inherited_fields};
 use super::merge::{merge, remove};
-use super::walk::{difference, fields_of};
-use crate::kinds::{Kind, Object};
+use super::scope::ownable;
+use super::walk::{Difference, difference, fields_of};
+use crate::kinds::Object;
+
+/// The fields of the metadata that have no owner.
+const SERVER_FIELDS: [&str; 10] = [
+    "name",
+    "namespace",
+    "uid",
+    "resourceVersion",
+    "generation",
+    "creationTimestamp",
+    "deletionTimestamp",
+    "deletionGracePeriodSeconds",
+    "selfLink",
+    "managedFields",
+];
 
 /// Converts an object to JSON without the fields that cannot be owned.
 fn owned_part(object: &Object) -> Map<String, Value> {
-    match object.to_json() {
-        Value::Object(mut json) => {
-            drop_nulls(&mut json);
-            strip_server_fields(json)
-        }
-        _ => Map::new(),
-    }
+    let Value::Object(json) = object.to_json() else { return Map::new() };
+    let mut json = strip_server_fields(json);
+    // Every object has metadata, so no write adds it.
+    json.entry("metadata").or_insert_with(|| json!({}));
+    json
 }
 
-/// Removes null fields. Some unset fields serialize as null, and they have no owner.
-fn drop_nulls(fields: &mut Map<String, Value>) {
-    fields.retain(|_, value| match value {
-        Value::Null => false,
-        Value::Object(inner) => {
-            drop_nulls(inner);
-            true
-        }
-        _ => true,
-    });
+/// Returns what a new object is compared with: the fields that every object of its kind has.
+fn blank_part(object: &Object) -> Map<String, Value> {
+    Object::decode(object.kind(), &[]).as_ref().map(owned_part).unwrap_or_default()
 }
 
 /// Removes the server-managed fields, which have no owner in Kubernetes.
@@ -41,20 +47,7 @@ fn strip_server_fields(mut json: Map<String, Value>) -> Map<String, Value> {
         json.remove(field);
     }
     if let Some(Value::Object(metadata)) = json.get_mut("metadata") {
-        for field in [
-            "name",
-            "namespace",
-            "uid",
-            "resourceVersion",
-            "generation",
-            "creationTimestamp",
-            "deletionTimestamp",
-            "deletionGracePeriodSeconds",
-            "selfLink",
-            "managedFields",
-        ] {
-            metadata.remove(field);
-        }
+        metadata.retain(|field, _| !SERVER_FIELDS.contains(&field.as_str()));
         if metadata.is_empty() {
             json.remove("metadata");
         }
@@ -62,26 +55,10 @@ fn strip_server_fields(mut json: Map<String, Value>) -> Map<String, Value> {
     json
 }
 
-/// Removes the fields that a write to this resource or subresource ignores, so that they get no owner. Kubernetes calls
-/// them reset fields.
-fn strip_reset_fields(mut config: Map<String, Value>, kind: Kind, subresource: &str) -> Map<String, Value> {
-    let has_status = kind.has_subresource("status");
-    match subresource {
-        "status" => {
-            config.remove("spec");
-            let labels = (kind == Kind::Deployment).then_some("labels");
-            let owners = (kind == Kind::Pod).then_some("ownerReferences");
-            if let Some(Value::Object(metadata)) = config.get_mut("metadata") {
-                metadata.retain(|key, _| Some(key.as_str()) != labels && Some(key.as_str()) != owners);
-            }
-            if config.get("metadata").and_then(Value::as_object).is_some_and(Map::is_empty) {
-                config.remove("metadata");
-            }
-        }
-        _ if has_status => drop(config.remove("status")),
-        _ => {}
-    }
-    config
+/// Returns the difference between two states of `object`, in the fields that a write to the subresource can own.
+fn changes(object: &Object, before: &Map<String, Value>, after: &Map<String, Value>, subresource: &str) -> Difference {
+    let found = difference(before, after, Schema::of(object.kind(), object.version().map(AsRef::as_ref)));
+    Difference { set: ownable(found.set, object, subresource), removed: ownable(found.removed, object, subresource) }
 }
 
 /// Records a write that was not an apply: the manager becomes the only owner of the fields that it changed.
@@ -96,9 +73,8 @@ pub fn updated(old: Option<&Object>, new: &mut Object, manager: &Manager<'_>) {
         return;
     }
     let kind = new.kind();
-    let before = old.map(owned_part).unwrap_or_default();
-    let version = new.version().cloned();
-    let found = difference(&before, &owned_part(new), Schema::of(kind, version.as_deref()));
+    let before = old.map_or_else(|| blank_part(new), owned_part);
+    let found = changes(new, &before, &owned_part(new), manager.subresource);
     if found.set.is_empty() && found.removed.is_empty() {
         new.meta_mut().managed_fields = entries;
         return;
@@ -135,16 +111,12 @@ pub fn applied(
     let schema = Schema::of(kind, version);
     let api_version = kind.info().api_version();
     let full_config = config;
-    let config = strip_reset_fields(
-        strip_server_fields(config.as_object().cloned().unwrap_or_default()),
-        kind,
-        manager.subresource,
-    );
-    let desired = fields_of(&config, schema);
+    let config = strip_server_fields(config.as_object().cloned().unwrap_or_default());
+    let desired = ownable(fields_of(&config, schema), live, manager.subresource);
     let before = owned_part(live);
     let mut merged = before.clone();
     merge(&mut merged, &config, schema);
-    let changed = difference(&before, &merged, schema).set;
+    let changed = changes(live, &before, &merged, manager.subresource).set;
 
     let mut owners = parse_entries(&live.meta().managed_fields).unwrap_or_default();
     owners.extend(before_first_apply_owner(live, &before, manager));
@@ -159,10 +131,12 @@ pub fn applied(
     let owned_by_others = others.fold(FieldSet::default(), |all, (_, owner)| all.union(&owner.fields));
     let released = own.map(|own| owners[own].fields.without(&desired).without(&owned_by_others)).unwrap_or_default();
     remove(&mut merged, &released, &desired.clone().union(&owned_by_others), schema);
+    merged.entry("metadata").or_insert_with(|| json!({}));
+    let removed = changes(live, &before, &merged, manager.subresource).removed;
 
     for (index, owner) in owners.iter_mut().enumerate() {
         if is_other(index) {
-            owner.fields = owner.fields.without(&changed).without(&released);
+            owner.fields = owner.fields.without(&changed).without(&removed);
         }
     }
     let mut owner =
@@ -174,7 +148,7 @@ pub fn applied(
         owner.entry.time = Some(manager.timestamp());
     }
     owners.push(owner);
-    let mut object = with_managed_fields(live, merged, &to_entries(owners));
+    let mut object = with_server_fields(live, full_config, merged, &to_entries(owners));
     last_applied::update_annotation(&mut object, full_config, manager);
     Ok(object)
 }
@@ -185,11 +159,10 @@ fn before_first_apply_owner(live: &Object, before: &Map<String, Value>, manager:
     let meta = live.meta();
     let kind = live.kind();
     let exists = !meta.uid.is_empty() && meta.managed_fields.is_empty();
-    let before = strip_reset_fields(before.clone(), kind, "");
     let earlier = Manager { name: "before-first-apply", subresource: "", ..*manager };
     let mut owner = Owner::new(&earlier, Operation::Update, kind.info().api_version());
     owner.entry.time = Some(earlier.timestamp());
-    exists.then(|| Owner { fields: fields_of(&before, Schema::of(kind, live.version().map(AsRef::as_ref))), ..owner })
+    exists.then(|| Owner { fields: changes(live, &blank_part(live), before, "").set, ..owner })
 }
 
 fn conflicts(owners: &[Owner], changed: &FieldSet, is_other: impl Fn(usize) -> bool) -> Vec<Conflict> {
@@ -202,34 +175,36 @@ fn conflicts(owners: &[Owner], changed: &FieldSet, is_other: impl Fn(usize) -> b
         .collect()
 }
 
-/// Returns the merged object with the server-managed fields restored and the new `managedFields`.
-fn with_managed_fields(live: &Object, merged: Map<String, Value>, entries: &[ManagedFieldsEntry]) -> Value {
-    let mut json = live.to_json();
-    let original = json.get("metadata").cloned().unwrap_or_else(|| json!({}));
-    if let Value::Object(json) = &mut json {
-        json.retain(|key, _| matches!(key.as_str(), "apiVersion" | "kind"));
-        json.extend(merged);
-        let metadata = json.entry("metadata").or_insert_with(|| json!({}));
-        if let (Value::Object(metadata), Value::Object(original)) = (metadata, original) {
-            for (key, value) in original {
-                // These metadata fields can have owners, so `merged` already has their correct values. Restore only the
-                // other fields.
-                if !matches!(key.as_str(), "labels" | "annotations" | "finalizers" | "ownerReferences") {
-                    metadata.insert(key, value);
-                }
-            }
-            match entries {
-                [] => metadata.remove("managedFields"),
-                entries => metadata.insert("managedFields".to_owned(), json!(entries)),
-            };
-        }
+/// Returns the merged object with its server-managed fields and the new `managedFields`. A server-managed field in
+/// `config` wins, so that admission sees an attempt to change it.
+fn with_server_fields(
+    live: &Object,
+    config: &Value,
+    mut merged: Map<String, Value>,
+    entries: &[ManagedFieldsEntry],
+) -> Value {
+    let live = live.to_json();
+    for field in ["apiVersion", "kind"] {
+        merged.insert(field.to_owned(), live[field].clone());
     }
-    json
+    if let Some(Value::Object(metadata)) = merged.get_mut("metadata") {
+        for field in SERVER_FIELDS {
+            let value =
+                [config, &live].into_iter().map(|source| &source["metadata"][field]).find(|value| !value.is_null());
+            metadata.extend(value.map(|value| (field.to_owned(), value.clone())));
+        }
+        match entries {
+            [] => metadata.remove("managedFields"),
+            entries => metadata.insert("managedFields".to_owned(), json!(entries)),
+        };
+    }
+    Value::Object(merged)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::kinds::Kind;
     use squall_proto::apps::v1::Deployment;
     use squall_proto::meta::v1::Time;
 
@@ -350,13 +325,10 @@ mod tests {
         let containers = json!([{"image": "x"}, null, {"name": "c", "ports": [{"hostPort": 1}]}, 5]);
         let mut config = config(None, json!({}), containers);
         config["metadata"]["finalizers"] = json!(["a", null]);
-        let omits = "associative list with keys has an element that omits all key fields [\"name\"] (and doesn't \
-                     have default values for any key fields)";
         assert_eq!(
             crate::apply::ambiguities(Kind::Deployment, None, &config),
             [
                 ".metadata.finalizers: element 1: associative list without keys has an element that's an explicit null",
-                &format!(".spec.template.spec.containers: element 0: {omits}"),
                 ".spec.template.spec.containers: element 1: associative list with keys may not have a null element",
                 ".spec.template.spec.containers: element 3: associative list with keys may not have non-map elements",
             ]
@@ -461,5 +433,29 @@ mod tests {
         let mut same = live.clone();
         updated(Some(&live), &mut same, &later);
         assert_eq!(same, live);
+    }
+
+    /// The expected sets are those of Kubernetes 1.36.
+    #[test]
+    fn create_owns_the_collections_that_it_adds() {
+        for (given, expected) in [
+            (json!({"data": {"a": "1"}}), json!({"f:data": {".": {}, "f:a": {}}})),
+            (
+                json!({"metadata": {"ownerReferences": [{"uid": "u", "name": "n"}]}}),
+                json!({"f:metadata": {"f:ownerReferences": {".": {}, "k:{\"uid\":\"u\"}": {}}}}),
+            ),
+        ] {
+            let mut new = Object::from_json(Kind::ConfigMap, given).unwrap();
+            updated(None, &mut new, &manager("one"));
+            assert_eq!(new.to_json()["metadata"]["managedFields"][0]["fieldsV1"], expected);
+        }
+    }
+
+    #[test]
+    fn applied_null_keeps_the_entries_of_others() {
+        let live = object(json!({"metadata": {"name": "kubia"}}));
+        let live = apply(&live, "one", config(None, json!({"a": "1"}), json!([])), OnConflict::Refuse).unwrap();
+        let live = apply(&live, "two", config(None, Value::Null, json!([])), OnConflict::Refuse).unwrap();
+        assert_eq!(live.meta().labels["a"], "1");
     }
 }

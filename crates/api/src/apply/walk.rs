@@ -1,6 +1,6 @@
 //! Finds the fields of a document, and the differences between two documents.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
@@ -25,46 +25,71 @@ impl Difference {
     }
 }
 
-/// Returns the fields of an object.
-pub(super) fn fields_of(object: &Map<String, Value>, schema: Schema<'_>) -> FieldSet {
-    let mut fields = FieldSet::default();
-    for (name, value) in object {
-        let field = schema.field(name);
-        fields.put(PathElement::Field(name.clone()), fields_in(value, field));
-    }
-    fields
+/// A part of a value that has its own owners: a field, an entry of a map, or an item of a list.
+#[derive(Clone, Copy)]
+pub(super) struct Part<'a> {
+    value: &'a Value,
+    schema: FieldSchema<'a>,
+    /// Whether the schema declares the part by name.
+    is_declared: bool,
+    /// How many items of the list have the same key. Such items are owned together.
+    count: usize,
 }
 
-fn fields_in(value: &Value, field: FieldSchema<'_>) -> FieldSet {
-    let mut fields = FieldSet::default();
+type Parts<'a> = BTreeMap<PathElement, Part<'a>>;
+
+impl<'a> Part<'a> {
+    fn parts(self) -> Option<Parts<'a>> {
+        if self.count > 1 { None } else { parts(self.value, self.schema) }
+    }
+}
+
+/// Returns the parts of a value, or `None` if it is owned as a whole.
+pub(super) fn parts<'a>(value: &'a Value, field: FieldSchema<'a>) -> Option<Parts<'a>> {
+    let mut found = Parts::new();
+    let mut add = |element: PathElement, value: &'a Value, schema: FieldSchema<'a>| {
+        let part = found.entry(element).or_insert(Part { value, schema, is_declared: false, count: 0 });
+        part.count = part.count.saturating_add(1);
+    };
     match (Granularity::of(field, value), value) {
-        (Granularity::Fields(schema), Value::Object(object)) if !object.is_empty() => return fields_of(object, schema),
-        (Granularity::Keys(schema), Value::Object(entries)) if !entries.is_empty() => {
-            for (key, value) in entries {
-                fields.put(PathElement::Field(key.clone()), fields_under_key(value, schema));
-            }
+        (Granularity::Fields(schema), Value::Object(object)) => return Some(parts_of_object(object, schema)),
+        (Granularity::Keys(schema), Value::Object(entries)) => {
+            entries.iter().for_each(|(key, value)| add(PathElement::Field(key.clone()), value, schema));
         }
         (Granularity::Elements(keys, schema), Value::Array(items)) => {
-            for item in items {
-                fields.put(element_of(&keys, schema, item), fields_of_element(item, schema));
-            }
+            items.iter().for_each(|item| add(element_of(&keys, schema, item), item, FieldSchema::Item(schema)));
         }
         (Granularity::Values, Value::Array(items)) => {
-            items.iter().for_each(|item| fields.put(value_of(item), FieldSet::leaf()));
+            items.iter().for_each(|item| add(value_of(item), item, FieldSchema::Item(Schema::None)));
         }
-        _ => return FieldSet::leaf(),
+        _ => return None,
+    }
+    Some(found)
+}
+
+fn parts_of_object<'a>(object: &'a Map<String, Value>, schema: Schema<'a>) -> Parts<'a> {
+    let part = |(name, value): (&'a String, &'a Value)| {
+        let schema = schema.field(name);
+        let is_declared = !matches!(schema, FieldSchema::Unknown);
+        (PathElement::Field(name.clone()), Part { value, schema, is_declared, count: 1 })
+    };
+    object.iter().map(part).collect()
+}
+
+/// Returns the fields that an applied configuration owns. A declared struct, map or list is not owned itself, unless it
+/// is `{}`.
+pub(super) fn fields_of(object: &Map<String, Value>, schema: Schema<'_>) -> FieldSet {
+    applied_fields(parts_of_object(object, schema))
+}
+
+fn applied_fields(parts: Parts<'_>) -> FieldSet {
+    let mut fields = FieldSet::default();
+    for (element, part) in parts {
+        let mut inner = part.parts().map_or_else(FieldSet::leaf, applied_fields);
+        inner.member |= !part.is_declared || part.value.as_object().is_some_and(Map::is_empty);
+        fields.put(element, inner);
     }
     fields
-}
-
-fn fields_under_key(value: &Value, schema: Schema<'_>) -> FieldSet {
-    let inner = value.as_object().filter(|_| schema.is_some()).map(|object| fields_of(object, schema));
-    FieldSet::leaf().union(&inner.unwrap_or_default())
-}
-
-fn fields_of_element(item: &Value, schema: Schema<'_>) -> FieldSet {
-    let inner = item.as_object().map(|object| fields_of(object, schema)).unwrap_or_default();
-    FieldSet::leaf().union(&inner)
 }
 
 /// Returns an error message for each list item in `config` that cannot be identified uniquely. The messages are those
@@ -84,9 +109,10 @@ fn collect_ambiguities(object: &Map<String, Value>, schema: Schema<'_>, path: &s
         let path = format!("{path}.{name}");
         match (Granularity::of(field, value), value) {
             (Granularity::Fields(schema), Value::Object(object)) => collect_ambiguities(object, schema, &path, found),
-            (Granularity::Keys(schema), Value::Object(entries)) if schema.is_some() => {
+            (Granularity::Keys(values), Value::Object(entries)) => {
                 for (key, value) in entries {
-                    if let Value::Object(value) = value {
+                    if let (Granularity::Fields(schema), Value::Object(value)) = (Granularity::of(values, value), value)
+                    {
                         collect_ambiguities(value, schema, &format!("{path}.{key}"), found);
                     }
                 }
@@ -150,96 +176,35 @@ fn collect_duplicates(elements: impl Iterator<Item = PathElement>, path: &str, f
     found.extend(repeated.map(|step| format!("{path}: duplicate entries for key {}", step.display())));
 }
 
-/// Returns the difference between two objects.
+/// Returns the difference between two objects. A struct, map or list that appears or disappears counts itself, too.
 pub(super) fn difference(old: &Map<String, Value>, new: &Map<String, Value>, schema: Schema<'_>) -> Difference {
+    difference_of_parts(parts_of_object(old, schema), parts_of_object(new, schema))
+}
+
+fn difference_of_parts(mut old: Parts<'_>, new: Parts<'_>) -> Difference {
     let mut found = Difference::default();
-    for (name, value) in new {
-        let field = schema.field(name);
-        let inner = match old.get(name) {
-            None if is_absent(value) => Difference::default(),
-            None => Difference { set: fields_in(value, field), removed: FieldSet::default() },
-            Some(before) => difference_in(before, value, field),
-        };
-        found.put(&PathElement::Field(name.clone()), inner);
+    for (element, after) in new {
+        match old.remove(&element) {
+            None => found.set.put(element, all_fields(after)),
+            Some(before) if before.value == after.value && before.count == after.count => {}
+            Some(before) => found.put(&element, difference_in(before, after)),
+        }
     }
-    for (name, value) in old.iter().filter(|(name, value)| !new.contains_key(*name) && !is_absent(value)) {
-        let field = schema.field(name);
-        found.removed.put(PathElement::Field(name.clone()), fields_in(value, field));
+    for (element, before) in old {
+        found.removed.put(element, all_fields(before));
     }
     found
 }
 
-/// Returns whether a value counts as absent. That is true for null, an empty list or map, and an object that contains
-/// only such values.
-fn is_absent(value: &Value) -> bool {
-    match value {
-        Value::Null => true,
-        Value::Object(object) => object.values().all(is_absent),
-        Value::Array(items) => items.is_empty(),
-        _ => false,
-    }
-}
-
-fn difference_in(old: &Value, new: &Value, field: FieldSchema<'_>) -> Difference {
-    if old == new {
-        return Difference::default();
-    }
-    match (Granularity::of(field, new), old, new) {
-        (Granularity::Fields(schema), Value::Object(old), Value::Object(new)) => difference(old, new, schema),
-        (Granularity::Keys(schema), Value::Object(old), Value::Object(new)) => {
-            let mut found = Difference::default();
-            for (key, value) in new.iter().filter(|(key, value)| old.get(*key) != Some(value)) {
-                found.set.put(PathElement::Field(key.clone()), fields_under_key(value, schema));
-            }
-            for (key, value) in old.iter().filter(|(key, _)| !new.contains_key(*key)) {
-                found.removed.put(PathElement::Field(key.clone()), fields_under_key(value, schema));
-            }
-            found
-        }
-        (Granularity::Elements(keys, schema), Value::Array(old), Value::Array(new)) => {
-            list_difference(old, new, &keys, schema)
-        }
-        (Granularity::Values, Value::Array(old), Value::Array(new)) => {
-            let mut found = Difference::default();
-            let before: HashSet<&Value> = old.iter().collect();
-            let after: HashSet<&Value> = new.iter().collect();
-            after.difference(&before).for_each(|item| found.set.put(value_of(item), FieldSet::leaf()));
-            before.difference(&after).for_each(|item| found.removed.put(value_of(item), FieldSet::leaf()));
-            found
-        }
-        _ => Difference { set: FieldSet::leaf(), removed: FieldSet::default() },
-    }
-}
-
-fn list_difference(old: &[Value], new: &[Value], keys: &[&str], schema: Schema<'_>) -> Difference {
-    let mut found = Difference::default();
-    let before = by_element(old, keys, schema);
-    let after = by_element(new, keys, schema);
-    for item in new {
-        let element = element_of(keys, schema, item);
-        match before.get(&element) {
-            None => found.set.put(element, fields_of_element(item, schema)),
-            Some(before) => {
-                if let (Some(before), Some(after)) = (before.as_object(), item.as_object()) {
-                    found.put(&element, difference(before, after, schema));
-                }
-            }
-        }
-    }
-    for item in old {
-        let element = element_of(keys, schema, item);
-        if !after.contains_key(&element) {
-            found.removed.put(element, fields_of_element(item, schema));
-        }
-    }
+fn difference_in(old: Part<'_>, new: Part<'_>) -> Difference {
+    let (before, after) = (old.parts().unwrap_or_default(), new.parts().unwrap_or_default());
+    let is_leaf = before.is_empty() && after.is_empty();
+    let mut found = difference_of_parts(before, after);
+    found.set.member = is_leaf || old.count != new.count;
     found
 }
 
-/// Indexes a list by path element. The first of several duplicates wins.
-fn by_element<'a>(list: &'a [Value], keys: &[&str], schema: Schema<'_>) -> BTreeMap<PathElement, &'a Value> {
-    let mut items = BTreeMap::new();
-    for item in list {
-        items.entry(element_of(keys, schema, item)).or_insert(item);
-    }
-    items
+fn all_fields(part: Part<'_>) -> FieldSet {
+    let inner = part.parts().unwrap_or_default().into_iter();
+    FieldSet { member: true, children: inner.map(|(element, part)| (element, all_fields(part))).collect() }
 }

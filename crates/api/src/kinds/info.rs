@@ -94,7 +94,22 @@ impl Kind {
 
     /// Returns whether a delete responds with the object instead of a `Status` (Kubernetes: `ReturnDeletedObject`).
     #[must_use]
-    pub const fn is_returned_when_deleted(self) -> bool {
-        matches!(self, Self::Pod | Self::Service | Self::ServiceAccount | Self::ResourceQuota | Self::Namespace)
+    pub fn is_returned_when_deleted(self) -> bool {
+        let KindInfo { group, kind, .. } = *self.info();
+        match group {
+            "" => matches!(
+                kind,
+                "Namespace"
+                    | "PersistentVolume"
+                    | "PersistentVolumeClaim"
+                    | "Pod"
+                    | "PodTemplate"
+                    | "ResourceQuota"
+                    | "Service"
+                    | "ServiceAccount"
+            ),
+            "storage.k8s.io" => kind != "CSIStorageCapacity",
+            group => group == "resource.k8s.io",
+        }
     }
 }

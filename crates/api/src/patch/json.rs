@@ -1,7 +1,7 @@
 //! JSON patch (RFC 6902) with Kubernetes' limits. Without them, a short patch that repeatedly copies a document into
 //! itself could exhaust the memory or overflow the stack.
 
-use json_patch::PatchOperation;
+use json_patch::{AddOperation, PatchOperation};
 use serde_json::Value;
 
 use super::{Problem, decode_error, parse_json, type_mismatch};
@@ -46,6 +46,8 @@ impl Operations {
             if tests_missing_field_for_null(operation, target) {
                 continue;
             }
+            let addition = as_addition(operation, target);
+            let operation = addition.as_ref().unwrap_or(operation);
             json_patch::patch(target, std::slice::from_ref(operation)).map_err(|mut error| {
                 error.operation = index;
                 Problem::Inapplicable(error.to_string())
@@ -88,6 +90,14 @@ fn tests_missing_field_for_null(operation: &PatchOperation, target: &Value) -> b
     let PatchOperation::Test(test) = operation else { return false };
     let parent = test.path.parent().and_then(|parent| target.pointer(parent.as_str()));
     test.value.is_null() && parent.is_some_and(Value::is_object) && target.pointer(test.path.as_str()).is_none()
+}
+
+/// Turns the replacement of a missing field into an addition. RFC 6902 forbids it, but Kubernetes accepts it.
+fn as_addition(operation: &PatchOperation, target: &Value) -> Option<PatchOperation> {
+    let PatchOperation::Replace(replace) = operation else { return None };
+    let parent = target.pointer(replace.path.parent()?.as_str())?;
+    let is_missing = parent.is_object() && target.pointer(replace.path.as_str()).is_none();
+    is_missing.then(|| PatchOperation::Add(AddOperation { path: replace.path.clone(), value: replace.value.clone() }))
 }
 
 /// Rejects an operation that copies too much or nests too deeply. `copied` accumulates the bytes of all operations.
@@ -224,5 +234,12 @@ mod tests {
         let patch = br#"[{"op":"add","path":"/a","value":1},{"op":"remove","path":"/nowhere"}]"#;
         let error = Operations::parse(patch).unwrap().apply(&mut json!({})).unwrap_err();
         assert!(format!("{error:?}").contains("'/1'"), "{error:?}");
+    }
+
+    #[test]
+    fn replace_adds_a_missing_field() {
+        let mut target = serde_json::json!({"a": {}});
+        Operations::parse(br#"[{"op": "replace", "path": "/a/b", "value": 1}]"#).unwrap().apply(&mut target).unwrap();
+        assert_eq!(target["a"]["b"], 1);
     }
 }
