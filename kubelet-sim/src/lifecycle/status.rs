@@ -10,7 +10,7 @@ use squall_api::metav1::v1::Time;
 use squall_proto::squall::cri::v1 as cri;
 
 use super::restart::could_restart_all;
-use super::{Addresses, DEADLINE_EXCEEDED, Image, Planner, Role, Unhealthy};
+use super::{Addresses, DEADLINE_EXCEEDED, Image, Planner, Role, StartStep, Unhealthy};
 
 /// The conditions that a kubelet writes, in the order that Kubernetes uses. Other conditions are left unchanged.
 const KUBELET_CONDITIONS: [&str; 6] =
@@ -95,8 +95,8 @@ pub fn status(planner: &Planner<'_>, states: Vec<ContainerState>, addresses: Add
 
 fn container_status(planner: &Planner<'_>, index: usize, state: ContainerState) -> ContainerStatus {
     let (role, container, view) = planner.slots[index];
-    if let Some(stored) = status_while_replaced(planner, index) {
-        return stored.clone();
+    if let Some(status) = status_while_replaced(planner, index) {
+        return status;
     }
     let is_running = state.running.is_some();
     let mut attempts = planner.attempts(index);
@@ -124,18 +124,20 @@ fn container_status(planner: &Planner<'_>, index: usize, state: ContainerState) 
     }
 }
 
-/// Returns the stored status of a container that was stopped for a new image or new resources, and is about to start
-/// again. Kubernetes does both in one sync and reports nothing in between, so only a probe could make the pod unready.
-fn status_while_replaced<'a>(planner: &'a Planner<'_>, index: usize) -> Option<&'a ContainerStatus> {
+/// Returns the status of a container that was stopped for a new image or new resources, until it has started again.
+/// Kubernetes does both in one sync and reports nothing in between, so only a probe makes the container unready.
+fn status_while_replaced(planner: &Planner<'_>, index: usize) -> Option<ContainerStatus> {
     let (_, container, view) = planner.slots[index];
-    let stopped = view.current.as_ref().filter(|current| current.exit.is_some() && view.termination.is_some())?;
-    let is_replaced = stopped.image != container.image || view.unhealthy == Some(Unhealthy::Resized);
+    let stopped = view.current.as_ref().filter(|current| current.exit.is_some() && view.termination.is_some());
+    let is_replaced = view.start_step == StartStep::PostStart
+        || stopped
+            .is_some_and(|stopped| stopped.image != container.image || view.unhealthy == Some(Unhealthy::Resized));
     let has_failed = matches!(view.image, Image::Failed(_)) || view.start_failure.is_some();
-    let is_pod_ending = planner.is_terminating() || planner.mains_finished();
-    if !is_replaced || has_failed || is_pod_ending || container.readiness_probe.is_some() {
+    if !is_replaced || has_failed || planner.is_terminating() || planner.mains_finished() {
         return None;
     }
-    planner.stored_status(index).filter(|stored| stored.state.running.is_some())
+    let stored = planner.stored_status(index).filter(|stored| stored.state.running.is_some())?;
+    Some(ContainerStatus { ready: stored.ready && container.readiness_probe.is_none(), ..stored.clone() })
 }
 
 fn exit_code(status: &ContainerStatus) -> Option<i32> {

@@ -142,3 +142,15 @@ fn container_inherits_missing_limits_from_its_pod() {
     let resources = container_resources(&pod, &pod.spec.containers[0]);
     assert_eq!((resources.cpu_limit_millis, resources.memory_limit_bytes), (500, 1_024));
 }
+
+#[test]
+fn replaced_container_with_probe_is_unready_but_not_terminated() {
+    let mut worker = Worker::running();
+    worker.stored.spec.containers[0].readiness_probe = Some(Box::default());
+    worker.request("memory", "2Gi");
+    worker.sync();
+    worker.exit();
+    worker.sync();
+    let status = &worker.stored.status.container_statuses[0];
+    assert_eq!((status.ready, status.state.running.is_some()), (false, true));
+}
