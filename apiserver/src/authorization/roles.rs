@@ -141,6 +141,8 @@ const VOLUMES: &[&str] = &[
     "volumeattributesclasses",
 ];
 
+const AGGREGATION: &str = "apiregistration.k8s.io";
+const API_SERVICES: &[&str] = &["apiservices"];
 const EXTENSIONS: &str = "apiextensions.k8s.io";
 const CRDS: &[&str] = &["customresourcedefinitions"];
 const CRD_SUBRESOURCES: &[&str] = &["customresourcedefinitions/status"];
@@ -167,6 +169,7 @@ pub const ROLES: [Role; 7] = [
             rule(MANAGE, "policy", BUDGETS),
             rule(MANAGE, "rbac.authorization.k8s.io", RBAC_RESOURCES),
             rule(MANAGE, EXTENSIONS, CRDS),
+            rule(MANAGE, AGGREGATION, API_SERVICES),
             rule(MANAGE, ADMISSION, ADMISSION_RULES),
             rule(MANAGE, "autoscaling", AUTOSCALERS),
             rule(MANAGE, "batch", JOBS),
@@ -255,6 +258,7 @@ pub const ROLES: [Role; 7] = [
             rule(READ, DISCOVERY, SLICES),
             rule(READ, "policy", BUDGETS),
             rule(READ, EXTENSIONS, CRDS),
+            rule(READ, AGGREGATION, API_SERVICES),
             rule(READ, ADMISSION, ADMISSION_RULES),
             rule(READ, "autoscaling", AUTOSCALERS),
             rule(READ, "batch", JOBS),

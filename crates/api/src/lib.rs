@@ -84,8 +84,8 @@ pub use kinds::{Kind, KindInfo, Object, Resource, Scope};
 pub use squall_cel as cel;
 pub use squall_names as names;
 pub use squall_proto::{
-    apiextensions, apps, authentication, authorization, autoscaling, batch, coordination, core, discovery, intstr,
-    meta as metav1, policy, rbac, resource, runtime, schema,
+    apiextensions, apiregistration, apps, authentication, authorization, autoscaling, batch, coordination, core,
+    discovery, intstr, meta as metav1, policy, rbac, resource, runtime, schema,
 };
 
 #[doc(hidden)]

@@ -4,6 +4,11 @@ pub mod apiextensions {
         include!("apiextensions.v1.rs");
     }
 }
+pub mod apiregistration {
+    pub mod v1 {
+        include!("apiregistration.v1.rs");
+    }
+}
 pub mod apps {
     pub mod v1 {
         include!("apps.v1.rs");

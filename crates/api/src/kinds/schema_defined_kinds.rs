@@ -45,6 +45,7 @@ fn info(description: &'static Kept) -> KindInfo {
         scope: if description.cluster { Scope::Cluster } else { Scope::Namespaced },
         message: MESSAGES[description.message].name,
         name_rule: match description.kind {
+            "APIService" => names::path_segment,
             "StatefulSet" => names::dns1123_label,
             "IPAddress" => names::ip_address,
             _ => names::dns1123_subdomain,

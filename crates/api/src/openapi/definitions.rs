@@ -43,6 +43,7 @@ pub(super) fn name_of(message: &Message) -> String {
         "intstr" => format!("io.k8s.apimachinery.pkg.util.intstr.{short}"),
         "resource" => format!("io.k8s.apimachinery.pkg.api.resource.{short}"),
         "runtime" => format!("io.k8s.apimachinery.pkg.runtime.{short}"),
+        "apiregistration.v1" => format!("io.k8s.kube-aggregator.pkg.apis.apiregistration.v1.{short}"),
         package => format!("io.k8s.api.{package}.{short}"),
     }
 }

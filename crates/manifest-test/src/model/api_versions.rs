@@ -136,7 +136,6 @@ mod tests {
             ("argoproj.io/v1alpha1", "Rollout"),
             ("serving.knative.dev/v1", "Service"),
             ("projectcalico.org/v3", "NetworkPolicy"),
-            ("apiregistration.k8s.io/v1", "APIService"),
             ("gateway.networking.k8s.io/v1beta1", "HTTPRoute"),
             ("admissionregistration.k8s.io/v1beta1", "ValidatingAdmissionPolicy"),
         ] {

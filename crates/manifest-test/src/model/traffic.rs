@@ -8,6 +8,7 @@ use squall_api::core::v1::{Container, Probe, ServicePort};
 use squall_api::intstr::IntOrString;
 
 use super::{Model, Reference, Service, Workload, references, repository_name, text};
+use crate::target::Document;
 
 /// The words that mark a port or a Service as used for monitoring.
 const OPERATIONAL_WORDS: [&str; 18] = [
@@ -30,7 +31,7 @@ const OPERATIONAL_WORDS: [&str; 18] = [
     "stats",
     "telemetry",
 ];
-/// The custom kinds that route traffic to the Services that they name, and whose rules Squall does not interpret.
+/// The kinds that route traffic to the Services that they name, and whose rules Squall does not interpret.
 const ROUTE_KINDS: [&str; 8] = [
     "APIService",
     "HTTPProxy",
@@ -80,7 +81,7 @@ pub fn routes(model: &Model) -> Routes {
         let service = &webhook.json["clientConfig"]["service"];
         routes.mentioned.insert([text(service, "/namespace"), text(service, "/name")].map(str::to_owned));
     }
-    for document in model.custom.iter().map(|index| model.document(*index)) {
+    for document in model.custom.iter().map(|index| model.document(*index)).chain(model.api_services()) {
         let mut names = Vec::new();
         if ROUTE_KINDS.contains(&document.kind()) {
             collect_names(&document.json["spec"], &mut names);
@@ -97,10 +98,14 @@ impl Model {
     #[must_use]
     pub fn is_called_by_apiserver(&self, service: &Service) -> bool {
         let webhooks = self.webhooks.iter().map(|webhook| &webhook.json["clientConfig"]["service"]);
-        let apis = self.custom.iter().map(|index| self.document(*index)).filter(|one| one.kind() == "APIService");
+        let apis = self.api_services();
         webhooks
             .chain(apis.map(|api| &api.json["spec"]["service"]))
             .any(|called| called["namespace"] == service.object.namespace && called["name"] == service.object.name)
+    }
+
+    fn api_services(&self) -> impl Iterator<Item = &Document> {
+        self.objects_of("APIService").map(|object| self.document(object.document))
     }
 }
 

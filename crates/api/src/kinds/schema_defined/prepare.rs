@@ -16,7 +16,8 @@ const TEMPLATE_GENERATION: &str = "deprecated.daemonset.template.generation";
 const JOB_NAME_LABELS: [&str; 2] = ["job-name", "batch.kubernetes.io/job-name"];
 const JOB_UID_LABELS: [&str; 2] = ["controller-uid", "batch.kubernetes.io/controller-uid"];
 /// The kinds whose status updates cannot change labels, annotations or finalizers in Kubernetes.
-const STATUS_ONLY_KINDS: [&str; 6] = [
+const STATUS_ONLY_KINDS: [&str; 7] = [
+    "APIService",
     "FlowSchema",
     "PriorityLevelConfiguration",
     "ResourceClaim",
@@ -37,12 +38,22 @@ pub(super) fn create(object: &mut SchemaDefinedObject) {
         object.metadata.generation = 1;
     }
     match description.kind {
+        "APIService" if at(&object.fields, "spec.service").is_none() => mark_available(object),
         "Job" => generate_job_selector(object),
         "DaemonSet" => set_template_generation(object, 1),
         "StatefulSet" => drop_max_unavailable(object, None),
         "PersistentVolumeClaim" => normalize_data_source(object),
         _ => {}
     }
+}
+
+/// Sets the `Available` condition of a new APIService that the apiserver serves itself.
+fn mark_available(service: &mut SchemaDefinedObject) {
+    let conditions = serde_json::json!([{
+        "type": "Available", "status": "True", "lastTransitionTime": service.metadata.creation_timestamp,
+        "reason": "Local", "message": "Local APIServices are always available",
+    }]);
+    set_conditions(service, conditions);
 }
 
 /// Adds back the empty fields that Go always serializes, such as `status: {}`, and applies the defaults.

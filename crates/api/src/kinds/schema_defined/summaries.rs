@@ -48,6 +48,10 @@ pub(super) fn text(object: &SchemaDefinedObject, function: &str, argument: &str,
         },
         "param-ref" => param_ref(object),
         "targets" => targets(object),
+        "service" if object.at("spec.service").is_some() => {
+            format!("{}/{}", field(object, "spec.service.namespace"), field(object, "spec.service.name"))
+        }
+        "availability" => availability(object),
         _ => String::new(),
     }
 }
@@ -66,6 +70,16 @@ fn is_empty(object: &SchemaDefinedObject, path: &str) -> bool {
 
 fn str_field<'a>(value: &'a Value, name: &str) -> &'a str {
     value.get(name).and_then(Value::as_str).unwrap_or_default()
+}
+
+/// Returns the status of an APIService's `Available` condition, with the reason unless the status is true.
+fn availability(object: &SchemaDefinedObject) -> String {
+    let found = items(object, "status.conditions").iter().find(|condition| condition["type"] == "Available");
+    match found.map(|condition| (str_field(condition, "status"), str_field(condition, "reason"))) {
+        Some((status, reason)) if status != "True" && !reason.is_empty() => format!("{status} ({reason})"),
+        Some((status, _)) => status.to_owned(),
+        None => String::new(),
+    }
 }
 
 /// Returns the status of a condition.

@@ -2,6 +2,7 @@
 //! object is converted when a controller reads it. Validation and defaults still come from the schema, not from these
 //! types.
 
+use squall_proto::apiregistration::v1::ApiService;
 use squall_proto::apps::v1::{ControllerRevision, DaemonSet, StatefulSet};
 use squall_proto::autoscaling::v2::HorizontalPodAutoscaler;
 use squall_proto::batch::v1::{CronJob, Job};
@@ -40,7 +41,7 @@ macro_rules! typed {
 }
 
 typed! {
-    ControllerRevision, CronJob, DaemonSet, HorizontalPodAutoscaler, Job, PersistentVolumeClaim, StatefulSet,
+    ApiService, ControllerRevision, CronJob, DaemonSet, HorizontalPodAutoscaler, Job, PersistentVolumeClaim, StatefulSet,
 }
 
 fn bytes_of(object: Object, expected: Kind) -> Result<Vec<u8>, Kind> {

@@ -12,8 +12,6 @@ use crate::sources::request::{HelmOptions, Request};
 
 /// The release name, unless the user chooses another one.
 const DEFAULT_RELEASE: &str = "test";
-/// The API that every real cluster serves, although Squall does not.
-const AGGREGATION_API: [&str; 2] = ["apiregistration.k8s.io/v1", "apiregistration.k8s.io/v1/APIService"];
 /// The Kubernetes version that Squall's apiserver reports.
 const KUBERNETES_VERSION: &str = "1.36.0";
 
@@ -64,8 +62,7 @@ pub fn template(chart: &Path, release: &str, request: &Request) -> Command {
 /// `policy/v1/PodDisruptionBudget`.
 fn served_api_versions() -> BTreeSet<String> {
     let infos = Kind::ALL.iter().map(|kind| kind.info());
-    let served = infos.flat_map(|info| [info.api_version(), format!("{}/{}", info.api_version(), info.kind)]);
-    served.chain(AGGREGATION_API.map(str::to_owned)).collect()
+    infos.flat_map(|info| [info.api_version(), format!("{}/{}", info.api_version(), info.kind)]).collect()
 }
 
 #[cfg(test)]

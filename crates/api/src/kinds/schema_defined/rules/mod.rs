@@ -1,6 +1,7 @@
 //! Validation of schema-defined kinds, by API group and with Kubernetes' messages (Kubernetes:
 //! `pkg/apis/*/validation`).
 
+mod api_service;
 mod apps;
 mod autoscaling;
 mod certificates;
@@ -43,6 +44,9 @@ pub fn validate(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, er
 /// Validates a status update. Every top-level number in a status is a count and must not be negative.
 pub fn validate_status(new: &SchemaDefinedObject, errors: &mut Errors) {
     validate_encodable(new, errors);
+    if new.kind().name() == "APIService" {
+        api_service::validate_status(new, errors);
+    }
     for (name, value) in new.field("status").entries() {
         if value.value.is_number() {
             errors.non_negative(&Path::new("status").child(name), value.number());
@@ -52,6 +56,7 @@ pub fn validate_status(new: &SchemaDefinedObject, errors: &mut Errors) {
 
 fn rule_of(kind: &str) -> Option<Rule> {
     Some(match kind {
+        "APIService" => api_service::validate,
         "CSIDriver" => storage::driver,
         "CSINode" => storage::node,
         "CSIStorageCapacity" => storage::capacity,
