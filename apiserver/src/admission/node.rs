@@ -170,7 +170,9 @@ const VOLUMES: &str = "persistentvolumes";
 /// Returns whether this kind is restricted: a kubelet may read only the objects that a pod on its node references.
 #[must_use]
 pub fn requires_pod_reference(kind: Kind) -> bool {
-    matches!(kind, Kind::ConfigMap | Kind::Secret) || kind.info().plural == CLAIMS || is_volume(kind)
+    matches!(kind, Kind::ConfigMap | Kind::Secret | Kind::ServiceAccount)
+        || kind.info().plural == CLAIMS
+        || is_volume(kind)
 }
 
 /// Returns whether the kind is PersistentVolume.
@@ -188,9 +190,12 @@ pub fn claim_of(volume: &Object) -> Option<ResourceRef> {
     Some(ResourceRef::object(kind, text("spec.claimRef.namespace")?, text("spec.claimRef.name")?))
 }
 
-/// Returns whether the pod references this ConfigMap, Secret or PersistentVolumeClaim.
+/// Returns whether the pod references this ConfigMap, Secret, ServiceAccount or PersistentVolumeClaim.
 #[must_use]
 pub fn pod_references(pod: &Pod, resource: &ResourceRef) -> bool {
+    if resource.kind == Kind::ServiceAccount {
+        return pod.spec.service_account_name == resource.name;
+    }
     if resource.kind.info().plural == CLAIMS {
         return pod.spec.volumes.iter().any(|volume| {
             let source = &volume.volume_source;

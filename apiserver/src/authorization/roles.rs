@@ -221,8 +221,9 @@ pub const ROLES: [Role; 7] = [
             // The kubelet enforces NetworkPolicies, which select pods and namespaces by their labels.
             rule(READ, NETWORKING, NETWORK_POLICIES),
             rule(READ, "", &["namespaces"]),
-            // `handlers::read` restricts this to objects referenced by pods bound to the node.
-            rule(&[Verb::Get], "", &["configmaps", "secrets", "persistentvolumeclaims", "persistentvolumes"]),
+            // `handlers::read` restricts these to objects referenced by pods bound to the node.
+            rule(&[Verb::Get], "", &["configmaps", "secrets", "serviceaccounts"]),
+            rule(&[Verb::Get], "", CLAIMS),
             // `registry::tokens` restricts this to tokens bound to the node's pods.
             rule(CREATE, "", &["serviceaccounts/token"]),
             // `admission::node` restricts the following rules to the kubelet's own Node, its Lease and the pods bound

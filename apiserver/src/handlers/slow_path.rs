@@ -70,6 +70,8 @@ impl Handlers {
         let options = &WriteOptions { request_id: Some(id), uid: Some(Uuid::new_v4()), ..options.clone() };
         let mut admission = self.admission(resources, Operation::Create, options)?;
         default_namespace(&mut new.object, &resources.stored.namespace)?;
+        self.registry.check_namespace(&new.object).await?;
+        self.registry.apply_account(&mut new.object).await?;
         if let Some(object) = admission.mutate(Some(new.object.clone()), None).await? {
             new.object = object;
         }

@@ -1,31 +1,51 @@
-//! Checks the service account of a new pod (Kubernetes: the ServiceAccount admission plugin).
+//! Applies the service account of a new pod (Kubernetes: the ServiceAccount admission plugin).
 
 use std::time::Duration;
 
-use squall_api::core::v1::Pod;
-use squall_api::{Error, Kind, Object};
+use squall_api::core::v1::{Pod, ServiceAccount};
+use squall_api::{Error, Kind, Object, token_volume};
 use squall_server::identity::Caller;
 
-use super::{Freshness, Registry};
+use super::{Freshness, Registry, decode_stored};
 use crate::keys;
+use crate::store::Entry;
 
 /// The number of lookups of a missing account, and the delay between them (Kubernetes: 10 times, 100 ms).
 const LOOKUP_ATTEMPTS: usize = 10;
 const LOOKUP_DELAY: Duration = Duration::from_millis(100);
 const DEFAULT_ACCOUNT: &str = "default";
+/// The annotation of a mirror pod, which must stay as its kubelet has defined it.
+const MIRROR_ANNOTATION: &str = "kubernetes.io/config.mirror";
 
 impl Registry {
     /// Applies the cluster's classes and LimitRanges to a new object, and rejects the object if they forbid it. Also
     /// rejects a pod whose service account does not exist.
     pub(super) async fn admit(&self, object: &mut Object, caller: &Caller) -> Result<(), Error> {
         self.apply_classes(object, caller).await?;
-        match object {
-            Object::Pod(pod) if !self.is_bare => self.check_account(pod).await,
-            _ => Ok(()),
-        }
+        self.apply_account(object).await
     }
 
-    async fn check_account(&self, pod: &Pod) -> Result<(), Error> {
+    /// Gives a new pod the token volume and the image pull secrets of its service account. A second call only mounts
+    /// the volume in containers that a webhook has added since the first.
+    pub(crate) async fn apply_account(&self, object: &mut Object) -> Result<(), Error> {
+        let Object::Pod(pod) = object else { return Ok(()) };
+        if self.is_bare || pod.metadata.annotations.contains_key(MIRROR_ANNOTATION) {
+            return Ok(());
+        }
+        let stored = decode_stored(Kind::ServiceAccount, &self.find_account(pod).await?)?;
+        let account = ServiceAccount::try_from(stored).map_err(|_| Error::internal("expected a service account"))?;
+        let spec = &mut pod.spec;
+        spec.service_account_name = account.metadata.name;
+        if spec.automount_service_account_token.or(account.automount_service_account_token) != Some(false) {
+            token_volume::add(spec, |below| fastrand::usize(..below));
+        }
+        if spec.image_pull_secrets.is_empty() {
+            spec.image_pull_secrets = account.image_pull_secrets;
+        }
+        Ok(())
+    }
+
+    async fn find_account(&self, pod: &Pod) -> Result<Entry, Error> {
         let namespace = &pod.metadata.namespace;
         let name = pod.spec.service_account_name.as_str();
         let name = match (name, pod.spec.service_account.as_str()) {
@@ -34,12 +54,12 @@ impl Registry {
             (name, _) => name,
         };
         let key = keys::object(Kind::ServiceAccount, namespace, name);
-        if self.member().view().state().get(&key).is_some() {
-            return Ok(());
+        if let Some(entry) = self.member().view().state().get(&key) {
+            return Ok(entry.clone());
         }
         for attempt in 0..LOOKUP_ATTEMPTS {
-            if self.state(Freshness::MostRecent).await?.get(&key).is_some() {
-                return Ok(());
+            if let Some(entry) = self.state(Freshness::MostRecent).await?.get(&key) {
+                return Ok(entry.clone());
             }
             if name == DEFAULT_ACCOUNT && attempt == 0 {
                 Box::pin(self.populate_namespace(namespace)).await?;

@@ -252,7 +252,7 @@ impl Registry {
     }
 
     /// Checks that the object's namespace exists and is not being deleted.
-    async fn check_namespace(&self, object: &Object) -> Result<(), Error> {
+    pub(crate) async fn check_namespace(&self, object: &Object) -> Result<(), Error> {
         let kind = object.kind();
         let meta = object.meta();
         if !kind.info().is_namespaced() {

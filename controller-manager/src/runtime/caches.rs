@@ -237,6 +237,10 @@ fn strip_to_metadata<K: Meta + Default>(mut full: K) -> K {
 fn strip_pod(mut pod: Pod) -> Pod {
     let spec = &mut pod.spec;
     let status = &mut pod.status;
+    // The executor writes the volumes back unless there are none, so they must be complete or absent.
+    if spec.volumes.len() == 1 {
+        squall_api::token_volume::collapse(spec);
+    }
     for container in spec.containers.iter_mut().chain(&mut spec.init_containers) {
         let Container { name, image, mut ports, resources, restart_policy, .. } = std::mem::take(container);
         ports.shrink_to_fit();

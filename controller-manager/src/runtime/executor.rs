@@ -244,7 +244,7 @@ impl Executor {
         let changed = ["resourceVersion", "labels", "ownerReferences", "finalizers"]
             .map(|field| (field.to_owned(), full["metadata"][field].clone()));
         let mut patch = json!({"metadata": Map::from_iter(changed)});
-        if is_pod {
+        if is_pod && full["spec"]["volumes"].is_array() {
             // Include the volumes, because the StatefulSet controller tries to correct them. As in Kubernetes, the
             // apiserver rejects such a change.
             patch["spec"] = json!({"volumes": full["spec"]["volumes"]});

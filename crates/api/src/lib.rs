@@ -76,6 +76,7 @@ pub mod spelling;
 pub mod structural;
 pub mod table;
 pub mod timing;
+pub mod token_volume;
 pub mod warnings;
 mod yaml;
 

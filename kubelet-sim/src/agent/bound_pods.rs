@@ -11,6 +11,7 @@ use squall_client::{Cache, Change, Client, Error, Selection};
 use tokio::sync::{Notify, mpsc};
 
 use super::{hints, routes};
+use crate::volumes::sources::without_token_volume;
 
 /// Maximum number of changes queued for a node. On overflow, the node resyncs its pods from the cache.
 const QUEUE_CAPACITY: usize = 4_096;
@@ -30,7 +31,7 @@ impl BoundPods {
     /// Creates an empty cache.
     pub fn new() -> Self {
         Self {
-            pods: Cache::grouped(|pod| &pod.spec.node_name),
+            pods: Cache::grouped(|pod: &Pod| &pod.spec.node_name).transformed(without_token_volume),
             services: Cache::new(),
             changed: Notify::new(),
             with_host_ports: Mutex::default(),

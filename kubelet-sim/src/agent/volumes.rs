@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use squall_api::attachment::attached_name;
-use squall_api::core::v1::{ConfigMap, Container, Pod, Secret};
+use squall_api::core::v1::{ConfigMap, Container, Pod, Secret, ServiceAccount};
 use squall_api::kinds::SchemaDefinedObject;
 use squall_api::{Kind, Object, Resource};
 use squall_client::{Api, Client, Error, ResourceRef};
@@ -139,7 +139,7 @@ impl Volumes {
     /// runs without a token.
     pub async fn set_up_service_account(&self, client: &Client, pod: &Pod) {
         let dir = self.paths.path(&service_account_dir(&pod.metadata.uid));
-        if pod.spec.automount_service_account_token == Some(false) || dir.exists() {
+        if dir.exists() || !wants_token(client, pod).await {
             return;
         }
         let spec = TokenSpec { audience: String::new(), seconds: DEFAULT_TOKEN_SECONDS };
@@ -201,6 +201,22 @@ impl Volumes {
             objects.claims.insert(name, claim);
         }
         objects
+    }
+}
+
+/// Returns whether a pod gets the token of its service account. A pod with the standard token volume says so itself:
+/// see [`crate::volumes::sources::without_token_volume`]. Without that volume, either the account has opted out, or an
+/// earlier release has created the pod.
+async fn wants_token(client: &Client, pod: &Pod) -> bool {
+    if let Some(wanted) = pod.spec.automount_service_account_token {
+        return wanted;
+    }
+    match get::<ServiceAccount>(client, &pod.metadata.namespace, &pod.spec.service_account_name).await {
+        Ok(account) => account.is_none_or(|account| account.automount_service_account_token != Some(false)),
+        Err(problem) => {
+            tracing::warn!(pod = pod.metadata.name, problem, "could not read the service account of a pod");
+            false
+        }
     }
 }
 

@@ -26,7 +26,7 @@ use crate::lifecycle::{
     Action, Addresses, ContainerView, PodEvent, PodResize, ProbeKind, ProbeReport, ReadinessRule, Role, Views,
     all_containers, decide, with_ephemeral, with_reported_resources,
 };
-use crate::volumes::sources::needs_refresh;
+use crate::volumes::sources::{needs_refresh, without_token_volume};
 
 /// Maximum number of messages queued for a worker.
 const QUEUE_CAPACITY: usize = 256;
@@ -398,12 +398,12 @@ impl Worker {
         let api: Api<Pod> = Api::new(self.context.client.clone(), &pod.metadata.namespace);
         match api.update_status(pod).await {
             Ok(pod) => {
-                self.set_pod(Arc::new(pod));
+                self.set_pod(Arc::new(without_token_volume(pod)));
                 true
             }
             Err(error) if error.is(Reason::Conflict) => match api.get(&self.pod.metadata.name).await {
                 Ok(pod) if pod.metadata.uid == self.pod.metadata.uid => {
-                    self.set_pod(Arc::new(pod));
+                    self.set_pod(Arc::new(without_token_volume(pod)));
                     false
                 }
                 _ => false,

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use squall_api::core::v1::{ConfigMap, Container, ImageVolumeSource, Pod, Secret, Volume, VolumeMount};
+use squall_api::token_volume;
 
 /// The default lifetime of a projected token, in seconds.
 pub const DEFAULT_TOKEN_SECONDS: i64 = 3_600;
@@ -54,6 +55,13 @@ pub struct Claim {
     pub attached_as: Option<String>,
     /// Whether the claim is being deleted.
     pub is_deleted: bool,
+}
+
+/// Removes the standard token volume from a pod that the apiserver has sent. The kubelet writes those files only when a
+/// container can read them, which saves several requests for each simulated pod.
+pub fn without_token_volume(mut pod: Pod) -> Pod {
+    token_volume::collapse(&mut pod.spec);
+    pod
 }
 
 /// Returns the volumes that at least one container mounts. As in Kubernetes, other volumes are not set up.

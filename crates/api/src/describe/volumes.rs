@@ -53,16 +53,15 @@ fn describe_source(layout: &mut Layout, volume: &Volume) {
 }
 
 fn describe_projected(layout: &mut Layout, projected: &ProjectedVolumeSource) {
-    let optional = |optional: Option<bool>| optional.map_or_else(|| "<nil>".to_owned(), |value| value.to_string());
     for source in &projected.sources {
         if let Some(secret) = &source.secret {
             layout.field("    SecretName", &secret.local_object_reference.name);
-            layout.field("    SecretOptionalName", optional(secret.optional));
+            layout.field("    Optional", secret.optional == Some(true));
         } else if source.downward_api.is_some() {
             layout.field("    DownwardAPI", true);
         } else if let Some(map) = &source.config_map {
             layout.field("    ConfigMapName", &map.local_object_reference.name);
-            layout.field("    ConfigMapOptional", optional(map.optional));
+            layout.field("    Optional", map.optional == Some(true));
         } else if let Some(token) = &source.service_account_token {
             layout.field("    TokenExpirationSeconds", token.expiration_seconds.unwrap_or_default());
         }

@@ -83,7 +83,7 @@ fn configuration(pod: &Pod) -> String {
 
 /// Returns whether a volume holds the service account token. Admission adds it with a random name.
 fn is_token(volume: &str) -> bool {
-    volume.starts_with("kube-api-access-")
+    volume.starts_with(squall_api::token_volume::NAME_PREFIX)
 }
 
 #[cfg(test)]
