@@ -22,10 +22,12 @@ use tonic::transport::server::Connected;
 use tower::Layer;
 
 use crate::admission::Range;
+use crate::aggregation::monitor_availability;
 use crate::conversion;
 use crate::front::connections::{self, ServeContext};
 use crate::front::fairness::Fairness;
 use crate::front::panics::CatchPanicLayer;
+use crate::front_proxy::FrontProxy;
 use crate::grpc::{AccessService, AdminService, ObjectsService, masters_only, members_only};
 use crate::heavy::HeavyThread;
 use crate::journal::Journal;
@@ -164,12 +166,15 @@ where
     let journal = (setup.journal_bytes > 0).then(start_journal).transpose().context("starting the journal")?;
     tracing::info!(name = setup.name, "serving");
     let ServerSetup { service_range, clock, ca, tokens, .. } = setup;
+    // A simulation runs no extension apiserver, and its objects must not depend on a key that is not seeded.
+    let front_proxy = tokens.as_ref().filter(|_| !is_simulated()).map(FrontProxy::derive).transpose();
     let registry = Registry::new(member.clone(), network, service_range, clock, ca)
         .with_journal(journal)
         .with_converter(conversion::converter)
         .read_only(setup.read_only)
         .bare(setup.bare)
         .with_heavy_thread(setup.heavy)
+        .with_front_proxy(front_proxy.context("creating the client certificate for extension apiservers")?)
         .with_tokens(tokens);
     let routes = Routes::from(rest::router(registry.clone()))
         .add_service(InterceptedService::new(RaftService::server(member.clone()), members_only))
@@ -195,6 +200,7 @@ where
         () = &mut server => return Ok(()),
         reason = member.stopped() => bail!("raft stopped: {reason}"),
         never = registry.run_background_tasks() => match never {},
+        never = monitor_availability(&registry) => match never {},
         () = stopping.cancelled() => {}
     }
     // Keep serving requests until leadership is handed over, then stop. Do not wait for open watches, which never end

@@ -25,7 +25,7 @@ const VAGUE_FILE_NAMES: [&str; 6] = ["util", "utils", "common", "helpers", "misc
 const EXCLUSIVE_DEPENDENCIES: [(&str, &[&str]); 4] = [
     ("openraft", &["apiserver"]),
     ("prost-build", &["proto"]),
-    ("rcgen", &["cluster"]),
+    ("rcgen", &["apiserver", "cluster"]),
     ("libc", &["entropy", "sandbox"]),
 ];
 

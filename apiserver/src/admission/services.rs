@@ -61,6 +61,12 @@ impl Range {
     }
 }
 
+impl std::fmt::Display for Range {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}/{}", self.address(0), Ipv4Addr::BITS.saturating_sub(self.bits))
+    }
+}
+
 /// A service's reservation of a cluster IP or a node port. It is represented by a store key that only one service can
 /// own.
 #[derive(Debug, Clone, PartialEq, Eq)]

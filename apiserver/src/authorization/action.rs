@@ -1,6 +1,8 @@
 //! A requested action, and the `Forbidden` error that denies it.
 
+use http::Method;
 use squall_api::Error;
+use squall_api::field_selector::FieldSelector;
 
 /// Kubernetes' request verbs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,6 +38,18 @@ impl Verb {
         Self::DeleteCollection,
     ];
 
+    /// Returns the verb of a forwarded request for one object.
+    #[must_use]
+    pub fn of_method(method: &Method) -> Self {
+        match *method {
+            Method::POST => Self::Create,
+            Method::PUT => Self::Update,
+            Method::PATCH => Self::Patch,
+            Method::DELETE => Self::Delete,
+            _ => Self::Get,
+        }
+    }
+
     /// Returns the verb's name in the Kubernetes API, such as "deletecollection".
     #[must_use]
     pub const fn as_str(self) -> &'static str {
@@ -50,6 +64,14 @@ impl Verb {
             Self::DeleteCollection => "deletecollection",
         }
     }
+}
+
+/// Returns the name to which a field selector limits a list or a watch. A rule with `resourceNames` can allow such a
+/// request.
+#[must_use]
+pub fn selected_name(verb: Verb, fields: &str) -> Option<String> {
+    let selector = FieldSelector::parse(fields).ok().filter(|_| matches!(verb, Verb::List | Verb::Watch))?;
+    selector.equalities().find(|(field, _)| *field == "metadata.name").map(|(_, name)| name.to_owned())
 }
 
 /// The object or path that an action applies to.

@@ -17,7 +17,7 @@ mod roles;
 
 use squall_server::identity::{Caller, NODES};
 
-pub use action::{Action, Target, Verb};
+pub use action::{Action, Target, Verb, selected_name};
 pub use escalation::confirm_no_escalation;
 pub use grants::{Grants, SERVICE_ACCOUNT_PREFIX, service_account_groups};
 pub use impersonation::{effective_caller, impersonate};

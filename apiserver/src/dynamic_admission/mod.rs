@@ -65,6 +65,8 @@ pub struct Admission<'a> {
     /// The versions of the object: the requested version, the storage version, then all other served versions.
     versions: Vec<ServedKind>,
     namespace: Option<Object>,
+    /// The parameters of a connection, which take the place of the new object. Null for a write.
+    parameters: Json,
     /// Warnings for the client.
     pub warnings: Vec<String>,
 }
@@ -104,7 +106,15 @@ impl<'a> Admission<'a> {
         let key = keys::object(Kind::Namespace, "", &stored.namespace);
         let state = registry.member().view().state();
         let namespace = state.get(&key).map(|entry| decode_stored(Kind::Namespace, entry)).transpose()?;
-        Ok(Self { registry, request, stored: stored.served(), versions, namespace, warnings: Vec::new() })
+        Ok(Self {
+            registry,
+            request,
+            stored: stored.served(),
+            versions,
+            namespace,
+            parameters: Json::Null,
+            warnings: Vec::new(),
+        })
     }
 
     /// Runs the mutating policies and then the mutating webhooks, in order. Returns the mutated object, or `None` for a
@@ -153,6 +163,15 @@ impl<'a> Admission<'a> {
         Ok(())
     }
 
+    /// Runs the webhooks and the validating policies on the parameters of a connection.
+    pub async fn connect(mut self, parameters: Json) -> Result<(), Error> {
+        self.parameters = parameters;
+        self.parameters["apiVersion"] = "v1".into();
+        self.parameters["kind"] = self.request.connect_kind().into();
+        self.mutate(None, None).await?;
+        self.validate(ObjectPair { new: None, old: None }).await
+    }
+
     fn record_outcome(&mut self, outcome: WebhookOutcome) -> Option<Object> {
         self.warnings.extend(outcome.warnings);
         outcome.changed
@@ -192,7 +211,7 @@ impl<'a> Admission<'a> {
 
     /// Converts both objects to the `served` version, as JSON.
     async fn to_json(&self, pair: ObjectPair<'_>, served: &ServedKind) -> Result<JsonPair, Error> {
-        let mut objects = JsonPair::default();
+        let mut objects = JsonPair { new: self.parameters.clone(), old: Json::Null };
         if let Some(new) = pair.new {
             objects.new = convert_one(self.registry, new.clone(), served).await?.to_json();
         }
@@ -254,7 +273,7 @@ impl<'a> Admission<'a> {
         }
         let changed = match response.patch {
             None => None,
-            Some(_) if object.is_null() => {
+            Some(_) if pair.new.is_none() => {
                 return Err(Error::internal(format!(
                     "admission webhook {:?} attempted to modify the object, which is not supported for this operation",
                     hook.name

@@ -107,7 +107,7 @@ impl Admission<'_> {
             for violation in violations {
                 let has_action = |action: &str| binding.actions.iter().any(|one| one == action);
                 if has_action("Deny") {
-                    let object = pair.new.or(pair.old).map_or("", |object| &object.meta().name);
+                    let object = pair.new.or(pair.old).map_or(self.request.name(), |object| &object.meta().name);
                     return Err(violation.error(self.stored.kind, object, &binding.policy_name, name));
                 }
                 if has_action("Warn") {

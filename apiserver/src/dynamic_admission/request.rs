@@ -3,14 +3,15 @@
 use serde_json::{Value, json};
 use squall_api::{KindInfo, Object};
 
-use crate::request::{ResourceRef, ServedKind, WriteOptions};
+use crate::request::{ResourceRef, ServedKind, StreamKind, Subresource, WriteOptions};
 
-/// The type of a write.
+/// The type of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Operation {
     Create,
     Update,
     Delete,
+    Connect,
 }
 
 impl Operation {
@@ -20,23 +21,25 @@ impl Operation {
             Self::Create => "CREATE",
             Self::Update => "UPDATE",
             Self::Delete => "DELETE",
+            Self::Connect => "CONNECT",
         }
     }
 
     /// Returns the kind of the operation's options object.
-    const fn options(self) -> &'static str {
+    const fn options(self) -> Option<&'static str> {
         match self {
-            Self::Create => "CreateOptions",
-            Self::Update => "UpdateOptions",
-            Self::Delete => "DeleteOptions",
+            Self::Create => Some("CreateOptions"),
+            Self::Update => Some("UpdateOptions"),
+            Self::Delete => Some("DeleteOptions"),
+            Self::Connect => None,
         }
     }
 }
 
-/// A write request under admission.
+/// A request under admission.
 #[derive(Debug, Clone, Copy)]
 pub struct Request<'a> {
-    /// Whether the object is created, updated or deleted.
+    /// Whether the object is created, updated, deleted or connected to.
     pub operation: Operation,
     /// The target of the request, in the API version that the client used.
     pub resource: &'a ResourceRef,
@@ -73,6 +76,10 @@ impl Request<'_> {
                 fields[field] = value.into();
             }
         }
+        if self.operation == Operation::Connect {
+            fields["kind"]["kind"] = self.connect_kind().into();
+            fields["requestKind"] = fields["kind"].clone();
+        }
         if !self.resource.namespace.is_empty() {
             fields["namespace"] = self.resource.namespace.as_str().into();
         }
@@ -82,8 +89,20 @@ impl Request<'_> {
         fields
     }
 
+    /// Returns the kind of the object that holds the parameters of a connection, such as `PodExecOptions`.
+    pub fn connect_kind(&self) -> String {
+        let action = match self.resource.subresource {
+            Subresource::Streams(StreamKind::Exec) => "Exec",
+            Subresource::Streams(StreamKind::Attach) => "Attach",
+            Subresource::Streams(StreamKind::PortForward) => "PortForward",
+            _ => "Proxy",
+        };
+        format!("{}{action}Options", self.resource.kind.info().kind)
+    }
+
     fn options(&self) -> Value {
-        let mut options = json!({"kind": self.operation.options(), "apiVersion": "meta.k8s.io/v1"});
+        let Some(kind) = self.operation.options() else { return Value::Null };
+        let mut options = json!({"kind": kind, "apiVersion": "meta.k8s.io/v1"});
         if !self.options.field_manager.is_empty() && self.operation != Operation::Delete {
             options["fieldManager"] = self.options.field_manager.as_str().into();
         }

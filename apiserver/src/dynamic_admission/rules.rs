@@ -70,7 +70,8 @@ impl Matcher {
     }
 
     /// Returns whether both selectors match. The namespace selector must match the namespace's labels. The object
-    /// selector must match the labels of the new or the old object.
+    /// selector must match the labels of the new or the old object. A connection has neither, so only an empty object
+    /// selector matches it.
     pub fn selects(&self, namespace: Option<&ObjectMeta>, new: Option<&ObjectMeta>, old: Option<&ObjectMeta>) -> bool {
         let matches_labels = |selector: &Option<LabelSelector>, meta: &ObjectMeta| {
             let selector = selector
@@ -78,8 +79,9 @@ impl Matcher {
                 .map_or_else(|| Some(Selector::everything()), |selector| Selector::from_label_selector(Some(selector)));
             selector.is_some_and(|selector| selector.matches(&meta.labels))
         };
+        let selects_all = self.object_selector.as_ref().is_none_or(|selector| *selector == LabelSelector::default());
         namespace.is_none_or(|namespace| matches_labels(&self.namespace_selector, namespace))
-            && new.into_iter().chain(old).any(|meta| matches_labels(&self.object_selector, meta))
+            && (selects_all || new.into_iter().chain(old).any(|meta| matches_labels(&self.object_selector, meta)))
     }
 }
 

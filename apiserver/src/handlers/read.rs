@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use super::Handlers;
 use super::tapped::{DryRun, RequestPayload, Watch};
 use crate::admission;
-use crate::authorization::{Verb, is_pod_network_watch};
+use crate::authorization::{Verb, is_pod_network_watch, selected_name};
 use crate::conversion::storage_resource;
 use crate::keys;
 use crate::registry::{Freshness, ListOptions, Listing, Selection, VersionOptions, WatchStart, decode_stored};
@@ -62,6 +62,21 @@ impl ListQuery {
     /// lists with `resourceVersion=0` can be stale, and Kubernetes does not paginate those.
     fn at_revision(&self, revision: Revision) -> Self {
         Self { version: revision.to_string(), matching: "Exact".to_owned(), limit: 0, ..self.clone() }
+    }
+
+    /// Returns the object to authorize instead of `collection`, if the field selector names one. A Namespace is
+    /// excluded, because a RoleBinding inside it must not allow a request for the collection.
+    pub(super) fn selected_object(&self, verb: Verb, collection: &ResourceRef) -> Option<ResourceRef> {
+        let name = selected_name(verb, &self.fields)?;
+        (collection.name.is_empty() && collection.kind != Kind::Namespace)
+            .then(|| ResourceRef { name, ..collection.clone() })
+    }
+
+    /// Parses the selectors. `stored` is the resource in its storage version, if objects must be converted.
+    fn selection(&self, resource: &ResourceRef, stored: Option<&ResourceRef>) -> Result<Selection, Error> {
+        // Each version of a custom kind has its own selectable fields.
+        let selected = stored.filter(|_| !resource.kind.is_custom()).unwrap_or(resource);
+        Selection::parse(selected, &self.labels, &resource.kind.stored_fields(&self.fields))
     }
 
     fn versions(&self) -> VersionOptions<'_> {
@@ -160,8 +175,7 @@ impl Handlers {
         let options = ListOptions { versions: query.versions(), limit: query.limit, max_bytes, allow_journal_history };
         let list = |resource: ResourceRef| async move {
             let stored = storage_resource(&self.registry, &resource)?;
-            let fields = resource.kind.stored_fields(&query.fields);
-            let selection = Selection::parse(stored.as_ref().unwrap_or(&resource), &query.labels, &fields)?;
+            let selection = query.selection(&resource, stored.as_ref())?;
             match stored {
                 Some(stored) => Box::pin(self.list_converted(&resource, &stored, &selection, &options)).await,
                 None => self.registry.list(&selection, &options).await,
@@ -206,8 +220,7 @@ impl Handlers {
             admission::restrict_node_list(&self.caller, resource, &query.list.fields)?;
         }
         let stored = storage_resource(&self.registry, resource)?;
-        let fields = resource.kind.stored_fields(&query.list.fields);
-        let selection = Selection::parse(stored.as_ref().unwrap_or(resource), &query.list.labels, &fields)?;
+        let selection = query.list.selection(resource, stored.as_ref())?;
         let start = match (WatchStart::from_options(&query.list.versions())?, stale_revision) {
             (WatchStart::Initial(_), Some(revision)) => WatchStart::Initial(Freshness::Exact(revision)),
             (start, _) => start,

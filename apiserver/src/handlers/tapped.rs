@@ -94,12 +94,17 @@ impl Handlers {
         payload: RequestPayload<'_>,
         dry_run: DryRun,
     ) -> Result<TapGuard, Error> {
+        let selected = match &payload {
+            RequestPayload::Query(query) => query.selected_object(verb, resource),
+            _ => None,
+        };
+        let target = selected.as_ref().unwrap_or(resource);
         if !self.is_tapped() {
-            return self.authorize(verb, resource).map(|()| TapGuard(None));
+            return self.authorize(verb, target).map(|()| TapGuard(None));
         }
         // Boxed so that this future does not enlarge the future of every request.
         Box::pin(async {
-            self.authorize_tapped(verb, resource).await?;
+            self.authorize_tapped(verb, target).await?;
             let mut call = Call { dry_run: dry_run.0, ..self.call(verb, resource) };
             payload.describe(resource, &mut call);
             let stale_revision = match taps::request_ruling(step(&call, Stage::Asked)).await {

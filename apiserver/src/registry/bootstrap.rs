@@ -18,20 +18,25 @@ use squall_api::{Error, Kind, Object};
 use squall_server::identity::Caller;
 use tokio::sync::watch;
 
+use super::api_services::built_in_api_services;
 use super::classes::STORAGE;
 use super::default_classes::{default_priority_classes, default_storage_class};
 use super::default_roles::{CLUSTER_ADMIN_BINDING, cluster_admin_binding, default_roles};
+use super::delegation::{authentication_map, delegation_roles};
 use super::schema_defined::list_schema_defined;
 use super::{Freshness, Registry};
+use crate::admission::DeleteOptions;
 use crate::keys;
-use crate::request::{ResourceRef, WriteOptions};
+use crate::request::{ResourceRef, Subresource, WriteOptions};
 use crate::store::Revision;
 
 const NAMESPACES: [&str; 4] = ["default", "kube-system", "kube-node-lease", "kube-public"];
 
-/// The default roles and priority classes. They are built once, because an active cluster checks for them every second.
-static DEFAULTS: LazyLock<Vec<Object>> =
-    LazyLock::new(|| default_roles().into_iter().chain(default_priority_classes()).collect());
+/// The default roles, priority classes and APIServices. They are built once, because an active cluster checks for them
+/// every second.
+static DEFAULTS: LazyLock<Vec<Object>> = LazyLock::new(|| {
+    [default_roles(), delegation_roles().into(), default_priority_classes(), built_in_api_services()].concat()
+});
 
 impl Registry {
     /// Returns whether all initial objects have been created. Stays true if one is deleted later.
@@ -71,7 +76,14 @@ impl Registry {
             }
         }
         defaults.extend(storage);
-        tokio::try_join!(self.populate_namespaces(), self.ensure_kubernetes_service(), self.create_absent(defaults))?;
+        let authentication = authentication_map(self.inner.ca.as_deref(), self.front_proxy());
+        tokio::try_join!(
+            self.populate_namespaces(),
+            self.ensure_kubernetes_service(),
+            self.ensure_service_cidr(),
+            self.ensure(authentication.into()),
+            self.create_absent(defaults)
+        )?;
         self.inner.has_storage.store(true, Ordering::Relaxed);
         self.create_if_absent(cluster_admin_binding().into()).await
     }
@@ -91,7 +103,7 @@ impl Registry {
     }
 
     /// Concurrently creates the objects that do not exist yet.
-    async fn create_absent(&self, objects: impl IntoIterator<Item = Object>) -> Result<(), Error> {
+    pub(super) async fn create_absent(&self, objects: impl IntoIterator<Item = Object>) -> Result<(), Error> {
         try_join_all(objects.into_iter().map(|object| self.create_if_absent(object))).await.map(drop)
     }
 
@@ -111,7 +123,7 @@ impl Registry {
 
     /// Creates an object if it is missing. The leader also reverts changes to its content.
     async fn ensure(&self, desired: Object) -> Result<(), Error> {
-        let resource = ResourceRef::object(desired.kind(), &desired.meta().namespace, &desired.meta().name);
+        let resource = resource_of(&desired);
         self.create_if_absent(desired.clone()).await?;
         if !self.is_leader() {
             return Ok(());
@@ -119,11 +131,20 @@ impl Registry {
         let stored = Object::from_any(&self.get(&resource, "0").await?)?;
         let Some(object) = with_content(stored, desired) else { return Ok(()) };
         let decoded = Decoded { object, warnings: Vec::new() };
-        match self.update(&resource, decoded, &server_options()).await {
-            // A concurrent write won; the next round tries again.
-            Err(error) if error.is(Reason::Conflict) || error.is(Reason::NotFound) => Ok(()),
-            other => other.map(drop),
-        }
+        ignore_race(self.update(&resource, decoded, &server_options()).await)
+    }
+
+    /// Writes the status of an object that the apiserver maintains, unless the object has changed since it was read.
+    pub(crate) async fn update_own_status(&self, object: Object) -> Result<(), Error> {
+        let resource = resource_of(&object).with_subresource(Subresource::Status);
+        ignore_race(Box::pin(self.update(&resource, Decoded { object, warnings: Vec::new() }, &server_options())).await)
+    }
+
+    /// Deletes an object that the apiserver maintains, unless the object has changed since it was read.
+    pub(super) async fn delete_own(&self, object: &Object) -> Result<(), Error> {
+        let version = &object.meta().resource_version;
+        let resource = resource_of(object);
+        ignore_race(Box::pin(self.delete(&resource, &DeleteOptions::default(), version, &server_options())).await)
     }
 
     /// Creates the default service account and the CA ConfigMap in every namespace.
@@ -163,8 +184,7 @@ impl Registry {
 
     /// Returns whether this member's state has an object with the kind and name of `object`.
     fn exists(&self, object: &Object) -> Result<bool, Error> {
-        let resource = ResourceRef::object(object.kind(), &object.meta().namespace, &object.meta().name);
-        Ok(self.member().view().state().get(&resource.key()?).is_some())
+        Ok(self.member().view().state().get(&resource_of(object).key()?).is_some())
     }
 
     async fn create_if_absent(&self, object: Object) -> Result<(), Error> {
@@ -178,6 +198,18 @@ impl Registry {
             Err(error) if error.is(Reason::Invalid) && resource.kind == Kind::Service => Ok(()),
             other => other.map(drop),
         }
+    }
+}
+
+fn resource_of(object: &Object) -> ResourceRef {
+    ResourceRef::object(object.kind(), &object.meta().namespace, &object.meta().name)
+}
+
+/// Ignores that a concurrent write won. The next round tries again.
+fn ignore_race<T>(result: Result<T, Error>) -> Result<(), Error> {
+    match result {
+        Err(error) if error.is(Reason::Conflict) || error.is(Reason::NotFound) => Ok(()),
+        other => other.map(drop),
     }
 }
 

@@ -9,7 +9,7 @@ use squall_api::{Object, metrics};
 const GROUP: &str = "rbac.authorization.k8s.io";
 /// The name of the ClusterRoleBinding for administrators.
 pub(super) const CLUSTER_ADMIN_BINDING: &str = "cluster-admin";
-const READ: &[&str] = &["get", "list", "watch"];
+pub(super) const READ: &[&str] = &["get", "list", "watch"];
 const WRITE: &[&str] = &["create", "delete", "deletecollection", "patch", "update"];
 const READ_WRITE: &[&str] = &["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"];
 
@@ -43,11 +43,11 @@ pub(super) fn default_roles() -> Vec<Object> {
     roles.into_iter().map(Object::from).collect()
 }
 
-fn strings(values: &[&str]) -> Vec<String> {
+pub(super) fn strings(values: &[&str]) -> Vec<String> {
     values.iter().map(|value| (*value).to_owned()).collect()
 }
 
-fn rule(verbs: &[&str], groups: &[&str], resources: &[&str]) -> PolicyRule {
+pub(super) fn rule(verbs: &[&str], groups: &[&str], resources: &[&str]) -> PolicyRule {
     PolicyRule {
         verbs: strings(verbs),
         api_groups: strings(groups),
@@ -61,7 +61,7 @@ fn aggregation_label(part: &str) -> BTreeMap<String, String> {
 }
 
 /// Returns a role without rules, optionally labelled to aggregate into another role.
-fn empty_role(name: &str, aggregate_to: Option<&str>) -> ClusterRole {
+pub(super) fn empty_role(name: &str, aggregate_to: Option<&str>) -> ClusterRole {
     let mut metadata = ObjectMeta { name: name.to_owned(), ..ObjectMeta::default() };
     metadata.labels = aggregate_to.map(aggregation_label).unwrap_or_default();
     metadata.labels.insert("kubernetes.io/bootstrapping".to_owned(), "rbac-defaults".to_owned());
@@ -181,20 +181,21 @@ fn view_rules() -> Vec<PolicyRule> {
 
 /// Returns the binding of `system:masters` to cluster-admin.
 pub(super) fn cluster_admin_binding() -> ClusterRoleBinding {
-    let ClusterRole { metadata, .. } = empty_role(CLUSTER_ADMIN_BINDING, None);
+    group_binding(CLUSTER_ADMIN_BINDING, "system:masters")
+}
+
+/// Returns a binding of a group to a ClusterRole. The binding has the name of the role.
+pub(super) fn group_binding(role: &str, group: &str) -> ClusterRoleBinding {
+    let ClusterRole { metadata, .. } = empty_role(role, None);
     ClusterRoleBinding {
         metadata,
         subjects: vec![Subject {
             kind: "Group".to_owned(),
             api_group: GROUP.to_owned(),
-            name: "system:masters".to_owned(),
+            name: group.to_owned(),
             ..Subject::default()
         }],
-        role_ref: RoleRef {
-            api_group: GROUP.to_owned(),
-            kind: "ClusterRole".to_owned(),
-            name: "cluster-admin".to_owned(),
-        },
+        role_ref: RoleRef { api_group: GROUP.to_owned(), kind: "ClusterRole".to_owned(), name: role.to_owned() },
     }
 }
 

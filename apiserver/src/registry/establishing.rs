@@ -6,9 +6,10 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use squall_api::apiextensions::v1::CustomResourceDefinition;
+use squall_api::apiregistration::v1::ApiService;
 use squall_api::decode::Decoded;
 use squall_api::error::Reason;
-use squall_api::kinds::has_condition;
+use squall_api::kinds::{OneKind, has_condition};
 use squall_api::{Error, Kind, Object};
 use squall_server::identity::Caller;
 
@@ -35,6 +36,7 @@ impl Registry {
     /// its predecessor's unfinished work.
     pub async fn run_definition_reconciler(&self) -> Infallible {
         let mut changes = self.member().view().watch_collection(&keys::collection(Kind::CustomResourceDefinition, ""));
+        let mut api_services = self.member().view().watch_collection(&keys::collection(ApiService::kind(), ""));
         let mut cache = Definitions::new();
         loop {
             // Mark the current CRDs as seen, so that any later change ends the wait below.
@@ -43,6 +45,7 @@ impl Registry {
             let is_done = !self.is_leader() || self.is_read_only() || self.reconcile_definitions(&mut cache).await;
             tokio::select! {
                 Ok(()) = changes.changed() => {}
+                Ok(()) = api_services.changed(), if !cache.is_empty() => {}
                 () = group_changed => {}
                 () = tokio::time::sleep(RETRY_INTERVAL), if !is_done => {}
             }
@@ -61,6 +64,10 @@ impl Registry {
                 tracing::warn!(name, %error, "failed to reconcile CRD; retrying");
                 false
             });
+        }
+        if let Err(error) = self.sync_custom_api_services().await {
+            tracing::warn!(%error, "failed to update the APIServices of CRDs; retrying");
+            return false;
         }
         is_done
     }

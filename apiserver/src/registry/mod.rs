@@ -12,6 +12,7 @@
 //!   detects a lost quorum.
 
 mod accounts;
+mod api_services;
 mod attempt;
 mod background;
 mod bootstrap;
@@ -22,6 +23,7 @@ mod dedup;
 mod default_classes;
 mod default_roles;
 mod definitions;
+mod delegation;
 mod delete;
 mod establishing;
 mod evict;
@@ -37,6 +39,7 @@ mod read;
 mod resize;
 mod schema_defined;
 mod service;
+mod service_cidr;
 mod stored;
 mod tokens;
 mod topology;
@@ -55,6 +58,7 @@ use tokio::runtime::Handle;
 use tokio::time::Instant;
 
 use crate::admission::Range;
+use crate::front_proxy::FrontProxy;
 use crate::heavy::HEAVY_BYTES;
 use crate::journal::Journal;
 use crate::keys;
@@ -63,6 +67,7 @@ use crate::raft::{Member, ProposeError};
 use crate::request::{ResourceRef, ServedKind};
 use crate::tokens::Tokens;
 
+pub use api_services::{CUSTOM_GROUP_PRIORITY, CUSTOM_VERSION_PRIORITY, api_service, api_services, built_in_priority};
 pub use contact::contact_lost_error;
 pub use definitions::definition_key;
 pub use freshness::{Freshness, VersionOptions, WatchStart};
@@ -89,6 +94,7 @@ pub struct Registry {
     heavy: Option<Handle>,
     /// The signing key for service account tokens, if configured.
     tokens: Option<Arc<Tokens>>,
+    front_proxy: Option<Arc<FrontProxy>>,
     journal: Option<Arc<Journal>>,
     converter: Option<Converter>,
     is_read_only: bool,
@@ -144,6 +150,7 @@ impl Registry {
             }),
             heavy: None,
             tokens: None,
+            front_proxy: None,
             journal: None,
             converter: None,
             is_read_only: false,
@@ -161,6 +168,18 @@ impl Registry {
     #[must_use]
     pub fn with_tokens(self, tokens: Option<Tokens>) -> Self {
         Self { tokens: tokens.map(Arc::new), ..self }
+    }
+
+    /// Sets the client certificate for extension apiservers.
+    #[must_use]
+    pub fn with_front_proxy(self, front_proxy: Option<FrontProxy>) -> Self {
+        Self { front_proxy: front_proxy.map(Arc::new), ..self }
+    }
+
+    /// Returns the client certificate for extension apiservers.
+    #[must_use]
+    pub fn front_proxy(&self) -> Option<&FrontProxy> {
+        self.front_proxy.as_deref()
     }
 
     /// Sets the journal (the on-disk record of all changes), from which compacted revisions are read.
@@ -187,6 +206,12 @@ impl Registry {
     #[must_use]
     pub fn bare(self, is_bare: bool) -> Self {
         Self { is_bare, ..self }
+    }
+
+    /// Returns whether the apiserver serves `metrics.k8s.io` itself, which kube-apiserver alone does not.
+    #[must_use]
+    pub fn serves_metrics(&self) -> bool {
+        !self.is_bare
     }
 
     /// Returns whether all writes are rejected.

@@ -34,7 +34,8 @@ pub enum TokenError {
 }
 
 impl Registry {
-    fn tokens(&self) -> Result<&Tokens, Error> {
+    /// Returns the signing key.
+    pub(crate) fn tokens(&self) -> Result<&Tokens, Error> {
         let no_key = || Error::unavailable("this apiserver has no key for tokens: start it with --service-account-key");
         self.tokens.as_deref().ok_or_else(no_key)
     }
@@ -63,13 +64,18 @@ impl Registry {
             Some(reference) => Some(resolve_bound_object(&state, &account, reference)?),
             None => None,
         };
+        let pod_node = match &bound {
+            Some(BoundObject::Pod(pod)) => node_of_pod(&state, namespace, &pod.name),
+            Some(BoundObject::Secret(_) | BoundObject::Node(_)) | None => None,
+        };
         if let Some(node) = node
-            && !matches!(&bound, Some(BoundObject::Pod(pod)) if is_pod_on_node(&state, namespace, &pod.name, node))
+            && pod_node.as_ref().is_none_or(|found| found.name != node)
         {
             let detail = format!("node {node:?} can only request tokens that are bound to a pod on it");
             return Err(Error::forbidden(Kind::ServiceAccount, name, &detail));
         }
-        let claims = Claims::new(&account, bound, spec.audiences.clone(), self.now(), seconds);
+        let mut claims = Claims::new(&account, bound, spec.audiences.clone(), self.now(), seconds);
+        claims.kubernetes.node = claims.kubernetes.node.or(pod_node);
         let token = self.tokens()?.sign(&claims).map_err(|error| Error::internal(format!("{error:#}")))?;
         let expires = Timestamp::from_second(claims.exp).unwrap_or(Timestamp::MAX);
         request.status = TokenRequestStatus { token, expiration_timestamp: Time::from_timestamp(expires) };
@@ -171,8 +177,12 @@ fn resolve_bound_object(
     })
 }
 
-fn is_pod_on_node(state: &State, namespace: &str, pod: &str, node: &str) -> bool {
-    matches!(read(state, Kind::Pod, namespace, pod), Some(Object::Pod(pod)) if pod.spec.node_name == node)
+/// Returns the node that a pod is bound to. The UID is empty if the node does not exist.
+fn node_of_pod(state: &State, namespace: &str, pod: &str) -> Option<Reference> {
+    let Object::Pod(pod) = read(state, Kind::Pod, namespace, pod)? else { return None };
+    let name = Some(pod.spec.node_name).filter(|name| !name.is_empty())?;
+    let uid = read(state, Kind::Node, "", &name).map(|node| node.meta().uid.clone()).unwrap_or_default();
+    Some(Reference { name, uid })
 }
 
 /// Returns whether a token's service account and bound object still exist.

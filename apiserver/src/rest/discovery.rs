@@ -1,238 +1,24 @@
 //! API discovery: the served groups, versions and resources. Discovery is served as the legacy lists, and in the
 //! aggregated form, which current clients try first.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
-
 use axum::extract::{Path, Request, State};
 use axum::response::Response;
+use futures_util::future::join_all;
 use http::header::{ACCEPT, CONTENT_TYPE};
 use http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use serde_json::{Value, json};
-use squall_api::kinds::{Definition, Subresource, Version, version_rank};
-use squall_api::{Error, Kind, KindInfo, metrics};
+use squall_api::Error;
+use squall_api::apiregistration::v1::ApiService;
 
 use super::RestState;
 use super::accept::{Encoding, ranges};
+use super::aggregated;
+use super::catalog::Catalog;
 use super::encode::ResponseWriter;
 use super::failure::Failure;
 use super::objects::RequestHead;
-
-/// Verbs that every kind supports.
-const VERBS: [&str; 8] = ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"];
-
-/// A resource that is served but never stored: a review, a binding or metrics.
-struct VirtualResource {
-    group: &'static str,
-    version: &'static str,
-    plural: &'static str,
-    kind: &'static str,
-    is_namespaced: bool,
-    verbs: &'static [&'static str],
-}
-
-const fn create_only(group: &'static str, plural: &'static str, kind: &'static str) -> VirtualResource {
-    VirtualResource { group, version: "v1", plural, kind, is_namespaced: false, verbs: &["create"] }
-}
-
-const fn metrics_resource(plural: &'static str, kind: &'static str) -> VirtualResource {
-    VirtualResource { version: metrics::VERSION, verbs: &["get", "list"], ..create_only(metrics::GROUP, plural, kind) }
-}
-
-impl VirtualResource {
-    /// Returns the singular name, which is empty for metrics, as with metrics-server.
-    fn singular(&self) -> String {
-        if self.group == metrics::GROUP { String::new() } else { self.kind.to_lowercase() }
-    }
-}
-
-const VIRTUAL_RESOURCES: [VirtualResource; 9] = [
-    VirtualResource { is_namespaced: true, ..create_only("", "bindings", "Binding") },
-    create_only("authentication.k8s.io", "selfsubjectreviews", "SelfSubjectReview"),
-    create_only("authentication.k8s.io", "tokenreviews", "TokenReview"),
-    VirtualResource {
-        is_namespaced: true,
-        ..create_only("authorization.k8s.io", "localsubjectaccessreviews", "LocalSubjectAccessReview")
-    },
-    create_only("authorization.k8s.io", "selfsubjectaccessreviews", "SelfSubjectAccessReview"),
-    create_only("authorization.k8s.io", "selfsubjectrulesreviews", "SelfSubjectRulesReview"),
-    create_only("authorization.k8s.io", "subjectaccessreviews", "SubjectAccessReview"),
-    metrics_resource("nodes", "NodeMetrics"),
-    VirtualResource { is_namespaced: true, ..metrics_resource("pods", "PodMetrics") },
-];
-
-/// A snapshot of the served kinds: the built-in kinds and the established CRDs.
-struct Catalog {
-    definitions: Vec<Arc<Definition>>,
-}
-
-/// A kind in the catalog, in one version.
-struct CatalogEntry {
-    info: &'static KindInfo,
-    singular: String,
-    short_names: Vec<String>,
-    categories: Vec<String>,
-    subresources: Vec<Subresource>,
-}
-
-impl CatalogEntry {
-    fn from_built_in(kind: Kind) -> Self {
-        let info = kind.info();
-        let mut categories: Vec<String> = info.in_all.then(|| "all".to_owned()).into_iter().collect();
-        if kind == Kind::CustomResourceDefinition {
-            categories.push("api-extensions".to_owned());
-        }
-        Self {
-            info,
-            singular: info.singular.to_owned(),
-            short_names: info.short_names.iter().map(|name| (*name).to_owned()).collect(),
-            categories,
-            subresources: kind.subresources(),
-        }
-    }
-
-    fn from_crd_version(definition: &Definition, version: &Version) -> Self {
-        let names = definition.names();
-        Self {
-            info: version.kind().info(),
-            singular: names.singular.clone(),
-            short_names: names.short_names.clone(),
-            categories: names.categories.clone(),
-            subresources: version.subresources(),
-        }
-    }
-
-    /// Adds the short names and categories to a discovery entry.
-    fn add_aliases(&self, entry: &mut Value) {
-        if !self.short_names.is_empty() {
-            entry["shortNames"] = json!(self.short_names);
-        }
-        if !self.categories.is_empty() {
-            entry["categories"] = json!(self.categories);
-        }
-    }
-}
-
-impl Catalog {
-    /// Returns the groups other than the core group, sorted.
-    fn groups(&self) -> Vec<&str> {
-        let built_in = Kind::ALL.iter().map(|kind| kind.info().group).chain(VIRTUAL_RESOURCES.iter().map(|q| q.group));
-        let custom = self.definitions.iter().filter(|d| d.served().next().is_some()).map(|d| d.group());
-        let groups: BTreeSet<&str> = built_in.chain(custom).filter(|group| !group.is_empty()).collect();
-        groups.into_iter().collect()
-    }
-
-    /// Returns the versions of a group, the preferred version first.
-    fn versions(&self, group: &str) -> Vec<String> {
-        let in_group = self.definitions.iter().filter(|definition| definition.group() == group);
-        let mut versions: Vec<String> =
-            in_group.flat_map(|definition| definition.served()).map(|v| v.kind().info().version.to_owned()).collect();
-        let built_in = Kind::ALL.iter().map(|kind| kind.info()).filter(|info| info.group == group);
-        versions.extend(built_in.map(|info| info.version.to_owned()));
-        let virtual_resources = VIRTUAL_RESOURCES.iter().filter(|resource| resource.group == group);
-        versions.extend(virtual_resources.map(|resource| resource.version.to_owned()));
-        versions.sort_by(|one, other| version_rank(other).cmp(&version_rank(one)));
-        versions.dedup();
-        versions
-    }
-
-    /// Returns the kinds of a version of a group, sorted by name, because clients show them in the order of the
-    /// response.
-    fn kinds(&self, group: &str, version: &str) -> Vec<CatalogEntry> {
-        let in_group_version = |info: &KindInfo| info.group == group && info.version == version;
-        let built_in = Kind::ALL
-            .iter()
-            .filter(|kind| in_group_version(kind.info()))
-            .map(|kind| CatalogEntry::from_built_in(*kind));
-        let custom = self.definitions.iter().flat_map(|definition| {
-            let served = definition.served().filter(|version| in_group_version(version.kind().info()));
-            served.map(move |version| CatalogEntry::from_crd_version(definition, version))
-        });
-        let mut kinds: Vec<CatalogEntry> = built_in.chain(custom).collect();
-        kinds.sort_by_key(|listed| listed.info.plural);
-        kinds
-    }
-
-    fn group_object(&self, group: &str) -> Value {
-        let version = |version: &String| json!({"groupVersion": format!("{group}/{version}"), "version": version});
-        let versions: Vec<Value> = self.versions(group).iter().map(version).collect();
-        json!({"name": group, "preferredVersion": versions.first(), "versions": versions})
-    }
-
-    /// Returns the entries of a resource list.
-    fn resources(&self, group: &str, version: &str) -> Vec<Value> {
-        let mut resources = Vec::new();
-        for listed in self.kinds(group, version) {
-            let info = listed.info;
-            let mut entry = json!({
-                "name": info.plural, "singularName": listed.singular, "namespaced": info.is_namespaced(),
-                "kind": info.kind, "verbs": VERBS,
-            });
-            listed.add_aliases(&mut entry);
-            resources.push(entry);
-            for part in &listed.subresources {
-                let mut entry = json!({
-                    "name": format!("{}/{}", info.plural, part.name), "singularName": "",
-                    "namespaced": info.is_namespaced(), "kind": part.kind, "verbs": part.verbs,
-                });
-                if part.group != info.group {
-                    entry["group"] = json!(part.group);
-                    entry["version"] = json!("v1");
-                }
-                resources.push(entry);
-            }
-        }
-        resources.extend(virtual_resources_in(group, version).map(|resource| {
-            json!({"name": resource.plural, "singularName": resource.singular(),
-                "namespaced": resource.is_namespaced,
-                "kind": resource.kind, "verbs": resource.verbs})
-        }));
-        resources.sort_by(|one, other| one["name"].as_str().cmp(&other["name"].as_str()));
-        resources
-    }
-
-    fn aggregated_group(&self, group: &str) -> Value {
-        let versions = self.versions(group);
-        let versions: Vec<Value> = versions.iter().map(|version| self.aggregated_version(group, version)).collect();
-        json!({"metadata": {"name": group, "creationTimestamp": null}, "versions": versions})
-    }
-
-    fn aggregated_version(&self, group: &str, version: &str) -> Value {
-        let response =
-            |group: &str, version: &str, kind: &str| json!({"group": group, "version": version, "kind": kind});
-        let resource = |listed: CatalogEntry| {
-            let info = listed.info;
-            let part = |part: &Subresource| {
-                let version = if part.group == info.group { version } else { "v1" };
-                let response = response(part.group, version, part.kind);
-                json!({"subresource": part.name, "responseKind": response, "verbs": part.verbs})
-            };
-            let mut entry = json!({
-                "resource": info.plural,
-                "responseKind": response(info.group, version, info.kind),
-                "scope": if info.is_namespaced() { "Namespaced" } else { "Cluster" },
-                "singularResource": listed.singular,
-                "verbs": VERBS,
-                "subresources": listed.subresources.iter().map(part).collect::<Vec<_>>(),
-            });
-            listed.add_aliases(&mut entry);
-            entry
-        };
-        let mut resources: Vec<Value> = self.kinds(group, version).into_iter().map(resource).collect();
-        resources.extend(virtual_resources_in(group, version).map(|virtual_resource| {
-            json!({"resource": virtual_resource.plural, "responseKind": response(group, version, virtual_resource.kind),
-                "scope": if virtual_resource.is_namespaced { "Namespaced" } else { "Cluster" },
-                "singularResource": virtual_resource.singular(), "verbs": virtual_resource.verbs})
-        }));
-        json!({"version": version, "resources": resources, "freshness": "Current"})
-    }
-}
-
-fn virtual_resources_in(group: &str, version: &str) -> impl Iterator<Item = &'static VirtualResource> {
-    let group = group.to_owned();
-    let version = version.to_owned();
-    VIRTUAL_RESOURCES.iter().filter(move |resource| resource.group == group && resource.version == version)
-}
+use crate::aggregation::{Backend, aggregated_resources, available_services};
+use crate::tokens::{CONFIGURATION_PATH, KEYS_PATH};
 
 /// Returns the version of aggregated discovery, if the client prefers it to the legacy lists.
 fn aggregated_version(headers: &HeaderMap) -> Option<&'static str> {
@@ -248,8 +34,22 @@ fn aggregated_version(headers: &HeaderMap) -> Option<&'static str> {
 }
 
 impl RestState {
-    fn catalog(&self) -> Catalog {
-        Catalog { definitions: self.registry.definitions() }
+    fn catalog(&self) -> Result<Catalog, Error> {
+        let backends = available_services(&self.registry.member().view().state())?;
+        Ok(Catalog {
+            definitions: self.registry.definitions(),
+            backends,
+            has_metrics: self.registry.serves_metrics(),
+            ..Catalog::default()
+        })
+    }
+
+    /// Returns the name of an APIService and the resources of its backend, or `None` if the backend does not respond.
+    async fn backend_resources(&self, api: &ApiService) -> Option<(String, Vec<Value>)> {
+        let name = &api.metadata.name;
+        let list = async { Backend::resolve(&self.registry, api)?.discover().await }.await;
+        let list = list.inspect_err(|problem| tracing::debug!(name, %problem, "discovery is stale")).ok()?;
+        Some((name.clone(), aggregated_resources(&list)))
     }
 
     /// Waits until this apiserver knows every custom kind that existed when it started.
@@ -271,11 +71,16 @@ impl RestState {
         head.map(|head| head.writer).map_err(|error| Failure::new(request.uri(), request.headers(), error))
     }
 
-    fn discovery(&self, request: &Request, groups: &[&str], list: &Value) -> Result<Response, Failure> {
+    fn discovery(
+        &self,
+        request: &Request,
+        catalog: &Catalog,
+        groups: &[&str],
+        list: &Value,
+    ) -> Result<Response, Failure> {
         let Some(version) = aggregated_version(request.headers()) else {
             return Ok(self.writer(request)?.value(list, StatusCode::OK)?);
         };
-        let catalog = self.catalog();
         let items: Vec<Value> = groups.iter().map(|group| catalog.aggregated_group(group)).collect();
         let list = json!({"kind": "APIGroupDiscoveryList", "apiVersion": format!("apidiscovery.k8s.io/{version}"),
             "metadata": {}, "items": items});
@@ -295,6 +100,8 @@ impl RestState {
 /// `/`: the list of served paths.
 pub(super) async fn paths(State(rest): State<RestState>, request: Request) -> Result<Response, Failure> {
     let mut paths: Vec<String> = [
+        CONFIGURATION_PATH,
+        KEYS_PATH,
         "/api",
         "/api/v1",
         "/apis",
@@ -309,7 +116,7 @@ pub(super) async fn paths(State(rest): State<RestState>, request: Request) -> Re
     .map(str::to_owned)
     .into();
     rest.catch_up(request.uri(), request.headers()).await?;
-    let catalog = rest.catalog();
+    let catalog = rest.catalog()?;
     for group in catalog.groups() {
         paths.push(format!("/apis/{group}"));
         paths.extend(catalog.versions(group).iter().map(|version| format!("/apis/{group}/{version}")));
@@ -321,17 +128,22 @@ pub(super) async fn paths(State(rest): State<RestState>, request: Request) -> Re
 /// `/api`.
 pub(super) async fn core(State(rest): State<RestState>, request: Request) -> Result<Response, Failure> {
     let list = json!({"kind": "APIVersions", "versions": ["v1"], "serverAddressByClientCIDRs": []});
-    rest.discovery(&request, &[""], &list)
+    rest.discovery(&request, &Catalog::default(), &[""], &list)
 }
 
 /// `/apis`.
 pub(super) async fn groups(State(rest): State<RestState>, request: Request) -> Result<Response, Failure> {
     rest.catch_up(request.uri(), request.headers()).await?;
-    let catalog = rest.catalog();
+    let mut catalog = rest.catalog()?;
+    if aggregated_version(request.headers()).is_some() {
+        rest.authorize(&request)?;
+        let found = join_all(catalog.backends.iter().map(|api| rest.backend_resources(api))).await;
+        catalog.backend_resources = found.into_iter().flatten().collect();
+    }
     let names = catalog.groups();
     let objects: Vec<Value> = names.iter().map(|group| catalog.group_object(group)).collect();
     let list = json!({"kind": "APIGroupList", "apiVersion": "v1", "groups": objects});
-    rest.discovery(&request, &names, &list)
+    rest.discovery(&request, &catalog, &names, &list)
 }
 
 /// `/apis/GROUP`.
@@ -342,7 +154,7 @@ pub(super) async fn group(
 ) -> Result<Response, Failure> {
     let writer = rest.writer(&request)?;
     rest.catch_up(request.uri(), request.headers()).await?;
-    let catalog = rest.catalog();
+    let catalog = rest.catalog()?;
     let known = catalog.groups().contains(&group.as_str());
     let mut object = catalog.group_object(&group);
     object["kind"] = json!("APIGroup");
@@ -362,14 +174,18 @@ pub(super) async fn group_resources(
     request: Request,
 ) -> Result<Response, Failure> {
     rest.catch_up(request.uri(), request.headers()).await?;
-    let known = !group.is_empty() && rest.catalog().versions(&group).contains(&version);
+    if let Some(route) = aggregated::remote_route(&rest.registry, request.uri().path())? {
+        let handlers = rest.handlers(request.extensions(), request.headers())?;
+        return Ok(aggregated::serve(&handlers, route, request).await?);
+    }
+    let known = !group.is_empty() && rest.catalog()?.versions(&group).contains(&version);
     if known { resource_list(&rest, &group, &version, &request) } else { Err(not_found(&request)) }
 }
 
 fn resource_list(rest: &RestState, group: &str, version: &str, request: &Request) -> Result<Response, Failure> {
     let group_version = if group.is_empty() { version.to_owned() } else { format!("{group}/{version}") };
     let list = json!({"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": group_version,
-        "resources": rest.catalog().resources(group, version)});
+        "resources": rest.catalog()?.resources(group, version)});
     Ok(rest.writer(request)?.value(&list, StatusCode::OK)?)
 }
 
@@ -380,44 +196,6 @@ fn not_found(request: &Request) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn built_in() -> Catalog {
-        Catalog { definitions: Vec::new() }
-    }
-
-    #[test]
-    fn group_lists_versions_of_its_kinds() {
-        assert_eq!(built_in().versions("apps"), ["v1"]);
-        assert_eq!(built_in().versions("autoscaling"), ["v2", "v1"]);
-        assert_eq!(built_in().versions("metrics.k8s.io"), ["v1beta1"]);
-        assert!(built_in().versions("example.com").is_empty());
-    }
-
-    #[test]
-    fn resources_are_listed_with_subresources() {
-        let names: Vec<String> = built_in()
-            .resources("apps", "v1")
-            .iter()
-            .map(|r| r["name"].as_str().unwrap_or_default().to_owned())
-            .collect();
-        let expected = [
-            "controllerrevisions",
-            "daemonsets",
-            "daemonsets/status",
-            "deployments",
-            "deployments/scale",
-            "deployments/status",
-            "replicasets",
-            "replicasets/scale",
-            "replicasets/status",
-            "statefulsets",
-            "statefulsets/scale",
-            "statefulsets/status",
-        ];
-        assert_eq!(names, expected);
-        let eviction = built_in().resources("", "v1").into_iter().find(|r| r["name"] == "pods/eviction").unwrap();
-        assert_eq!((&eviction["group"], &eviction["kind"]), (&json!("policy"), &json!("Eviction")));
-    }
 
     #[test]
     fn aggregated_discovery_is_used_when_accepted_first() {

@@ -4,12 +4,16 @@
 //! - `objects` calls the handlers.
 //! - `encode`, `list` and `watch` write the response.
 //! - `command` serves exec and attach, and `forward` serves port forwarding.
+//! - `aggregated` forwards requests to extension apiservers.
 //! - `websocket` serves watches and logs to browsers.
 //! - The other modules serve discovery, health checks, the proxy and so on.
 
 mod accept;
+mod aggregated;
 mod body;
+mod catalog;
 mod command;
+mod connect;
 pub mod decoders;
 mod discovery;
 mod document_cache;
@@ -17,10 +21,12 @@ mod encode;
 mod failure;
 mod forward;
 mod health;
+mod links;
 mod list;
 mod metrics;
 mod objects;
 mod openapi;
+mod openid;
 mod options;
 mod path;
 mod proxy;
@@ -47,6 +53,7 @@ use crate::authorization::Verb;
 use crate::handlers::Handlers;
 use crate::registry::{Freshness, Registry};
 use crate::request::{StreamKind, Subresource};
+use crate::tokens::{CONFIGURATION_PATH, KEYS_PATH};
 use document_cache::DocumentCache;
 
 /// Maximum request size (Kubernetes: 3 MiB).
@@ -94,6 +101,10 @@ pub fn router(registry: Registry) -> Router {
         .route("/openapi/v2", get(openapi::v2))
         .route("/openapi/v3", get(openapi::v3))
         .route("/openapi/v3/{*path}", get(openapi::v3_document))
+        .route(CONFIGURATION_PATH, get(openid::configuration))
+        .route(&format!("{CONFIGURATION_PATH}/"), get(openid::configuration))
+        .route(KEYS_PATH, get(openid::keys))
+        .route(&format!("{KEYS_PATH}/"), get(openid::keys))
         .fallback(fallback)
         .with_state(RestState { registry, documents: Arc::default() })
 }
@@ -108,9 +119,12 @@ async fn fallback(State(rest): State<RestState>, request: Request) -> Response {
 async fn dispatch(rest: &RestState, request: Request) -> Result<Response, Error> {
     let handlers = rest.handlers(request.extensions(), request.headers())?;
     let path = request.uri().path().to_owned();
+    if let Some(route) = aggregated::remote_route(&rest.registry, &path)? {
+        return aggregated::serve(&handlers, route, request).await;
+    }
     match resolve_target(&handlers, &path).await? {
         Some(path::Target::Objects(resource)) if proxy::is_proxy(&resource) => {
-            proxy::serve(&handlers, &resource, request).await
+            Box::pin(proxy::serve(&handlers, &resource, request)).await
         }
         Some(path::Target::Objects(resource)) => match resource.subresource {
             Subresource::Streams(stream_kind) => {
@@ -121,6 +135,7 @@ async fn dispatch(rest: &RestState, request: Request) -> Result<Response, Error>
                     _ => return Err(Error::no_such_method()),
                 };
                 verbs.iter().try_for_each(|verb| handlers.authorize(*verb, &resource))?;
+                connect::admit(&handlers, &resource, request.uri()).await?;
                 match stream_kind {
                     StreamKind::PortForward => forward::serve(handlers, resource, request).await,
                     StreamKind::Exec | StreamKind::Attach => command::serve(handlers, resource, request).await,
@@ -131,8 +146,10 @@ async fn dispatch(rest: &RestState, request: Request) -> Result<Response, Error>
         },
         Some(path::Target::Bindings(namespace)) => objects::bind(handlers, &namespace, request).await,
         Some(path::Target::Review(review)) => review::serve(handlers, review, request).await,
-        Some(path::Target::Metrics(resource)) => metrics::serve(handlers, resource, request).await,
-        None => {
+        Some(path::Target::Metrics(resource)) if rest.registry.serves_metrics() => {
+            metrics::serve(handlers, resource, request).await
+        }
+        Some(path::Target::Metrics(_)) | None => {
             let line = format!("{} {path}", request.method());
             handlers.report_unknown_path(line).await;
             handlers.authorize_path(&path).and(Err(Error::no_such_path()))

@@ -6,7 +6,7 @@ use std::sync::{Arc, LazyLock};
 use axum::extract::{Path, Request, State};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
-use http::header::{CONTENT_TYPE, ETAG, IF_NONE_MATCH};
+use http::header::{ACCEPT, CONTENT_TYPE, ETAG, IF_NONE_MATCH};
 use http::{HeaderMap, StatusCode};
 use prost::Message;
 use serde_json::{Map, Value, json};
@@ -17,7 +17,9 @@ use squall_api::{Error, Kind, Object};
 
 use super::RestState;
 use super::accept::ranges;
+use super::aggregated;
 use super::failure::Failure;
+use crate::aggregation::{Backend, available_services};
 use crate::keys;
 use crate::registry::decode_stored;
 
@@ -122,6 +124,10 @@ pub(super) async fn v3(State(rest): State<RestState>, request: Request) -> Resul
         let entry = url(&path, hash_of(&kinds));
         paths.insert(path, entry);
     }
+    for api in available_services(&rest.registry.member().view().state())? {
+        let path = format!("apis/{}/{}", api.spec.group, api.spec.version);
+        paths.insert(path.clone(), json!({"serverRelativeURL": format!("/openapi/v3/{path}")}));
+    }
     Ok(([(CONTENT_TYPE, "application/json")], json!({"paths": paths}).to_string()).into_response())
 }
 
@@ -133,6 +139,14 @@ pub(super) async fn v3_document(
 ) -> Result<Response, Failure> {
     rest.authorize(&request)?;
     rest.catch_up(request.uri(), request.headers()).await?;
+    // The backend is asked as the aggregator, so nothing may follow `apis/GROUP/VERSION`.
+    if path.split('/').count() == 3
+        && let Some(route) = aggregated::remote_route(&rest.registry, &format!("/{path}"))?
+    {
+        let own = http::Request::get(format!("/openapi/v3/{path}")).header(ACCEPT, "application/json");
+        let own = own.body(axum::body::Body::empty()).map_err(Error::internal)?;
+        return Ok(aggregated::forward(&rest.registry, route, &Backend::aggregator(), own).await?);
+    }
     let built_in = V3_DOCUMENTS.iter().find(|(known, ..)| *known == path);
     let text = match built_in {
         Some((_, _, text)) => text.clone(),

@@ -1,132 +1,122 @@
 //! The `proxy` subresource: forwards a request to a pod, or to a pod behind a service.
 
-use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
-use std::time::Duration;
-
+use axum::body::Body;
 use axum::extract::Request;
-use axum::response::Response;
-use http::header::{
-    AUTHORIZATION, CONNECTION, COOKIE, HOST, PROXY_AUTHORIZATION, TE, TRAILER, TRANSFER_ENCODING, UPGRADE,
-};
-use http::{HeaderMap, HeaderName, Method, Uri};
-use hyper::client::conn::http1;
-use hyper_util::rt::TokioIo;
+use axum::response::{IntoResponse, Response};
+use bytes::Bytes;
+use futures_util::{StreamExt, stream};
+use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, LOCATION, UPGRADE};
+use http::{HeaderValue, Method, StatusCode};
 use squall_api::core::v1::{Pod, Service};
-use squall_api::discovery::v1::EndpointSlice;
-use squall_api::{Error, Kind, Object};
-use squall_platform::task;
-use squall_server::Gateway;
+use squall_api::{Error, Object};
 
+use super::connect;
+use super::links::Links;
 use crate::authorization::Verb;
-use crate::handlers::{Handlers, ListQuery};
-use crate::registry::decode_stored;
+use crate::handlers::Handlers;
 use crate::request::{ResourceRef, Subresource};
+use crate::store::State;
+use crate::upstream::{PodPort, Tls, Trust, Upstream, ready_endpoints, slices_of, strip_private_headers};
 
-/// Timeout of a connection to a pod.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// The label that links an EndpointSlice to its service.
-const SERVICE_NAME: &str = "kubernetes.io/service-name";
+/// The maximum size of an HTML page whose links are rewritten. A larger page is forwarded unchanged.
+const MAX_PAGE_BYTES: usize = 1 << 20;
 
-/// Headers that are not forwarded to a pod.
-static STRIPPED_HEADERS: [HeaderName; 9] =
-    [HOST, CONNECTION, TRANSFER_ENCODING, TE, TRAILER, UPGRADE, AUTHORIZATION, PROXY_AUTHORIZATION, COOKIE];
-
-/// The name and port in the path segment before `proxy`, for example `http:kubia:8080`.
+/// The path segment before `proxy`: `NAME`, `NAME:PORT` or `SCHEME:NAME:PORT`.
 struct Destination<'a> {
+    is_https: bool,
     name: &'a str,
     port: &'a str,
 }
 
 impl<'a> Destination<'a> {
-    /// Returns `None` if the resource is not a proxy.
-    fn parse(resource: &'a ResourceRef) -> Option<Self> {
-        let Subresource::Proxy(_) = &resource.subresource else { return None };
-        let name = resource.name.strip_prefix("http:").unwrap_or(&resource.name);
-        let (name, port) = name.split_once(':').unwrap_or((name, ""));
-        Some(Self { name, port })
+    fn parse(text: &'a str) -> Option<Self> {
+        let (is_https, name, port) = match *text.split(':').collect::<Vec<_>>() {
+            [name] => (false, name, ""),
+            [name, port] | ["" | "http", name, port] => (false, name, port),
+            ["https", name, port] => (true, name, port),
+            _ => return None,
+        };
+        (!name.is_empty()).then_some(Self { is_https, name, port })
     }
 }
 
 /// Returns whether the resource is a `proxy` subresource.
 pub fn is_proxy(resource: &ResourceRef) -> bool {
-    Destination::parse(resource).is_some()
+    matches!(resource.subresource, Subresource::Proxy(_))
 }
 
 /// Forwards a request and returns the response.
-pub async fn serve(handlers: &Handlers, resource: &ResourceRef, request: Request) -> Result<Response, Error> {
-    let Some(destination) = Destination::parse(resource) else { return Err(Error::no_such_path()) };
-    let object = ResourceRef::object(resource.kind, &resource.namespace, destination.name);
-    handlers.authorize(verb_of(request.method()), &object.with_subresource(Subresource::Proxy(String::new())))?;
-    let object = Object::from_any(&handlers.registry().get(&object, "").await?)?;
-    let (address, port) = match object {
+pub async fn serve(handlers: &Handlers, resource: &ResourceRef, mut request: Request) -> Result<Response, Error> {
+    let invalid =
+        || Error::bad_request(format!("invalid {} request {:?}", resource.kind.info().singular, resource.name));
+    let destination = Destination::parse(&resource.name).ok_or_else(invalid)?;
+    let named = ResourceRef { name: destination.name.to_owned(), ..resource.clone() };
+    // Kubernetes compares `resourceNames` with the whole segment, as in `https:dashboard:`.
+    let verb = Verb::of_method(request.method());
+    handlers.authorize(verb, resource).or_else(|_| handlers.authorize(verb, &named))?;
+    let uri = request.uri().clone();
+    connect::admit(handlers, &named, &uri).await?;
+    let registry = handlers.registry();
+    let endpoint = match Object::from_any(&registry.get(&named.with_subresource(Subresource::Whole), "").await?)? {
         Object::Pod(pod) => pod_address(&pod, destination.port)?,
-        Object::Service(service) => service_address(handlers, &service, destination.port).await?,
+        Object::Service(service) => service_address(&registry.member().view().state(), &service, destination.port)?,
         _ => return Err(Error::no_such_path()),
     };
-    let query = request.uri().query().map(|query| format!("?{query}")).unwrap_or_default();
-    let target = format!("/{}{query}", proxied_path(request.uri().path()));
-    let uri: Uri = target.parse().map_err(|error| Error::bad_request(format!("{target}: {error}")))?;
-    let pod: Ipv4Addr = address.parse().map_err(|error| Error::unavailable(format!("{address}: {error}")))?;
-    if !handlers.registry().may_be_pod(pod) {
-        return Err(Error::unavailable(format!("address not allowed: {pod} is not a pod address in this cluster")));
+    let upstream = Upstream::new(registry, &endpoint).map_err(|error| Error::unavailable(error.to_string()))?;
+
+    let (prefix, path) = split_path(uri.path());
+    let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
+    let is_read = matches!(*request.method(), Method::GET | Method::HEAD) && !request.headers().contains_key(UPGRADE);
+    if path.is_empty() && is_read {
+        // Relative links work only below a path that ends with a slash.
+        return Ok((StatusCode::MOVED_PERMANENTLY, [(LOCATION, format!("{prefix}/{query}"))]).into_response());
     }
-    let (mut parts, body) = request.into_parts();
-    parts.uri = uri;
-    strip_private_headers(&mut parts.headers);
-    parts.version = http::Version::HTTP_11;
-    let forwarded = Request::from_parts(parts, body);
-    let mut response = send_request(handlers.registry().network().gateway(), (pod, port).into(), forwarded)
-        .await
-        .map_err(|error| Error::unavailable(format!("error trying to reach service: {error}")))?;
-    for name in [CONNECTION, TRANSFER_ENCODING] {
-        response.headers_mut().remove(name);
-    }
-    Ok(response)
+    let target = format!("{}{query}", if path.is_empty() { "/" } else { path });
+    *request.uri_mut() = target.parse().map_err(|error| Error::bad_request(format!("{target}: {error}")))?;
+    let headers = request.headers_mut();
+    strip_private_headers(headers);
+    // Links cannot be rewritten in a compressed page.
+    headers.remove(ACCEPT_ENCODING);
+    headers.insert("x-forwarded-uri", HeaderValue::try_from(uri.path()).map_err(Error::internal)?);
+    // As in Kubernetes, the pod's certificate is not verified.
+    let tls = destination.is_https.then_some(Tls { name: endpoint.address, trust: Trust::Any, identity: None });
+    let links = Links { prefix, host: &upstream.host() };
+    let response = async { rewrite(upstream.send(tls, request).await?, &links).await };
+    response.await.map_err(|error| Error::unavailable(format!("error trying to reach service: {error:#}")))
 }
 
-/// Returns the `PATH` part of `/api/v1/namespaces/NAMESPACE/pods/NAME/proxy/PATH`, still percent-encoded.
-fn proxied_path(path: &str) -> &str {
-    path.splitn(9, '/').nth(8).unwrap_or_default()
+/// Splits `/api/v1/namespaces/NAMESPACE/pods/NAME/proxy/PATH` after `proxy`. Both parts stay percent-encoded.
+fn split_path(path: &str) -> (&str, &str) {
+    path.match_indices('/').nth(7).map_or((path, ""), |(index, _)| path.split_at(index))
 }
 
-/// Removes hop-by-hop headers. Also removes the headers that identify the caller, because a pod must not see them.
-fn strip_private_headers(headers: &mut HeaderMap) {
-    let named = headers.get_all(CONNECTION).iter().filter_map(|value| value.to_str().ok());
-    let named: Vec<HeaderName> =
-        named.flat_map(|names| names.split(',')).filter_map(|name| name.trim().parse().ok()).collect();
-    let impersonation = headers.keys().filter(|name| name.as_str().starts_with("impersonate-")).cloned();
-    let private: Vec<HeaderName> = named.into_iter().chain(impersonation).collect();
-    for name in STRIPPED_HEADERS.iter().chain(&private) {
-        headers.remove(name);
+/// Rewrites the target of a redirect, and the links in an HTML page.
+async fn rewrite(response: Response, links: &Links<'_>) -> anyhow::Result<Response> {
+    let (mut head, body) = response.into_parts();
+    let headers = &mut head.headers;
+    if let Some(url) = headers.get(LOCATION).and_then(|url| links.rewrite_url(url.to_str().ok()?)) {
+        headers.insert(LOCATION, url.try_into()?);
     }
-}
-
-/// Sends a request over a new connection. The URI of the request has only a path and a query.
-async fn send_request(gateway: Gateway, pod: SocketAddr, mut request: Request) -> anyhow::Result<Response> {
-    let host = if pod.port() == 80 { pod.ip().to_string() } else { pod.to_string() };
-    request.headers_mut().insert(HOST, host.parse()?);
-    let dialing = tokio::time::timeout(CONNECT_TIMEOUT, gateway.dial(pod));
-    let stream = dialing.await.map_err(io::Error::from)??;
-    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
-    // The connection reports its errors through the response, and ends with it.
-    task::spawn(connection);
-    Ok(sender.send_request(request).await?.map(axum::body::Body::new))
-}
-
-fn verb_of(method: &Method) -> Verb {
-    match *method {
-        Method::POST => Verb::Create,
-        Method::PUT => Verb::Update,
-        Method::PATCH => Verb::Patch,
-        Method::DELETE => Verb::Delete,
-        _ => Verb::Get,
+    let is_html = headers.get(CONTENT_TYPE).is_some_and(|value| value.as_bytes().starts_with(b"text/html"));
+    if !is_html || headers.contains_key(CONTENT_ENCODING) || head.status == StatusCode::PARTIAL_CONTENT {
+        return Ok(Response::from_parts(head, body));
     }
+    let mut chunks = body.into_data_stream();
+    let mut page = Vec::new();
+    while let Some(chunk) = chunks.next().await {
+        page.extend_from_slice(&chunk?);
+        if page.len() > MAX_PAGE_BYTES {
+            let whole = stream::iter([Ok(Bytes::from(page))]).chain(chunks);
+            return Ok(Response::from_parts(head, Body::from_stream(whole)));
+        }
+    }
+    head.headers.remove(CONTENT_LENGTH);
+    Ok(Response::from_parts(head, links.rewrite_page(&page).into()))
 }
 
 /// Returns the IP and port to connect to. As in Kubernetes, the default port is the first one that the pod declares, or
 /// 80 if it declares none.
-fn pod_address(pod: &Pod, port: &str) -> Result<(String, u16), Error> {
+fn pod_address(pod: &Pod, port: &str) -> Result<PodPort, Error> {
     let name = &pod.metadata.name;
     if pod.status.pod_ip.is_empty() {
         return Err(Error::unavailable(format!("address not allowed: pod {name} has no IP yet")));
@@ -138,10 +128,10 @@ fn pod_address(pod: &Pod, port: &str) -> Result<(String, u16), Error> {
     };
     let found = found.and_then(|port| u16::try_from(port).ok());
     let found = found.ok_or_else(|| Error::bad_request(format!("pod {name} has no port {port:?}")))?;
-    Ok((pod.status.pod_ip.clone(), found))
+    Ok(PodPort { address: pod.status.pod_ip.clone(), port: found })
 }
 
-async fn service_address(handlers: &Handlers, service: &Service, port: &str) -> Result<(String, u16), Error> {
+fn service_address(state: &State, service: &Service, port: &str) -> Result<PodPort, Error> {
     let meta = &service.metadata;
     let known = service.spec.ports.iter().find(|known| match port {
         "" => service.spec.ports.len() == 1,
@@ -149,22 +139,7 @@ async fn service_address(handlers: &Handlers, service: &Service, port: &str) -> 
     });
     let no_port = || Error::unavailable(format!("no service port {port:?} found for service {:?}", meta.name));
     let port_name = &known.ok_or_else(no_port)?.name;
-    let collection = ResourceRef::collection(Kind::EndpointSlice, &meta.namespace);
-    let query = ListQuery { labels: format!("{SERVICE_NAME}={}", meta.name), ..ListQuery::default() };
-    let trusted = Handlers::new(handlers.registry().clone(), squall_server::identity::Caller::server());
-    let listing = trusted.list(&collection, &query, usize::MAX).await?;
-    let mut ready = Vec::new();
-    for entry in &listing.entries {
-        let Ok(slice) = EndpointSlice::try_from(decode_stored(Kind::EndpointSlice, entry)?) else { continue };
-        let named = slice.ports.iter().find(|port| port.name.as_ref().is_none_or(|name| name == port_name));
-        let Some(port) = named.and_then(|port| u16::try_from(port.port?).ok()) else { continue };
-        let serving = slice.endpoints.iter().filter(|endpoint| endpoint.conditions.ready != Some(false));
-        ready.extend(serving.flat_map(|endpoint| endpoint.addresses.first()).map(|address| (address.clone(), port)));
-    }
-    let index = fastrand::usize(..ready.len().max(1));
-    ready
-        .into_iter()
-        .nth(index)
+    fastrand::choice(ready_endpoints(&slices_of(state, service)?, port_name))
         .ok_or_else(|| Error::unavailable(format!("no endpoints available for service {:?}", meta.name)))
 }
 
@@ -173,48 +148,26 @@ mod tests {
     use super::*;
     use squall_api::core::v1::{Container, ContainerPort};
 
-    fn resource(name: &str, subresource: &str) -> ResourceRef {
-        ResourceRef::object(Kind::Pod, "default", name).with_subresource(Subresource::parse(
-            Kind::Pod,
-            None,
-            subresource,
-        ))
-    }
-
     #[test]
     fn proxied_path_keeps_percent_encoding() {
-        for (path, expected) in [
-            ("/api/v1/namespaces/a/pods/x/proxy", ""),
-            ("/api/v1/namespaces/a/pods/x/proxy/", ""),
-            ("/api/v1/namespaces/a/pods/x:80/proxy/a%2Fb//c%20d/", "a%2Fb//c%20d/"),
-        ] {
-            assert_eq!(proxied_path(path), expected, "{path}");
+        let prefix = "/api/v1/namespaces/a/pods/x:80/proxy";
+        for path in ["", "/", "/a%2Fb//c%20d/"] {
+            assert_eq!(split_path(&format!("{prefix}{path}")), (prefix, path));
         }
     }
 
     #[test]
-    fn credentials_and_hop_by_hop_headers_are_stripped() {
-        let mut headers = HeaderMap::new();
-        for name in ["authorization", "cookie", "impersonate-user", "impersonate-extra-a", "x-hop", "host", "x-app"] {
-            headers.insert(HeaderName::from_static(name), "x".parse().unwrap());
-        }
-        headers.insert(CONNECTION, "close, X-Hop".parse().unwrap());
-        strip_private_headers(&mut headers);
-        assert_eq!(headers.keys().map(HeaderName::as_str).collect::<Vec<_>>(), ["x-app"]);
-    }
-
-    #[test]
-    fn destination_parses_name_and_port() {
-        for (name, subresource, expected) in [
-            ("x", "proxy", Some(("x", ""))),
-            ("x:8080", "proxy/a/b", Some(("x", "8080"))),
-            ("http:x:web", "proxy/", Some(("x", "web"))),
-            ("x", "log", None),
-            ("x", "proxyless", None),
+    fn destination_parses_scheme_name_and_port() {
+        for (text, expected) in [
+            ("x", Some((false, "x", ""))),
+            ("x:8080", Some((false, "x", "8080"))),
+            ("http:x:web", Some((false, "x", "web"))),
+            ("https:x:", Some((true, "x", ""))),
+            ("https:443", Some((false, "https", "443"))),
+            ("ftp:x:21", None),
+            (":80", None),
         ] {
-            let resource = resource(name, subresource);
-            let found = Destination::parse(&resource).map(|d| (d.name, d.port));
-            assert_eq!(found, expected, "{name} {subresource}");
+            assert_eq!(Destination::parse(text).map(|d| (d.is_https, d.name, d.port)), expected, "{text}");
         }
     }
 
@@ -222,13 +175,13 @@ mod tests {
     fn pod_port_resolves_by_number_name_or_default() {
         let mut pod = Pod::default();
         pod.status.pod_ip = "127.0.0.9".to_owned();
-        let ip = || "127.0.0.9".to_owned();
-        assert_eq!(pod_address(&pod, "").unwrap(), (ip(), 80));
+        let at = |port| PodPort { address: "127.0.0.9".to_owned(), port };
+        assert_eq!(pod_address(&pod, "").unwrap(), at(80));
         let port = ContainerPort { name: "web".to_owned(), container_port: 8_080, ..ContainerPort::default() };
         pod.spec.containers.push(Container { ports: vec![port], ..Container::default() });
-        assert_eq!(pod_address(&pod, "").unwrap(), (ip(), 8_080));
-        assert_eq!(pod_address(&pod, "web").unwrap(), (ip(), 8_080));
-        assert_eq!(pod_address(&pod, "9").unwrap(), (ip(), 9));
+        assert_eq!(pod_address(&pod, "").unwrap(), at(8_080));
+        assert_eq!(pod_address(&pod, "web").unwrap(), at(8_080));
+        assert_eq!(pod_address(&pod, "9").unwrap(), at(9));
         assert!(pod_address(&pod, "nosuch").is_err() && pod_address(&pod, "70000").is_err());
     }
 }

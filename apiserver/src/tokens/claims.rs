@@ -42,7 +42,7 @@ pub struct KubernetesClaims {
     /// The Secret that the token is bound to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<Reference>,
-    /// The node that the token is bound to.
+    /// The node that the token is bound to. With a pod, it is the node of that pod, and is only informative.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<Reference>,
 }
@@ -123,6 +123,7 @@ impl Claims {
     pub fn extra(&self) -> Vec<(String, String)> {
         let attributes_of = |kind: &str, reference: &Option<Reference>| {
             let parts = reference.iter().flat_map(|found| [("name", &found.name), ("uid", &found.uid)]);
+            let parts = parts.filter(|(_, value)| !value.is_empty());
             parts.map(|(part, value)| (format!("{kind}-{part}"), value.clone())).collect::<Vec<_>>()
         };
         let id = ("credential-id".to_owned(), format!("JTI={}", self.jti));

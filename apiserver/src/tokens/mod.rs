@@ -4,15 +4,25 @@
 mod claims;
 
 use anyhow::Context;
+use base64::Engine;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use jiff::Timestamp;
 use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation};
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair};
+use ring::{digest, hmac};
+use serde_json::{Value, json};
 
 pub use claims::{Account, BoundObject, Claims, Reference};
 
 /// The issuer of all tokens, and their default audience (Kubernetes' default).
 pub const ISSUER: &str = "https://kubernetes.default.svc.cluster.local";
+/// The path of the OpenID configuration.
+pub const CONFIGURATION_PATH: &str = "/.well-known/openid-configuration";
+/// The path of the public keys.
+pub const KEYS_PATH: &str = "/openid/v1/jwks";
+/// The size of a coordinate on the curve P-256.
+const COORDINATE_BYTES: usize = 32;
 /// The tolerated clock skew between apiservers, in seconds.
 const LEEWAY_SECONDS: i64 = 10;
 /// The maximum length of a token.
@@ -22,6 +32,9 @@ const MAX_TOKEN_BYTES: usize = 16 << 10;
 pub struct Tokens {
     signing: EncodingKey,
     verifying: DecodingKey,
+    header: Header,
+    public_key: Value,
+    derivation: hmac::Key,
 }
 
 impl Tokens {
@@ -29,15 +42,36 @@ impl Tokens {
     pub fn from_key(pkcs8: &[u8]) -> anyhow::Result<Self> {
         let pair = EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, pkcs8, &SystemRandom::new());
         let pair = pair.map_err(anyhow::Error::msg).context("reading the service account signing key")?;
+        let point = pair.public_key().as_ref();
+        // The first byte says that both coordinates follow.
+        let coordinates = point.get(1..).and_then(|both| both.split_at_checked(COORDINATE_BYTES));
+        let (x, y) = coordinates.context("the service account key is not a P-256 key")?;
+        let encode = |bytes: &[u8]| BASE64_URL_SAFE_NO_PAD.encode(bytes);
+        let id = encode(digest::digest(&digest::SHA256, point).as_ref());
         Ok(Self {
             signing: EncodingKey::from_ec_der(pkcs8),
-            verifying: DecodingKey::from_ec_der(pair.public_key().as_ref()),
+            verifying: DecodingKey::from_ec_der(point),
+            public_key: json!({"use": "sig", "kty": "EC", "kid": id, "crv": "P-256", "alg": "ES256",
+                "x": encode(x), "y": encode(y)}),
+            header: Header { kid: Some(id), ..Header::new(Algorithm::ES256) },
+            derivation: hmac::Key::new(hmac::HMAC_SHA256, pkcs8),
         })
+    }
+
+    /// Returns the public key as a JSON Web Key.
+    #[must_use]
+    pub fn public_key(&self) -> &Value {
+        &self.public_key
+    }
+
+    /// Returns 32 secret bytes that are the same on all apiservers, and reveal nothing about the signing key.
+    pub(crate) fn derive_secret(&self, purpose: &str) -> hmac::Tag {
+        hmac::sign(&self.derivation, purpose.as_bytes())
     }
 
     /// Signs a token.
     pub fn sign(&self, claims: &Claims) -> anyhow::Result<String> {
-        Ok(jsonwebtoken::encode(&Header::new(Algorithm::ES256), claims, &self.signing)?)
+        Ok(jsonwebtoken::encode(&self.header, claims, &self.signing)?)
     }
 
     /// Returns a token's claims if it is signed with the cluster's key, currently valid, and meant for one of

@@ -3,6 +3,10 @@
 
 #![expect(clippy::unwrap_used, reason = "a test should panic on failure")]
 
+mod accounts;
+mod aggregation;
+mod pod_server;
+mod proxy;
 mod server;
 mod wire;
 

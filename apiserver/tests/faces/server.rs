@@ -12,11 +12,13 @@ use http::{Request, Response};
 use http_body_util::BodyExt;
 use serde_json::{Value, json};
 use squall_apiserver::admission::Range;
+use squall_apiserver::front_proxy::FrontProxy;
 use squall_apiserver::grpc::ObjectsService;
 use squall_apiserver::platform::{LocalDisk, Network};
 use squall_apiserver::raft::{Config, DataDirectory, LogLimits, Member, Origin};
 use squall_apiserver::registry::Registry;
 use squall_apiserver::rest;
+use squall_apiserver::tokens::Tokens;
 use squall_server::grpc;
 use squall_server::identity::Caller;
 use tempfile::TempDir;
@@ -64,7 +66,10 @@ impl Server {
         };
         let member = Member::start(config).await.unwrap();
         let range = Range::parse("127.64.0.0/20").unwrap();
-        let registry = Registry::new(member, network, range, squall_platform::time::now, None);
+        let tokens = Tokens::from_key(&rcgen::KeyPair::generate().unwrap().serialize_der()).unwrap();
+        let registry = Registry::new(member, network, range, squall_platform::time::now, None)
+            .with_front_proxy(Some(FrontProxy::derive(&tokens).unwrap()))
+            .with_tokens(Some(tokens));
         while registry.bootstrap().await.is_err() {
             tokio::task::yield_now().await;
         }
@@ -80,7 +85,47 @@ impl Server {
 
     pub async fn send(&self, method: &str, path: &str, content_type: &str, body: impl Into<Body>) -> Response<Body> {
         let request = Request::builder().method(method).uri(path).header("content-type", content_type);
-        let mut request = request.body(body.into()).unwrap();
+        self.call(request.body(body.into()).unwrap()).await
+    }
+
+    /// Sends a GET request with these headers.
+    pub async fn get(&self, path: &str, headers: &[(&str, &str)]) -> Response<Body> {
+        let request = headers.iter().fold(Request::get(path), |request, (name, value)| request.header(*name, *value));
+        self.call(request.body(Body::empty()).unwrap()).await
+    }
+
+    /// Returns the JSON body of the response to a GET request.
+    pub async fn read(&self, path: &str, headers: &[(&str, &str)]) -> Value {
+        serde_json::from_slice(&self.get(path, headers).await.collect().await.unwrap().to_bytes()).unwrap()
+    }
+
+    /// Creates an object and returns it.
+    pub async fn create(&self, path: &str, object: Value) -> Value {
+        let (code, created) = self.http("POST", path, "application/json", object.to_string()).await;
+        assert_eq!(code, 201, "{created}");
+        created
+    }
+
+    /// Applies a merge patch.
+    pub async fn patch(&self, path: &str, patch: Value) {
+        let (code, patched) = self.http("PATCH", path, "application/merge-patch+json", patch.to_string()).await;
+        assert_eq!(code, 200, "{patched}");
+    }
+
+    /// Waits until the response for a path has a value at a JSON pointer.
+    pub async fn wait_for(&self, path: &str, pointer: &str, expected: &str) {
+        let mut revisions = self.registry.member().view().watch_revision();
+        loop {
+            let found = self.read(path, &[]).await;
+            if found.pointer(pointer).is_some_and(|value| value == expected) {
+                return;
+            }
+            let changed = tokio::time::timeout(Duration::from_secs(30), revisions.changed()).await;
+            assert!(changed.is_ok(), "{pointer} is not {expected} in {found}");
+        }
+    }
+
+    async fn call(&self, mut request: Request<Body>) -> Response<Body> {
         request.extensions_mut().insert(Caller::server());
         self.rest.clone().oneshot(request).await.unwrap()
     }

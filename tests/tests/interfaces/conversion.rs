@@ -41,8 +41,10 @@ fn convert(object: &Value, version: &str) -> Value {
 
 fn definition(webhook: &Webhook) -> Value {
     let version = |name: &str, storage: bool, spec: Value| {
-        json!({"name": name, "served": true, "storage": storage, "schema": {"openAPIV3Schema": {"type": "object",
-            "properties": {"spec": {"type": "object", "properties": spec}}}}})
+        let selectable = json!([{"jsonPath": if storage { ".spec.host" } else { ".spec.address" }}]);
+        json!({"name": name, "served": true, "storage": storage, "selectableFields": selectable,
+            "schema": {"openAPIV3Schema": {"type": "object",
+                "properties": {"spec": {"type": "object", "properties": spec}}}}})
     };
     let text = json!({"type": "string", "maxLength": 64});
     json!({"metadata": {"name": "servers.example.com"}, "spec": {"group": "example.com", "scope": "Namespaced",
@@ -120,8 +122,12 @@ async fn every_version_can_be_read_written_and_watched() {
     assert_eq!(code, 409, "{rejected}");
     assert_eq!(send("GET", &path("v1", "/a"), "", &Value::Null).await.1["spec"], json!({"host": "f", "port": 85}));
 
-    let watched = rest.text(&path("v2", "?watch=true&timeoutSeconds=1&fieldSelector=metadata.name%3Da")).await.unwrap();
-    assert!(watched.contains("ADDED") && watched.contains(r#""address":"f:85""#), "{watched}");
+    let watched =
+        rest.text(&path("v2", "?watch=true&timeoutSeconds=1&fieldSelector=spec.address%3Df:85")).await.unwrap();
+    assert!(watched.matches("ADDED").count() == 1 && watched.contains(r#""address":"f:85""#), "{watched}");
+    let selected = rest.text(&path("v2", "?fieldSelector=spec.address%3Db:81")).await.unwrap();
+    assert!(selected.contains("b:81") && !selected.contains("f:85"), "{selected}");
+    assert_eq!(send("GET", &path("v2", "?fieldSelector=spec.host%3Db"), "", &Value::Null).await.0, 400);
 
     should_fail.store(true, Ordering::Relaxed);
     let (code, failed) = send("GET", &path("v2", "/a"), "", &Value::Null).await;
