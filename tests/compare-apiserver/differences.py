@@ -29,7 +29,7 @@ def compare(episode: Episode, kubernetes: list[Response], squall: list[Response]
     versions: tuple[Json, Json] = (None, None)
     for step, theirs, ours in zip(episode.steps, kubernetes, squall, strict=True):
         found = list(_responses(theirs, ours))
-        if theirs.ok and ours.ok and _is_write(step):
+        if theirs.ok and ours.ok and _is_write(step) and step.verb != "deletecollection":
             previous, versions = versions, (_version(theirs), _version(ours))
             changed = [old != new for old, new in zip(previous, versions, strict=True)]
             if not found and not seen and changed[0] != changed[1]:

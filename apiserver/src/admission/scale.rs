@@ -74,9 +74,9 @@ fn set_custom_replicas(object: &mut CustomObject, replicas: i32) -> Option<()> {
 
 /// Validates a submitted `Scale` of the object `old`.
 pub fn check_scale(scale: &Scale, old: &Object) -> Result<(), Error> {
-    meta::validate_update(old.kind(), &scale.metadata, old.meta())?;
     let mut errors = Errors::default();
     if !old.kind().is_custom() {
+        meta::validate_update(old.kind(), &scale.metadata, old.meta())?;
         errors.non_negative(&Path::new("spec").child("replicas"), scale.spec.replicas.into());
     }
     if errors.is_empty() { Ok(()) } else { Err(Error::invalid(old.kind(), &old.meta().name, &errors)) }

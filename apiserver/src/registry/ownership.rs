@@ -1,7 +1,7 @@
 //! Updates `managedFields` for the fields that a write changes.
 
 use squall_api::metav1::v1::{ManagedFieldsEntry, Time};
-use squall_api::{Object, apply};
+use squall_api::{Kind, Object, apply};
 
 use super::Registry;
 use crate::request::{Ownership, ResourceRef, WriteOptions};
@@ -26,6 +26,10 @@ impl Registry {
         let manager = apply::Manager { name, subresource, now: Time::from_timestamp(self.now()) };
         let mut defaulted = new.clone();
         defaulted.set_defaults();
+        if defaulted.kind() == Kind::Secret {
+            // The writer of `stringData` owns the entries of `data` that result from it.
+            defaulted.prepare_create();
+        }
         apply::updated(old, &mut defaulted, &manager);
         new.meta_mut().managed_fields = std::mem::take(&mut defaulted.meta_mut().managed_fields);
     }
@@ -34,9 +38,12 @@ impl Registry {
 /// Returns whether two lists of entries differ at most in their times, and in the order that follows from those.
 pub(super) fn has_same_owners(one: &[ManagedFieldsEntry], other: &[ManagedFieldsEntry]) -> bool {
     let timeless = |entries: &[ManagedFieldsEntry]| {
-        let mut entries: Vec<_> =
-            entries.iter().map(|entry| ManagedFieldsEntry { time: None, ..entry.clone() }).collect();
-        entries.sort_by_cached_key(prost::Message::encode_to_vec);
+        // JSON evens out how clients have formatted the fields.
+        let text = |entry: &ManagedFieldsEntry| {
+            serde_json::to_string(&ManagedFieldsEntry { time: None, ..entry.clone() }).ok()
+        };
+        let mut entries: Vec<_> = entries.iter().map(text).collect();
+        entries.sort_unstable();
         entries
     };
     one == other || timeless(one) == timeless(other)

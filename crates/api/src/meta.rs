@@ -49,7 +49,7 @@ pub fn validate(kind: Kind, meta: &ObjectMeta, errors: &mut Errors) {
     crate::labels::validate(&meta.labels, &path.child("labels"), errors);
     annotations::validate(&meta.annotations, &path.child("annotations"), errors);
     validate_owners(meta, &path.child("ownerReferences"), errors);
-    let allows_any_finalizer = kind.is_custom() || ANY_FINALIZER_GROUPS.contains(&info.group);
+    let allows_any_finalizer = kind.is_custom() || kind == Kind::Event || ANY_FINALIZER_GROUPS.contains(&info.group);
     let finalizer_names = if allows_any_finalizer { AllowedNames::Any } else { AllowedNames::Known };
     finalizers::validate(finalizer_names, &meta.finalizers, &path.child("finalizers"), errors);
 }

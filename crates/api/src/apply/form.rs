@@ -116,9 +116,6 @@ impl<'a> Granularity<'a> {
         let schema = granular.map_or(Schema::None, Schema::Message);
         match field.shape {
             _ if field.atomic || value.is_null() => Self::Atomic,
-            Shape::Single if message.is_some_and(|message| message.name == "runtime.RawExtension") => {
-                Self::of(FieldSchema::Unknown, value)
-            }
             Shape::Single => granular.map_or(Self::Atomic, |_| Self::Fields(schema)),
             Shape::Map => Self::Keys(FieldSchema::Item(schema)),
             Shape::List if !field.map_keys.is_empty() => Self::Elements(field.map_keys.to_vec(), schema),

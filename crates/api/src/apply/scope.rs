@@ -21,8 +21,8 @@ pub(super) fn ownable(mut fields: FieldSet, object: &Object, subresource: &str) 
     let has_status = object.version().map_or_else(|| kind.has_subresource("status"), |version| version.has_status());
     let built_in = if kind.is_custom() { "" } else { kind.info().kind };
     let ignored: &[&[&str]] = match (built_in, subresource) {
-        (_, "ephemeralcontainers") => return only(&fields, &["spec", "ephemeralContainers"]),
-        (_, "resize") => return resizable(&fields),
+        // Kubernetes records owners even for the fields that these two ignore.
+        (_, "ephemeralcontainers" | "resize") => &[],
         ("CertificateSigningRequest", "") => &[&["spec"], &["status"]],
         ("CertificateSigningRequest", "status") => &[&["spec"], &["status", "conditions"]],
         (_, "approval") => &[&["spec"], &["status", "certificate"]],
@@ -34,31 +34,18 @@ pub(super) fn ownable(mut fields: FieldSet, object: &Object, subresource: &str) 
         _ => &[],
     };
     for path in ignored {
-        fields = fields.without(&only(&fields, path));
+        remove_under(&mut fields, path);
     }
     fields
 }
 
-fn resizable(fields: &FieldSet) -> FieldSet {
-    let mut found = only(fields, &["spec", "resources"]);
-    for list in ["containers", "initContainers"] {
-        for field in ["resources", "resizePolicy"] {
-            found = found.union(&only(fields, &["spec", list, "*", field]));
-        }
+fn remove_under(fields: &mut FieldSet, path: &[&str]) {
+    let Some((first, rest)) = path.split_first() else { return };
+    let element = PathElement::Field((*first).to_owned());
+    if let Some(mut child) = fields.children.remove(&element).filter(|_| !rest.is_empty()) {
+        remove_under(&mut child, rest);
+        fields.put(element, child);
     }
-    found
-}
-
-/// Returns the fields at and under a path, in which `*` stands for every item of a list.
-fn only(fields: &FieldSet, path: &[&str]) -> FieldSet {
-    let Some((first, rest)) = path.split_first() else { return fields.clone() };
-    let mut found = FieldSet::default();
-    for (element, set) in &fields.children {
-        if *first == "*" || matches!(element, PathElement::Field(name) if name == first) {
-            found.put(element.clone(), only(set, rest));
-        }
-    }
-    found
 }
 
 #[cfg(test)]
@@ -70,16 +57,14 @@ mod tests {
 
     #[test]
     fn subresource_owns_only_what_it_writes() {
-        let fields = FieldSet::parse(&json!({"f:status": {"f:phase": {}}, "f:spec": {"f:ephemeralContainers": {},
-            "f:containers": {"k:{\"name\":\"c\"}": {"f:image": {}, "f:resources": {}}}}}));
-        let pod = Object::decode(Kind::Pod, &[]).unwrap();
-        for (subresource, expected) in [
-            ("status", ".status.phase"),
-            ("ephemeralcontainers", ".spec.ephemeralContainers"),
-            ("resize", ".spec.containers[name=\"c\"].resources"),
+        let fields = FieldSet::parse(&json!({"f:metadata": {"f:labels": {}}, "f:spec": {}, "f:status": {}}));
+        for (kind, subresource, expected) in [
+            (Kind::Pod, "", ".metadata.labels .spec"),
+            (Kind::Pod, "status", ".metadata.labels .status"),
+            (Kind::Deployment, "status", ".status"),
         ] {
-            assert_eq!(ownable(fields.clone(), &pod, subresource).paths(), [expected]);
+            let object = Object::decode(kind, &[]).unwrap();
+            assert_eq!(ownable(fields.clone(), &object, subresource).paths().join(" "), expected);
         }
-        assert_eq!(ownable(fields, &pod, "").paths().len(), 3);
     }
 }
