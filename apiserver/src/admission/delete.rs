@@ -84,6 +84,11 @@ pub fn delete(object: &Object, options: &DeleteOptions, now: Timestamp) -> Resul
     // A later request may only shorten the grace period. It may do so even after the deadline has passed, because the
     // grace period must reach zero before the removal of the last finalizer can remove the object.
     let shortens = options.grace_period.is_some() && meta.deletion_grace_period_seconds.is_some_and(|old| grace < old);
+    // While a pod or a namespace terminates, another request does not change its propagation policy.
+    let is_terminating = kind == Kind::Namespace || meta.deletion_grace_period_seconds.is_some_and(|old| old > 0);
+    if !first_time && !shortens && is_terminating {
+        return Ok(Deletion::Nothing);
+    }
     if first_time || shortens {
         let new = marked.meta_mut();
         new.deletion_timestamp = Some(Time::from_timestamp(deadline.max(now)));
@@ -95,6 +100,9 @@ pub fn delete(object: &Object, options: &DeleteOptions, now: Timestamp) -> Resul
     }
     match &mut marked {
         Object::Namespace(namespace) => "Terminating".clone_into(&mut namespace.status.phase),
+        Object::CustomResourceDefinition(definition) if !first_time => {
+            definition.metadata.deletion_grace_period_seconds = Some(0);
+        }
         Object::CustomResourceDefinition(definition) => set_condition(
             definition,
             condition(
@@ -238,6 +246,8 @@ mod tests {
         let pod = marked(&running_pod(), &DeleteOptions::default(), 100);
         assert_eq!(pod.meta().deletion_timestamp.map(|t| t.seconds), Some(130));
         assert_eq!(delete(&pod, &DeleteOptions::default(), at(110)).unwrap(), Deletion::Nothing);
+        let orphan = DeleteOptions { propagation: "Orphan".to_owned(), ..DeleteOptions::default() };
+        assert_eq!(delete(&pod, &orphan, at(110)).unwrap(), Deletion::Nothing);
         assert_eq!(delete(&pod, &grace(60), at(110)).unwrap(), Deletion::Nothing);
         assert_eq!(marked(&pod, &grace(20), 110).meta().deletion_timestamp.map(|t| t.seconds), Some(120));
         assert_eq!(delete(&pod, &grace(0), at(110)).unwrap(), Deletion::Remove);

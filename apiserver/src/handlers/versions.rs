@@ -15,7 +15,7 @@ use super::Handlers;
 use super::slow_path::{ResourcePair, attempt_ids};
 use crate::admission;
 use crate::conversion::{convert_entries, convert_one};
-use crate::registry::{Freshness, ListOptions, Listing, Reply, Selection};
+use crate::registry::{Freshness, ListOptions, Listing, Reply, Selection, create_on_update};
 use crate::request::{Ownership, ResourceRef, Subresource, WriteOptions};
 
 /// A change of an object in the version of the request.
@@ -158,7 +158,11 @@ impl Handlers {
                 return self.create_slow(resources, new, options).await;
             }
             (Err(error), Change::Replace(new)) if error.is(Reason::NotFound) => {
-                return Box::pin(self.update_slow(resources, Decoded::clone(new), options)).await;
+                create_on_update(resource, &new.object, error)?;
+                options.create_denied.clone().map_or(Ok(()), Err)?;
+                let mut new = Decoded::clone(new);
+                new.object.meta_mut().resource_version.clear();
+                return self.create_slow(resources, new, options).await;
             }
             (found, _) => Object::from_any(&self.convert_response(resource, &whole, &found?).await?)?,
         };

@@ -8,6 +8,7 @@ use squall_api::apply::OnConflict;
 use squall_api::authentication::v1::TokenRequest;
 use squall_api::autoscaling::v1::Scale;
 use squall_api::core::v1::Binding;
+use squall_api::decode::{FieldValidation, check_message};
 use squall_api::error::Reason;
 use squall_api::field::{Errors, Path};
 use squall_api::patch;
@@ -307,7 +308,9 @@ impl Handlers {
                 return Err(missing_field_manager_error());
             }
             if resource.subresource == Subresource::Scale {
-                let scale = Body::Yaml(body.bytes).value("Scale")?;
+                let mut scale = Body::Yaml(body.bytes).value("Scale")?;
+                check_message("autoscaling.v1.Scale", &mut scale, FieldValidation::Strict)
+                    .map_err(|error| Error::unexplained(format!("failed to create typed patch object: {error}")))?;
                 return self.registry.apply_scale(&resource, &scale, body.on_conflict, &options).await;
             }
             let options = self.upsert_options(&resource, options);

@@ -1,6 +1,7 @@
 //! Deletes an object, or marks it for deletion. A pod is marked first, even if it is removed immediately.
 
 use squall_api::error::Reason;
+use squall_api::metav1::v1::Time;
 use squall_api::{Error, Kind, Object};
 
 use super::change::{ChangeOutcome, ChangeRequest, ObjectAction, ReadFrom};
@@ -30,7 +31,7 @@ impl Registry {
             Ok(action_for(deletion).into())
         });
         let is_gone = |error: &Error| error.is(Reason::NotFound) || error.is(Reason::Conflict);
-        let ChangeOutcome { object, removed } = match (deleted.await, marked) {
+        let ChangeOutcome { mut object, removed } = match (deleted.await, marked) {
             // Another client, such as the kubelet, saw the mark and removed the pod first. A new pod may already have
             // its name.
             (Err(error), Some(object)) if is_gone(&error) && !self.still_exists(resource, &object)? => {
@@ -38,6 +39,12 @@ impl Registry {
             }
             (deleted, _) => deleted?,
         };
+        if removed && resource.kind == Kind::Pod {
+            // Kubernetes ends the grace period before it removes a pod, and the response shows that.
+            let meta = object.meta_mut();
+            meta.deletion_timestamp.get_or_insert(Time::from_timestamp(self.now()));
+            meta.deletion_grace_period_seconds = Some(0);
+        }
         let warnings = admission::orphan_warning(resource.kind, delete).into_iter().collect();
         Ok(Reply { deleted: removed, ..Reply::new(&object, warnings) })
     }

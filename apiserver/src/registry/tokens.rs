@@ -60,6 +60,10 @@ impl Registry {
         let state = self.state(Freshness::MostRecent).await?;
         let account =
             account_of(&state, namespace, name).ok_or_else(|| Error::not_found(Kind::ServiceAccount, name))?;
+        if !request.metadata.uid.is_empty() && request.metadata.uid != account.uid {
+            let detail = "the UID in the token request does not match the UID of the service account";
+            return Err(Error::conflict(Kind::ServiceAccount, name, detail));
+        }
         let bound = match &mut spec.bound_object_ref {
             Some(reference) => Some(resolve_bound_object(&state, &account, reference)?),
             None => None,
@@ -80,7 +84,6 @@ impl Registry {
         let expires = Timestamp::from_second(claims.exp).unwrap_or(Timestamp::MAX);
         request.status = TokenRequestStatus { token, expiration_timestamp: Time::from_timestamp(expires) };
         (request.metadata.namespace, request.metadata.name) = (namespace.to_owned(), name.to_owned());
-        crate::admission::clear_server_fields(&mut request.metadata);
         request.metadata.uid.clone_from(&account.uid);
         request.metadata.creation_timestamp = Time::from_timestamp(self.now());
         Ok(request)

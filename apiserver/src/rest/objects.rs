@@ -17,8 +17,9 @@ use super::options::{Write, delete_options, write_options};
 use super::query::Query;
 use super::warnings::add_warnings;
 use super::{list, table, watch};
+use crate::admission::orphan_warning;
 use crate::authorization::Verb;
-use crate::handlers::{Body, Handlers, LogQuery, PatchBody, WatchQuery, check_patch_type};
+use crate::handlers::{Body, DeleteRequest, Handlers, LogQuery, PatchBody, WatchQuery, check_patch_type};
 use crate::registry::Reply;
 use crate::request::{ResourceRef, Subresource, WriteOptions};
 
@@ -244,8 +245,11 @@ impl RequestHead {
     async fn delete_collection(&self, resource: &ResourceRef, body: axum::body::Body) -> Result<Response, Error> {
         let given = self.read_delete_options(body).await?;
         let options = self.options(Write::Delete(&given))?;
-        let deleted = self.handlers.delete_collection(resource, &self.query.list()?, &given.into(), options).await?;
-        list::respond(deleted, &self.writer, self.handlers.registry().heavy())
+        let request = DeleteRequest::from(given);
+        let deleted = self.handlers.delete_collection(resource, &self.query.list()?, &request, options).await?;
+        let mut response = list::respond(deleted, &self.writer, self.handlers.registry().heavy())?;
+        add_warnings(&mut response, orphan_warning(resource.kind, &request.options).as_slice());
+        Ok(response)
     }
 
     /// Reads the delete options from the body, falling back to the query parameters.

@@ -112,7 +112,8 @@ impl<'a> Granularity<'a> {
             Type::Message(index) => Some(&MESSAGES[index]),
             _ => None,
         };
-        let granular = message.filter(|message| !message.custom_json && !message.atomic);
+        // A volume's `claimRef` is the one reference with several writers: a user names the claim, and the binder adds its UID.
+        let granular = message.filter(|message| !message.custom_json && (!message.atomic || field.json == "claimRef"));
         let schema = granular.map_or(Schema::None, Schema::Message);
         match field.shape {
             _ if field.atomic || value.is_null() => Self::Atomic,

@@ -87,6 +87,7 @@ fn merge_field(target: &mut Object, key: String, value: Value, schema: Schema) -
             *old = merged;
             Ok(())
         }
+        (None, value) if value.get(PATCH).is_some_and(|directive| directive == "delete") => Ok(()),
         (_, value) => {
             target.insert(key, without_directives(value));
             Ok(())
@@ -430,5 +431,12 @@ mod tests {
             let target = json!({"metadata": {"finalizers": ["a"]}, "spec": {"template": {"spec": {"containers": [{"name": "a"}]}}}});
             assert!(matches!(patched(target, &patch), Err(Problem::Malformed(_))), "{patch}");
         }
+    }
+
+    #[test]
+    fn deleting_a_missing_map_adds_nothing() {
+        let mut target = serde_json::json!({});
+        apply(&mut target, &serde_json::json!({"labels": {"$patch": "delete", "a": "1"}}), None).unwrap();
+        assert_eq!(target.get("labels"), None);
     }
 }
