@@ -24,7 +24,7 @@ class Difference:
 
 
 def compare(episode: Episode, kubernetes: list[Response], squall: list[Response]) -> Iterator[list[Difference]]:
-    """Yield the new differences of each step. Stops once only one server has stored a write."""
+    """Yield the new differences of each step. Stops once the servers have stored different objects."""
     seen: set[str] = set()
     versions: tuple[Json, Json] = (None, None)
     for step, theirs, ours in zip(episode.steps, kubernetes, squall, strict=True):
@@ -36,7 +36,8 @@ def compare(episode: Episode, kubernetes: list[Response], squall: list[Response]
                 found.append(Difference(f"new resourceVersion: {changed[0]} -> {changed[1]}", "", ""))
         yield list({one.signature: one for one in found if one.signature not in seen}.values())
         seen.update(one.signature for one in found if theirs.ok and ours.ok)
-        if theirs.ok != ours.ok and _is_write(step):
+        has_other_fields = any(one.signature.startswith("field") and OWNERS not in one.signature for one in found)
+        if _is_write(step) and (theirs.ok != ours.ok or has_other_fields):
             return
 
 
