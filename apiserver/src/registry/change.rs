@@ -310,6 +310,7 @@ impl Registry {
         drop((old, related));
         match self.write(draft, id, request.attempt(number), request.options).await? {
             WriteOutcome::Applied(revision) if remove => {
+                let revision = if request.options.dry_run { read_at } else { revision };
                 Ok(WriteResult::Written(ChangeOutcome { object: with_resource_version(new, revision), removed: true }))
             }
             WriteOutcome::Applied(revision) => {

@@ -223,6 +223,8 @@ mod tests {
     fn config(replicas: Option<i32>, labels: Value, containers: Value) -> Value {
         let mut config = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "kubia", "labels": labels},
             "spec": {"template": {"spec": {"containers": containers}}}});
+        // An applied `{}` would be a field of its own, on which two managers conflict.
+        config["metadata"].as_object_mut().unwrap().retain(|_, value| *value != json!({}));
         if let Some(replicas) = replicas {
             config["spec"]["replicas"] = replicas.into();
         }

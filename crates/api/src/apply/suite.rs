@@ -310,7 +310,9 @@ const CASES: [Case; 14] = [
     ("a field removed by an update has no owner", |shape| {
         let fixture = Fixture::new(shape).apply("one", &shape.one).update("hand", |json| shape.remove(json));
         assert_eq!(fixture.value(), None);
-        assert_eq!(fixture.apply("two", &shape.other).value(), shape.at(&shape.other), "no conflict");
+        // A field that is written as null when unset has been changed instead, so the update owns it.
+        let is_null = fixture.live.to_json().pointer(shape.pointer) == Some(&Value::Null);
+        assert_eq!(fixture.conflicts("two", &shape.other).len(), usize::from(is_null));
     }),
     ("an untracked field belongs to before-first-apply", |shape| {
         let mut json = shape.one.clone();
