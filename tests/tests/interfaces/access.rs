@@ -202,7 +202,7 @@ async fn access_reviews_report_decision_and_reason() {
     }
     let local = review("namespaces/default/localsubjectaccessreviews");
     assert_eq!(admin.request("POST", &local, &access_review("list", "default")).await.1["status"]["allowed"], true);
-    assert_eq!(admin.request("POST", &local, &access_review("list", "kube-system")).await.0, 400);
+    assert_eq!(admin.request("POST", &local, &access_review("list", "kube-system")).await.0, 422);
     assert_eq!(
         eve.request("POST", &others, &access_review("list", "default")).await.0,
         403,
