@@ -124,8 +124,7 @@ mod tests {
         let text = include_str!("../../../examples/chapter/kubia-deployment-v1.yaml");
         let manifest = squall_api::manifest::documents(text).unwrap().remove(0);
         let validation = squall_api::decode::FieldValidation::Strict;
-        let mut object =
-            squall_api::decode::from_json(squall_api::Kind::Deployment, manifest, validation).unwrap().object;
+        let mut object = squall_api::decode::from_json(Kind::Deployment, manifest, validation).unwrap().object;
         object.meta_mut().namespace = "default".to_owned();
         let context =
             super::super::CreateContext { uid: "u".to_owned(), now: Timestamp::UNIX_EPOCH, seed: 0, dry_run: false };
