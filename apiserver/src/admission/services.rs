@@ -1,6 +1,6 @@
 //! Allocation of cluster IPs and node ports to services.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 
@@ -84,6 +84,8 @@ pub enum ClaimedValue {
     Address(String),
     /// The index of the port in `spec.ports`, and its node port.
     NodePort(usize, i32),
+    /// `spec.healthCheckNodePort`.
+    HealthCheckPort(i32),
 }
 
 impl Claim {
@@ -97,6 +99,9 @@ impl Claim {
                 let detail = format!("failed to allocate IP {address}: provided IP is already allocated");
                 errors.invalid(&spec.child("clusterIPs"), &[address], &detail);
             }
+            ClaimedValue::HealthCheckPort(port) => {
+                return health_port_error(*port, "provided port is already allocated");
+            }
             ClaimedValue::NodePort(index, port) => {
                 errors.invalid(
                     &spec.child("ports").index(*index).child("nodePort"),
@@ -109,6 +114,11 @@ impl Claim {
     }
 }
 
+/// Kubernetes reports an unavailable health check port as an internal error.
+fn health_port_error(port: i32, cause: &str) -> Error {
+    Error::internal(format!("failed to allocate requested HealthCheck NodePort {port}: {cause}"))
+}
+
 /// Returns the claims of a service.
 #[must_use]
 pub fn claims(service: &Service) -> Vec<Claim> {
@@ -117,12 +127,16 @@ pub fn claims(service: &Service) -> Vec<Claim> {
         key: keys::service_address(&spec.cluster_ip),
         value: ClaimedValue::Address(spec.cluster_ip.clone()),
     });
-    let ports = spec.ports.iter().enumerate().filter(|(_, port)| port.node_port != 0);
+    // Ports with different protocols may share a node port.
+    let mut seen = HashSet::from([0]);
+    let ports = spec.ports.iter().enumerate().filter(|(_, port)| seen.insert(port.node_port));
     let ports = ports.map(|(index, port)| Claim {
         key: keys::node_port(port.node_port),
         value: ClaimedValue::NodePort(index, port.node_port),
     });
-    address.into_iter().chain(ports).collect()
+    let health = Some(spec.health_check_node_port).filter(|port| *port != 0);
+    let health = health.map(|port| Claim { key: keys::node_port(port), value: ClaimedValue::HealthCheckPort(port) });
+    address.into_iter().chain(ports).chain(health).collect()
 }
 
 /// Allocates the cluster IP and node ports that a service needs but does not specify. `taken` reports whether the store
@@ -182,14 +196,32 @@ fn allocate_node_ports(
         }
     };
     let mut chosen: HashSet<i32> = spec.ports.iter().map(|port| port.node_port).collect();
-    for port in spec.ports.iter_mut().filter(|port| needs_node_ports && port.node_port == 0) {
+    let health_port = spec.health_check_node_port;
+    if health_port != 0 && !NODE_PORTS.contains(&health_port) {
+        let cause = "provided port is not in the valid range. The range of valid ports is 30000-32767";
+        return Err(health_port_error(health_port, cause));
+    }
+    if health_port != 0 && !chosen.insert(health_port) {
+        return Err(health_port_error(health_port, "provided port is already allocated"));
+    }
+    let mut allocate = || {
         let free = |number: &i32| !chosen.contains(number) && !taken(&keys::node_port(*number));
         let found = (0..RANDOM_ATTEMPTS)
             .map(|_| random.i32(NODE_PORTS))
             .find(free)
             .or_else(|| NODE_PORTS.into_iter().find(free));
-        port.node_port = found.ok_or_else(|| Error::internal("failed to allocate a nodePort: range is full"))?;
-        chosen.insert(port.node_port);
+        chosen.extend(found);
+        found.ok_or_else(|| Error::internal("failed to allocate a nodePort: range is full"))
+    };
+    // As in Kubernetes, ports that differ only in their protocol get the same node port.
+    let mut by_port: HashMap<i32, i32> =
+        spec.ports.iter().filter(|port| port.node_port != 0).map(|port| (port.port, port.node_port)).collect();
+    for port in spec.ports.iter_mut().filter(|port| needs_node_ports && port.node_port == 0) {
+        port.node_port = by_port.get(&port.port).copied().map_or_else(&mut allocate, Ok)?;
+        by_port.insert(port.port, port.node_port);
+    }
+    if spec.r#type == "LoadBalancer" && spec.external_traffic_policy == "Local" && health_port == 0 {
+        spec.health_check_node_port = allocate()?;
     }
     Ok(())
 }
@@ -242,6 +274,19 @@ mod tests {
         let error =
             allocate_addresses(&mut service("ClusterIP"), range, 0, |key| seen.contains(&key.to_owned())).unwrap_err();
         assert!(error.to_string().contains("range is full"));
+    }
+
+    #[test]
+    fn protocols_share_a_node_port_and_health_check_gets_its_own() {
+        let mut service = service("LoadBalancer");
+        service.spec.external_traffic_policy = "Local".to_owned();
+        service.spec.ports.push(ServicePort { port: 80, protocol: "UDP".to_owned(), ..ServicePort::default() });
+        allocate_addresses(&mut service, Range::parse("127.64.0.0/20").unwrap(), 0, |_| false).unwrap();
+        let spec = &service.spec;
+        assert_eq!(spec.ports[0].node_port, spec.ports[1].node_port);
+        assert!(NODE_PORTS.contains(&spec.health_check_node_port));
+        assert_ne!(spec.health_check_node_port, spec.ports[0].node_port);
+        assert_eq!(claims(&service).len(), 3);
     }
 
     #[test]

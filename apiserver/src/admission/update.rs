@@ -50,7 +50,11 @@ pub fn update_status(new: Object, old: &Object) -> Result<Object, Error> {
         if new.prepare_status_update(old) == StatusUpdate::Unsupported {
             return Err(Error::method_not_allowed("update", &format!("{}/status", old.kind().info().plural)));
         }
-        Ok(())
+        let mut errors = Errors::default();
+        if let (Object::Kept(new), Object::Kept(old)) = (new, old) {
+            new.forbid_approval(old, &mut errors);
+        }
+        if errors.is_empty() { Ok(()) } else { Err(Error::invalid(old.kind(), &old.meta().name, &errors)) }
     })
 }
 

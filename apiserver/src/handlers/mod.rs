@@ -2,6 +2,7 @@
 //! `registry`. The `grpc` and `rest` modules add no rules of their own.
 
 mod body;
+mod events;
 mod kubelet;
 mod logs;
 mod metrics;

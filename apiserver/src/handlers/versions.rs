@@ -94,7 +94,9 @@ impl Handlers {
         if !errors.is_empty() {
             return Err(Error::invalid(object.kind(), &object.meta().name, &errors));
         }
-        Ok(Decoded { object: self.convert(object, resources.stored).await?, warnings })
+        let object = self.convert(object, resources.stored).await?;
+        self.validate_event(resources.requested, &object).await?;
+        Ok(Decoded { object, warnings })
     }
 
     /// Converts a reply to the requested version.

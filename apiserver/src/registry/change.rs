@@ -238,6 +238,7 @@ impl Registry {
                 if request.resource.subresource.is_whole() && new.meta().deletion_timestamp.is_none() {
                     self.check_classes(&new)?;
                 }
+                new.set_status_times(old.as_ref(), self.now());
                 new.meta_mut().resource_version.clear();
                 self.count_quota(&mut new, old.as_ref())?;
                 let claims = self.claim_addresses(&mut new, old.as_ref())?;

@@ -2,6 +2,8 @@
 
 use std::net::IpAddr;
 
+use serde::Serialize;
+
 use crate::field::{Errors, Path};
 
 /// Validates an IP address.
@@ -88,6 +90,26 @@ pub fn validate_range(text: &str, path: &Path, errors: &mut Errors) -> Option<bo
         errors.invalid(path, &text, "must not have bits set beyond the prefix length");
     }
     Some(address.is_ipv6())
+}
+
+/// Validates that a list has at most one address or range of each IP family. `is_ipv6` has the family of each entry,
+/// or `None` for an entry that cannot be parsed. `noun` names an entry in the message.
+pub(crate) fn validate_dual_stack(
+    is_ipv6: &[Option<bool>],
+    list: &impl Serialize,
+    noun: &str,
+    path: &Path,
+    errors: &mut Errors,
+) {
+    if is_ipv6.len() < 2 {
+        return;
+    }
+    if is_ipv6.contains(&None) {
+        errors.internal(path, &format!("failed to check for dual stack: invalid {noun}"));
+    }
+    if !matches!(is_ipv6, [Some(first), Some(second)] if first != second) {
+        errors.invalid(path, list, &format!("may specify no more than one {noun} for each IP family"));
+    }
 }
 
 #[cfg(test)]

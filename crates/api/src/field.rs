@@ -252,6 +252,27 @@ impl Errors {
         }
     }
 
+    /// Removes the errors that `known` also has. A full list is left as it is, because it may hide further errors.
+    pub(crate) fn remove_known(&mut self, known: &Self) {
+        if !self.is_full() {
+            self.0.retain(|error| !known.0.contains(error));
+        }
+    }
+
+    /// Reports a value that differs from its old value.
+    pub(crate) fn immutable<T: Serialize + PartialEq>(&mut self, path: &Path, new: &T, old: &T) {
+        if new != old {
+            self.invalid(path, new, "field is immutable");
+        }
+    }
+
+    /// Reports a length that exceeds `max` bytes.
+    pub(crate) fn max_bytes(&mut self, path: &Path, length: usize, max: usize) {
+        if length > max {
+            self.too_long(path, &format!("may not be more than {max} bytes"));
+        }
+    }
+
     /// Reports an invalid list or object without including its value.
     pub fn invalid_whole(&mut self, path: &Path, detail: &str) {
         self.push(path, Problem::Invalid, None, detail);

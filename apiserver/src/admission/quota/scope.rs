@@ -1,10 +1,11 @@
-//! Scopes: which pods a quota covers.
+//! Scopes: which pods and claims a quota covers.
 
 use squall_api::Object;
 use squall_api::core::v1::{Affinity, Pod, ResourceQuota, ScopedResourceSelectorRequirement};
+use squall_api::kinds::SchemaDefinedObject;
 
 /// Whether the quota covers the object. A quota without scopes covers everything. A quota with scopes covers only the
-/// pods that match every scope.
+/// pods or claims that match every scope.
 #[must_use]
 pub fn covers(quota: &ResourceQuota, object: &Object) -> bool {
     let expressions = quota.spec.scope_selector.iter().flat_map(|selector| &selector.match_expressions);
@@ -12,6 +13,9 @@ pub fn covers(quota: &ResourceQuota, object: &Object) -> bool {
     match (requirements.peek(), object) {
         (None, _) => true,
         (Some(_), Object::Pod(pod)) => requirements.all(|requirement| matches_scope(&requirement, pod)),
+        (Some(_), Object::Kept(claim)) if claim.kind().name() == "PersistentVolumeClaim" => {
+            requirements.all(|requirement| matches_claim(&requirement, claim))
+        }
         (Some(_), _) => false,
     }
 }
@@ -34,6 +38,19 @@ fn matches_scope(requirement: &ScopedResourceSelectorRequirement, pod: &Pod) -> 
         "PriorityClass" => has_class(requirement, &pod.spec.priority_class_name),
         _ => false,
     }
+}
+
+/// While the class of a claim changes, the claim counts for both its old and its new class.
+fn matches_claim(requirement: &ScopedResourceSelectorRequirement, claim: &SchemaDefinedObject) -> bool {
+    let fields = [
+        "spec.volumeAttributesClassName",
+        "status.currentVolumeAttributesClassName",
+        "status.modifyVolumeStatus.targetVolumeAttributesClassName",
+    ];
+    let mut classes = fields.iter().filter_map(|field| claim.at(field)?.as_str()).filter(|class| !class.is_empty());
+    let first = classes.next().unwrap_or_default();
+    requirement.scope_name == "VolumeAttributesClass"
+        && (has_class(requirement, first) || classes.any(|class| has_class(requirement, class)))
 }
 
 /// Kubernetes: a pod matches the `Terminating` scope if it sets `activeDeadlineSeconds`.

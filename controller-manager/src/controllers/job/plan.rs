@@ -144,13 +144,16 @@ impl<'a> JobUpdate<'a> {
         if !is_counted || !self.to_release.is_empty() || self.status.terminating != Some(0) {
             return;
         }
+        // A finished Job needs a start time, even if it finishes while it is suspended.
+        let started = *self.status.start_time.get_or_insert(Time::from_timestamp(now));
         if !is_success {
             set(&mut self.status, FAILED, "True", reason, message, now);
             self.record(EventType::Warning, outcome.event_reason(), message);
             return;
         }
         set(&mut self.status, COMPLETE, "True", reason, message, now);
-        self.status.completion_time = Some(Time::from_timestamp(now));
+        // The clock of an earlier leader may have been ahead.
+        self.status.completion_time = Some(Time::from_timestamp(now.max(started.timestamp())));
         if self.snapshot.job.spec.completions.is_some_and(|completions| self.status.succeeded > completions) {
             let message = "Too many succeeded pods running after completion count reached";
             self.record(EventType::Warning, "TooManySucceededPods", message);

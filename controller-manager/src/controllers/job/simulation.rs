@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 use squall_api::batch::v1::Job;
 use squall_api::core::v1::{ContainerState, ContainerStateTerminated, ContainerStatus, Pod};
+use squall_api::field::Errors;
 use squall_api::kinds::{OneKind, is_pod_active, is_pod_terminal};
 use squall_api::metav1::v1::Time;
 use squall_api::{Object, meta};
@@ -109,6 +110,9 @@ impl Simulation {
                 self.created += 1;
             }
             Action::UpdateStatus(object) => {
+                let mut errors = Errors::default();
+                object.validate_subresource_update(&self.job.clone().into(), &mut errors);
+                assert!(errors.is_empty(), "{errors:?} after {:?}", self.trace);
                 self.job.status = Job::try_from(*object).unwrap().status;
                 let counts = self.counts();
                 self.trace.push(counts);

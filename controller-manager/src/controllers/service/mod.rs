@@ -57,7 +57,11 @@ fn ingress(service: &Service) -> Vec<LoadBalancerIngress> {
     let address = service.spec.cluster_ip.parse::<Ipv4Addr>().ok().filter(|_| service.spec.r#type == "LoadBalancer");
     let external = address.and_then(|address| u32::from(address).checked_add(EXTERNAL_IP_OFFSET)).map(Ipv4Addr::from);
     external
-        .map(|ip| LoadBalancerIngress { ip: ip.to_string(), ..LoadBalancerIngress::default() })
+        .map(|ip| LoadBalancerIngress {
+            ip: ip.to_string(),
+            ip_mode: Some("VIP".to_owned()),
+            ..LoadBalancerIngress::default()
+        })
         .into_iter()
         .collect()
 }

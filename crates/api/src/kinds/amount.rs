@@ -26,9 +26,10 @@ fn percent(text: &str) -> Option<u32> {
     Some(digits.parse().unwrap_or(u32::MAX))
 }
 
-/// Returns the number, without the `%` if it is a percentage.
-pub(super) fn number(amount: &IntOrString) -> Option<i64> {
-    amount.as_int().map(i64::from).or_else(|| amount.as_str().and_then(percent).map(i64::from))
+/// Returns the number, without the `%` if it is a percentage. As in Kubernetes, any other text counts as 0.
+pub(super) fn number(amount: &IntOrString) -> i64 {
+    let of_text = |text: &str| percent(text).map(i64::from).or_else(|| text.parse().ok());
+    amount.as_int().map(i64::from).or_else(|| amount.as_str().and_then(of_text)).unwrap_or(0)
 }
 
 /// Whether the amount is a percentage over 100.

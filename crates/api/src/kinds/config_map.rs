@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use squall_proto::core::v1::ConfigMap;
 
-use super::data::{validate_immutable, validate_keys, validate_size};
+use super::data::{MAX_BYTES, validate_immutable, validate_keys};
 use super::{Kind, KindInfo, Resource, Scope};
 use crate::field::{Errors, Path};
 use crate::table::{Column, narrow};
@@ -33,7 +33,9 @@ impl Resource for ConfigMap {
         }
         validate_keys(self.binary_data.keys(), "binaryData", errors);
         let text_bytes: usize = self.data.values().map(String::len).sum();
-        validate_size(text_bytes.saturating_add(self.binary_data.values().map(Vec::len).sum()), errors);
+        let bytes = text_bytes.saturating_add(self.binary_data.values().map(Vec::len).sum());
+        // Kubernetes reports this error with an empty field path, which it prints as `[]`.
+        errors.max_bytes(&Path::new("[]"), bytes, MAX_BYTES);
     }
 
     fn validate_update(&self, old: &Self, errors: &mut Errors) {

@@ -12,6 +12,7 @@ use squall_proto::squall::api::v1::CustomObject as Wire;
 
 use super::custom_kind::CustomKind;
 use super::definition::Version;
+use super::definition_subresources::validate_scale_fields;
 use super::{Meta, Object, StatusUpdate};
 use crate::age;
 use crate::field::{Errors, Path};
@@ -263,10 +264,18 @@ impl CustomObject {
 
     pub(super) fn validate(&self, errors: &mut Errors) {
         self.check(None, errors);
+        self.check_scale(errors);
     }
 
     pub(super) fn validate_change(&self, old: &Self, errors: &mut Errors) {
         self.check(Some(old), errors);
+        self.check_scale(errors);
+    }
+
+    fn check_scale(&self, errors: &mut Errors) {
+        if let Some(scale) = self.version.as_ref().and_then(|version| version.scale()) {
+            validate_scale_fields(&self.fields, scale, errors);
+        }
     }
 
     fn has_status(&self) -> bool {

@@ -121,6 +121,10 @@ impl Resource for CustomResourceDefinition {
         definition_rules::validate_update(self, old, Update { is_established }, errors);
     }
 
+    fn validate_status(&self, _old: &Self, errors: &mut Errors) {
+        definition_rules::validate_status(self, errors);
+    }
+
     fn prepare_create(&mut self) {
         self.metadata.generation = 1;
         self.status = CustomResourceDefinitionStatus::default();

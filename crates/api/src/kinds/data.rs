@@ -3,7 +3,7 @@
 use crate::field::{Errors, Path};
 
 /// The maximum size of a config map or secret, as in Kubernetes.
-const MAX_BYTES: usize = 1 << 20;
+pub(super) const MAX_BYTES: usize = 1 << 20;
 
 /// Validates the keys of the map in this field.
 pub(super) fn validate_keys<'a>(keys: impl Iterator<Item = &'a String>, field: &str, errors: &mut Errors) {
@@ -35,14 +35,6 @@ fn key_problems(key: &str) -> Vec<String> {
         _ => {}
     }
     problems
-}
-
-/// Validates the total size of the values.
-pub(super) fn validate_size(bytes: usize, errors: &mut Errors) {
-    if bytes > MAX_BYTES {
-        // Kubernetes reports this error with an empty field path, which it prints as `[]`.
-        errors.too_long(&Path::new("[]"), &format!("may not be more than {MAX_BYTES} bytes"));
-    }
 }
 
 /// Rejects changes to an immutable object. `changed` lists each data field and whether it has changed.

@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 
 use squall_proto::apiextensions::v1::{
     CustomResourceColumnDefinition, CustomResourceDefinition, CustomResourceDefinitionNames,
-    CustomResourceDefinitionSpec, CustomResourceDefinitionVersion, CustomResourceSubresources, SelectableField,
+    CustomResourceDefinitionSpec, CustomResourceDefinitionVersion, SelectableField,
 };
 
 use super::Kind;
 use super::conversion_rules::validate_conversion;
 use super::definition_label::validate_label;
+use super::definition_subresources::{validate_path, validate_root_with_status, validate_subresources};
 use crate::field::{Errors, Path};
 use crate::structural::Accepted;
 use crate::{jsonpath, names, structural};
@@ -40,13 +41,16 @@ pub(super) fn validate(
     let spec = &definition.spec;
     let path = Path::new("spec");
     let expected_name = format!("{}.{}", spec.names.plural, spec.group);
-    if definition.metadata.name != expected_name {
+    if old.is_none() && !definition.metadata.name.is_empty() && definition.metadata.name != expected_name {
         let detail = "must be spec.names.plural+\".\"+spec.group";
         errors.invalid(&Path::new("metadata").child("name"), &definition.metadata.name, detail);
     }
     validate_group(&spec.group, &path.child("group"), errors);
     errors.required_one_of(&path.child("scope"), &spec.scope, &["Cluster", "Namespaced"]);
     validate_versions(spec, old.map(|old| &old.spec), &path.child("versions"), errors);
+    for (field, _) in main_names(&spec.names).into_iter().filter(|(_, name)| name.is_empty()) {
+        errors.required(&path.child("names").child(field), "");
+    }
     validate_names(&spec.names, &path.child("names"), errors);
     if let Some(conversion) = &spec.conversion {
         validate_conversion(conversion, &path.child("conversion"), errors);
@@ -83,6 +87,12 @@ pub(super) fn validate_update(
     }
 }
 
+/// Validates an update of the status subresource.
+pub(super) fn validate_status(definition: &CustomResourceDefinition, errors: &mut Errors) {
+    validate_names(&definition.status.accepted_names, &Path::new("status.acceptedNames"), errors);
+    validate_stored(definition, &Path::new("status.storedVersions"), errors);
+}
+
 fn validate_group(group: &str, path: &Path, errors: &mut Errors) {
     let problems = names::dns1123_subdomain(group);
     if group.is_empty() {
@@ -98,18 +108,16 @@ fn validate_group(group: &str, path: &Path, errors: &mut Errors) {
     }
 }
 
+fn main_names(names: &CustomResourceDefinitionNames) -> [(&'static str, &String); 4] {
+    [("plural", &names.plural), ("singular", &names.singular), ("kind", &names.kind), ("listKind", &names.list_kind)]
+}
+
 fn validate_names(names: &CustomResourceDefinitionNames, path: &Path, errors: &mut Errors) {
-    let required = [
-        ("plural", &names.plural),
-        ("singular", &names.singular),
-        ("kind", &names.kind),
-        ("listKind", &names.list_kind),
-    ];
-    for (field, name) in required {
+    for (field, name) in main_names(names) {
         let path = path.child(field);
         let problems = names::dns1035_label(&name.to_lowercase());
         match field {
-            _ if name.is_empty() => errors.required(&path, ""),
+            _ if name.is_empty() => {}
             "kind" | "listKind" if !problems.is_empty() => {
                 let detail = format!("may have mixed case, but should otherwise match: {}", problems.join(","));
                 errors.invalid(&path, name, &detail);
@@ -140,7 +148,7 @@ fn validate_versions(
     let mut seen = BTreeSet::new();
     for (index, version) in spec.versions.iter().enumerate() {
         validate_label(&version.name, &path.index(index).child("name"), errors);
-        if index == 0 {
+        if index == 0 && !version.name.is_empty() {
             // Kubernetes' internal type repeats the first version in `spec.version`.
             validate_label(&version.name, &Path::new("spec").child("version"), errors);
         }
@@ -234,6 +242,11 @@ fn validate_version(
         }
         Some(_) => {}
     }
+    if let Some(schema) = schema
+        && version.subresources.as_ref().is_some_and(|subresources| subresources.status.is_some())
+    {
+        validate_root_with_status(schema, &paths.schema.path.child("openAPIV3Schema"), errors);
+    }
     if let Some(subresources) = version.subresources.as_ref().filter(|_| should_validate(&paths.subresources)) {
         validate_subresources(subresources, &paths.subresources.path, errors);
     }
@@ -300,37 +313,6 @@ pub(super) fn printer_path(text: &str) -> Result<jsonpath::Path, String> {
         ));
     }
     jsonpath::Path::relaxed(text)
-}
-
-/// Checks a path such as `.spec.replicas`.
-fn validate_path(text: &str, path: &Path, errors: &mut Errors) {
-    if text.is_empty() {
-        errors.required(path, "");
-    } else if !text.starts_with('.') {
-        errors.invalid(path, &text, "must be a simple json path starting with .");
-    }
-}
-
-fn validate_subresources(subresources: &CustomResourceSubresources, path: &Path, errors: &mut Errors) {
-    let Some(scale) = &subresources.scale else { return };
-    let label = scale.label_selector_path.as_deref().unwrap_or_default();
-    let paths: [(&str, &str, &[&str], &str); 3] = [
-        ("specReplicasPath", &scale.spec_replicas_path, &[".spec."], "under .spec"),
-        ("statusReplicasPath", &scale.status_replicas_path, &[".status."], "under .status"),
-        ("labelSelectorPath", label, &[".spec.", ".status."], "under either .spec or .status"),
-    ];
-    for (field, text, prefixes, location) in paths {
-        if field == "labelSelectorPath" && text.is_empty() {
-            continue;
-        }
-        let path = path.child("scale").child(field);
-        let mut found = Errors::default();
-        validate_path(text, &path, &mut found);
-        if found.is_empty() && !prefixes.iter().any(|prefix| text.starts_with(prefix)) {
-            found.invalid(&path, &text, &format!("should be a json path {location}"));
-        }
-        errors.append(found);
-    }
 }
 
 fn validate_selectable(

@@ -5,6 +5,7 @@ use squall_proto::apps::v1::{Deployment, DeploymentStatus, DeploymentStrategy, R
 use squall_proto::intstr::IntOrString;
 
 use super::amount::{is_over_100_percent, number, validate_amount};
+use super::status_rules::{ReplicaCounts, validate_collision_count, validate_counts};
 use super::workload::{container_images, container_names, selector_text, validate_selector, validate_selector_update};
 use super::{Kind, KindInfo, Resource, Scope, StatusUpdate};
 use super::{pod_spec, pod_warnings};
@@ -85,11 +86,25 @@ impl Resource for Deployment {
                 errors.invalid(&path, &deadline, "must be greater than minReadySeconds");
             }
         }
-        validate_status(&self.status, errors);
     }
 
     fn validate_update(&self, old: &Self, errors: &mut Errors) {
         validate_selector_update(self.spec.selector.as_ref(), old.spec.selector.as_ref(), errors);
+    }
+
+    fn validate_status(&self, old: &Self, errors: &mut Errors) {
+        let status = &self.status;
+        let counts = ReplicaCounts {
+            observed_generation: status.observed_generation,
+            replicas: status.replicas,
+            subset: ("updatedReplicas", status.updated_replicas),
+            ready: status.ready_replicas,
+            available: status.available_replicas,
+            terminating: status.terminating_replicas,
+        };
+        counts.validate(errors);
+        validate_counts(&[("unavailableReplicas", status.unavailable_replicas)], errors);
+        validate_collision_count(status.collision_count, old.status.collision_count, errors);
     }
 
     fn prepare_create(&mut self) {
@@ -165,33 +180,10 @@ fn validate_rolling_update(rolling: &RollingUpdateDeployment, path: &Path, error
     validate_amount(unavailable, &unavailable_path, errors);
     validate_amount(surge, &path.child("maxSurge"), errors);
     // Compare the numeric values, whether or not they are percentages.
-    if number(unavailable) == Some(0) && number(surge) == Some(0) {
+    if number(unavailable) == 0 && number(surge) == 0 {
         errors.invalid(&unavailable_path, unavailable, "may not be 0 when `maxSurge` is 0");
     }
     if is_over_100_percent(unavailable) {
         errors.invalid(&unavailable_path, unavailable, "must not be greater than 100%");
-    }
-}
-
-fn validate_status(status: &DeploymentStatus, errors: &mut Errors) {
-    let path = Path::new("status");
-    for (name, value) in [
-        ("replicas", status.replicas),
-        ("updatedReplicas", status.updated_replicas),
-        ("readyReplicas", status.ready_replicas),
-        ("availableReplicas", status.available_replicas),
-        ("unavailableReplicas", status.unavailable_replicas),
-    ] {
-        errors.non_negative(&path.child(name), value.into());
-        if name != "unavailableReplicas" && value > status.replicas {
-            errors.invalid(&path.child(name), &value, "cannot be greater than status.replicas");
-        }
-    }
-    if status.available_replicas > status.ready_replicas {
-        errors.invalid(
-            &path.child("availableReplicas"),
-            &status.available_replicas,
-            "cannot be greater than readyReplicas",
-        );
     }
 }

@@ -7,6 +7,7 @@ use squall_proto::meta::v1::LabelSelector;
 use squall_proto::policy::v1::PodDisruptionBudget;
 
 use super::amount::{is_over_100_percent, validate_amount};
+use super::status_rules::{validate_conditions, validate_counts};
 use super::{Kind, KindInfo, Resource, Scope, StatusUpdate};
 use crate::field::{Errors, Path};
 use crate::labels::validate_selector;
@@ -34,7 +35,7 @@ impl Resource for PodDisruptionBudget {
         short_names: &["pdb"],
         scope: Scope::Namespaced,
         message: "policy.v1.PodDisruptionBudget",
-        name_rule: names::dns1123_subdomain,
+        name_rule: names::path_segment,
         create_on_update: false,
         in_all: false,
     };
@@ -77,6 +78,18 @@ impl Resource for PodDisruptionBudget {
                 &["AlwaysAllow", "IfHealthyBudget"],
             );
         }
+    }
+
+    fn validate_status(&self, _old: &Self, errors: &mut Errors) {
+        let status = &self.status;
+        validate_conditions(&status.conditions, &Path::new("status.conditions"), errors);
+        let counts = [
+            ("disruptionsAllowed", status.disruptions_allowed),
+            ("currentHealthy", status.current_healthy),
+            ("desiredHealthy", status.desired_healthy),
+            ("expectedPods", status.expected_pods),
+        ];
+        validate_counts(&counts, errors);
     }
 
     fn prepare_create(&mut self) {

@@ -47,11 +47,15 @@ impl Resource for EndpointSlice {
 
     fn prepare_create(&mut self) {
         self.metadata.generation = 1;
+        drop_topology(self);
     }
 
     fn prepare_update(&mut self, old: &Self) {
-        if self.endpoints != old.endpoints || self.ports != old.ports {
+        if self.endpoints != old.endpoints || self.ports != old.ports || self.metadata.labels != old.metadata.labels {
             self.metadata.generation = old.metadata.generation.saturating_add(1);
+        }
+        if self.endpoints != old.endpoints {
+            drop_topology(self);
         }
     }
 
@@ -73,4 +77,9 @@ impl Resource for EndpointSlice {
             age::since(&self.metadata.creation_timestamp, now),
         ]
     }
+}
+
+/// Drops `deprecatedTopology`, which only the removed API version `v1beta1` could write.
+fn drop_topology(slice: &mut EndpointSlice) {
+    slice.endpoints.iter_mut().for_each(|endpoint| endpoint.deprecated_topology.clear());
 }

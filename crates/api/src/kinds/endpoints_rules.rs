@@ -1,10 +1,10 @@
 //! Validation of Endpoints and EndpointSlices.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::HashSet;
 use std::net::IpAddr;
 
 use squall_proto::core::v1::{EndpointAddress, EndpointPort, Endpoints};
-use squall_proto::discovery::v1::{Endpoint, EndpointHints, EndpointPort as SlicePort, EndpointSlice};
+use squall_proto::discovery::v1::{Endpoint, EndpointPort as SlicePort, EndpointSlice};
 
 use super::pod_spec::validate_port_number;
 use crate::addresses;
@@ -12,11 +12,10 @@ use crate::field::{Errors, Path};
 use crate::names;
 
 const PROTOCOLS: [&str; 3] = ["SCTP", "TCP", "UDP"];
-/// Kubernetes: `maxEndpoints`, `maxAddresses`, `maxPorts`, `maxTopologyLabels`, `maxZoneHints`.
+/// Kubernetes: `maxEndpoints`, `maxAddresses`, `maxPorts`, `maxZoneHints`.
 const MAX_ENDPOINTS: usize = 1_000;
 const MAX_ADDRESSES: usize = 100;
 const MAX_PORTS: usize = 20_000;
-const MAX_LABELS: usize = 16;
 const MAX_HINTS: usize = 8;
 
 /// Validates Endpoints.
@@ -90,7 +89,7 @@ fn validate_slice_ports(ports: &[SlicePort], path: &Path, errors: &mut Errors) {
         if !seen.insert(name) {
             errors.duplicate(&path.child("name"), &name);
         }
-        errors.required_one_of(&path.child("protocol"), port.protocol.as_deref().unwrap_or_default(), &PROTOCOLS);
+        errors.one_of(&path.child("protocol"), port.protocol.as_deref().unwrap_or_default(), &PROTOCOLS);
         if let Some(protocol) = &port.app_protocol {
             errors.named(&path.child("appProtocol"), protocol, names::qualified_name);
         }
@@ -110,12 +109,14 @@ fn validate_endpoint(endpoint: &Endpoint, kind: &str, path: &Path, errors: &mut 
     if let Some(node) = &endpoint.node_name {
         errors.named(&path.child("nodeName"), node, names::dns1123_subdomain);
     }
-    validate_topology(&endpoint.deprecated_topology, &path.child("deprecatedTopology"), errors);
     if let Some(name) = &endpoint.hostname {
         errors.named(&path.child("hostname"), name, names::dns1123_label);
     }
     if let Some(hints) = &endpoint.hints {
-        validate_hints(hints, &path.child("hints"), errors);
+        let zones = hints.for_zones.iter().map(|zone| &zone.name);
+        validate_hints(zones, names::label_value, &path.child("hints.forZones"), errors);
+        let nodes = hints.for_nodes.iter().map(|node| &node.name);
+        validate_hints(nodes, names::dns1123_subdomain, &path.child("hints.forNodes"), errors);
     }
 }
 
@@ -154,25 +155,21 @@ fn validate_domain(name: &str, path: &Path, errors: &mut Errors) {
     }
 }
 
-fn validate_topology(labels: &BTreeMap<String, String>, path: &Path, errors: &mut Errors) {
-    if labels.len() > MAX_LABELS {
-        errors.too_many(path, labels.len(), MAX_LABELS);
-    }
-    crate::labels::validate(labels, path, errors);
-}
-
-fn validate_hints(hints: &EndpointHints, path: &Path, errors: &mut Errors) {
-    let zones = path.child("forZones");
-    if hints.for_zones.len() > MAX_HINTS {
-        errors.too_many(&zones, hints.for_zones.len(), MAX_HINTS);
-        return;
+fn validate_hints<'a>(
+    hints: impl ExactSizeIterator<Item = &'a String>,
+    rule: names::Rule,
+    path: &Path,
+    errors: &mut Errors,
+) {
+    if hints.len() > MAX_HINTS {
+        return errors.too_many(path, hints.len(), MAX_HINTS);
     }
     let mut seen = HashSet::new();
-    for (index, zone) in hints.for_zones.iter().enumerate() {
-        let path = zones.index(index).child("name");
-        if !seen.insert(&zone.name) {
-            errors.duplicate(&path, &zone.name);
+    for (index, name) in hints.enumerate() {
+        let path = path.index(index).child("name");
+        if !seen.insert(name) {
+            errors.duplicate(&path, name);
         }
-        errors.named(&path, &zone.name, names::label_value);
+        errors.named(&path, name, rule);
     }
 }

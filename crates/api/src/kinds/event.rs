@@ -4,34 +4,10 @@ use jiff::Timestamp;
 use squall_proto::core::v1::Event;
 use squall_proto::meta::v1::Time;
 
-use super::{Kind, KindInfo, Resource, Scope};
-use crate::field::{Errors, Path};
+use super::{Kind, KindInfo, Resource, Scope, event_rules};
+use crate::field::Errors;
 use crate::table::{Column, narrow, wide};
 use crate::{age, names};
-
-/// Validates the fields that Kubernetes requires of an event with an `eventTime`.
-fn validate_reporting_fields(event: &Event, errors: &mut Errors) {
-    let component = Path::new("reportingComponent");
-    if event.reporting_component.is_empty() {
-        errors.required(&component, "");
-    }
-    errors.named(&component, &event.reporting_component, names::qualified_name);
-    let fields =
-        [("reportingInstance", &event.reporting_instance), ("action", &event.action), ("reason", &event.reason)];
-    for (name, text) in fields {
-        if text.is_empty() {
-            errors.required(&Path::new(name), "");
-        }
-        validate_length(name, text, 128, errors);
-    }
-    validate_length("message", &event.message, 1_024, errors);
-}
-
-fn validate_length(field: &str, text: &str, max: usize, errors: &mut Errors) {
-    if text.len() > max {
-        errors.invalid(&Path::new(field), &"", &format!("can have at most {max} characters"));
-    }
-}
 
 impl Resource for Event {
     const KIND: Kind = Kind::Event;
@@ -44,7 +20,7 @@ impl Resource for Event {
         short_names: &["ev"],
         scope: Scope::Namespaced,
         message: "core.v1.Event",
-        name_rule: names::dns1123_subdomain,
+        name_rule: names::path_segment,
         create_on_update: true,
         in_all: false,
     };
@@ -62,21 +38,7 @@ impl Resource for Event {
     ];
 
     fn validate(&self, errors: &mut Errors) {
-        let namespace = &self.involved_object.namespace;
-        let has_event_time = !self.event_time.is_zero();
-        let matches = match (self.metadata.namespace.as_str(), namespace.as_str()) {
-            ("default", "") => true,
-            ("kube-system", "") => has_event_time,
-            (_, "") => false,
-            (own, other) => has_event_time || own == other,
-        };
-        if !matches {
-            let path = Path::new("involvedObject").child("namespace");
-            errors.invalid(&path, namespace, "does not match event.namespace");
-        }
-        if has_event_time {
-            validate_reporting_fields(self, errors);
-        }
+        event_rules::validate(self, "reportingComponent", errors);
     }
 
     fn selectable(&self, field: &str) -> Option<String> {
@@ -87,6 +49,7 @@ impl Resource for Event {
             "involvedObject.name" => &object.name,
             "involvedObject.uid" => &object.uid,
             "involvedObject.apiVersion" => &object.api_version,
+            "involvedObject.resourceVersion" => &object.resource_version,
             "involvedObject.fieldPath" => &object.field_path,
             "reason" => &self.reason,
             "type" => &self.r#type,

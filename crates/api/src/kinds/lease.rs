@@ -25,6 +25,12 @@ impl Resource for Lease {
     };
     const COLUMNS: &'static [Column] = &[narrow("Name"), narrow("Holder"), narrow("Age")];
 
+    fn set_defaults(&mut self) {
+        // The feature gate `CoordinatedLeaderElection` is off by default.
+        self.spec.strategy = None;
+        self.spec.preferred_holder = None;
+    }
+
     fn validate(&self, errors: &mut Errors) {
         let path = Path::new("spec");
         if let Some(seconds) = self.spec.lease_duration_seconds

@@ -43,6 +43,15 @@ impl Resource for Namespace {
         }
     }
 
+    fn validate_status(&self, _old: &Self, errors: &mut Errors) {
+        let (phase, state) =
+            if self.metadata.deletion_timestamp.is_none() { ("Active", "empty") } else { ("Terminating", "not empty") };
+        if self.status.phase != phase {
+            let detail = format!("may only be '{phase}' if `deletionTimestamp` is {state}");
+            errors.invalid(&Path::new("status.Phase"), &self.status.phase, &detail);
+        }
+    }
+
     fn prepare_create(&mut self) {
         self.status = Default::default();
         "Active".clone_into(&mut self.status.phase);
@@ -59,6 +68,10 @@ impl Resource for Namespace {
 
     fn prepare_status_update(&mut self, old: &Self) -> StatusUpdate {
         self.spec = old.spec.clone();
+        self.set_defaults();
+        if self.status.phase.is_empty() {
+            "Active".clone_into(&mut self.status.phase);
+        }
         StatusUpdate::Taken
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use squall_proto::core::v1::{Node, NodeCondition, NodeSystemInfo, Taint, Toleration};
 
-use super::{Kind, KindInfo, Resource, Scope, StatusUpdate, node_rules};
+use super::{Kind, KindInfo, Resource, Scope, StatusUpdate, node_rules, resource_list};
 use crate::field::{Errors, Path};
 use crate::table::{Column, narrow, or_none, wide};
 use crate::warnings::Warnings;
@@ -40,6 +40,18 @@ impl Resource for Node {
     ];
 
     fn set_defaults(&mut self) {
+        let spec = &mut self.spec;
+        // If the two fields disagree, the older one wins.
+        if spec.pod_cidr.is_empty() {
+            spec.pod_cidr = spec.pod_cidrs.first().cloned().unwrap_or_default();
+        } else if spec.pod_cidrs.first() != Some(&spec.pod_cidr) {
+            spec.pod_cidrs = vec![spec.pod_cidr.clone()];
+        }
+        // Kubernetes has removed dynamic kubelet configuration.
+        spec.config_source = None;
+        self.status.config = None;
+        resource_list::round_up(&mut self.status.capacity);
+        resource_list::round_up(&mut self.status.allocatable);
         if self.status.allocatable.is_empty() {
             self.status.allocatable.clone_from(&self.status.capacity);
         }
@@ -53,11 +65,17 @@ impl Resource for Node {
         node_rules::validate_update(&self.spec, &old.spec, errors);
     }
 
+    fn validate_status(&self, _old: &Self, errors: &mut Errors) {
+        node_rules::validate_status(&self.status, errors);
+        node_rules::validate_addresses(&self.status, errors);
+    }
+
     fn prepare_update(&mut self, old: &Self) {
         self.status = old.status.clone();
     }
 
     fn prepare_status_update(&mut self, old: &Self) -> StatusUpdate {
+        self.set_defaults();
         self.spec = old.spec.clone();
         StatusUpdate::Taken
     }
@@ -67,9 +85,6 @@ impl Resource for Node {
     }
 
     fn warn(&self, _old: Option<&Self>, warnings: &mut Warnings) {
-        if self.spec.config_source.is_some() {
-            warnings.push("spec.configSource: the feature is removed".to_owned());
-        }
         if !self.spec.external_id.is_empty() {
             warnings.push("spec.externalID: this field is deprecated, and is unused by Kubernetes".to_owned());
         }

@@ -24,8 +24,8 @@ use squall_proto::rbac::v1::{ClusterRole, ClusterRoleBinding, Role, RoleBinding}
 use super::custom_kind::{CustomKind, CustomName};
 use super::custom_object::CustomObject;
 use super::definition::Version;
-use super::schema_defined::{SchemaDefinedKind, SchemaDefinedObject, rules};
-use super::{KindInfo, Meta, Resource, StatusUpdate};
+use super::schema_defined::{SchemaDefinedKind, SchemaDefinedObject};
+use super::{KindInfo, Meta, Resource, StatusUpdate, ratchet};
 use crate::field::Errors;
 use crate::table::{Column, narrow};
 use crate::warnings::Warnings;
@@ -185,6 +185,12 @@ impl AnyObject for CustomObject {
     }
 
     fn validate_replacement(&self, old: &Self, errors: &mut Errors) {
+        self.validate_change(old, errors);
+    }
+}
+
+impl CustomObject {
+    fn validate_status(&self, old: &Self, errors: &mut Errors) {
         self.validate_change(old, errors);
     }
 }
@@ -362,23 +368,16 @@ impl Object {
 
     /// Validates an object that replaces an old one of the same kind. See [`Resource::validate_update`].
     pub fn validate_update(&self, old: &Self, errors: &mut Errors) {
-        each_pair!(self, old, (new, old) => new.validate_replacement(old, errors), else {});
+        errors.append(ratchet::new_errors(self, old, |new, old, errors| {
+            each_pair!(new, old, (new, old) => new.validate_replacement(old, errors), else {});
+        }));
     }
 
     /// Validates an update of the status or metadata of an object. `old` must be of the same kind.
     pub fn validate_subresource_update(&self, old: &Self, errors: &mut Errors) {
-        match (self, old) {
-            (Self::Custom(new), Self::Custom(old)) => new.validate_replacement(old, errors),
-            // The rest of the object is unchanged.
-            (Self::Kept(new), Self::Kept(_)) => rules::validate_status(new, errors),
-            // Pod status updates are frequent, so skip validation if the annotations are unchanged. The spec cannot
-            // change here, but changed annotations must be validated against the spec.
-            (Self::Pod(new), Self::Pod(old)) if new.metadata.annotations == old.metadata.annotations => {}
-            (Self::CustomResourceDefinition(new), Self::CustomResourceDefinition(old)) => {
-                new.validate_again(old, errors);
-            }
-            (new, _) => new.validate(errors),
-        }
+        errors.append(ratchet::new_errors(self, old, |new, old, errors| {
+            each_pair!(new, old, (new, old) => new.validate_status(old, errors), else {});
+        }));
     }
 
     /// Returns the warnings for a valid object on create, or on update if `old` is set. See [`Resource::warn`].
@@ -405,6 +404,15 @@ impl Object {
     /// See [`Resource::prepare_status_update`]; `old` must be of the same kind.
     pub fn prepare_status_update(&mut self, old: &Self) -> StatusUpdate {
         each_pair!(self, old, (new, old) => new.prepare_status_update(old), else StatusUpdate::Unsupported)
+    }
+
+    /// Sets the transition times that the apiserver records in the statuses of some kinds.
+    pub fn set_status_times(&mut self, old: Option<&Self>, now: Timestamp) {
+        match (self, old) {
+            (Self::Kept(new), Some(Self::Kept(old))) => new.set_status_times(Some(old), now),
+            (Self::Kept(new), None) => new.set_status_times(None, now),
+            _ => {}
+        }
     }
 
     /// See [`Resource::selectable`]; also supports the fields that every kind has.

@@ -8,7 +8,7 @@ use squall_proto::meta::v1::Time;
 use squall_proto::resource::Quantity;
 
 use super::{Kind, KindInfo, Resource, Scope, StatusUpdate};
-use super::{pod_spec, pod_summary, pod_warnings};
+use super::{pod_spec, pod_status, pod_summary, pod_warnings};
 use crate::field::{Errors, Path};
 use crate::quantity::{self, Milli};
 use crate::table::{Column, NONE, narrow, or_none, wide};
@@ -45,6 +45,7 @@ impl Resource for Pod {
     fn set_defaults(&mut self) {
         pod_spec::set_spec_defaults(&mut self.spec);
         pod_spec::set_pod_defaults(&mut self.spec);
+        pod_status::sync_addresses(&mut self.status);
     }
 
     fn validate(&self, errors: &mut Errors) {
@@ -60,11 +61,22 @@ impl Resource for Pod {
         pod_spec::validate_pod(spec, metadata, &path, errors);
     }
 
+    fn validate_again(&self, _old: &Self, errors: &mut Errors) {
+        pod_spec::validate_annotations(
+            &self.metadata.annotations,
+            &self.spec,
+            &Path::new("metadata.annotations"),
+            errors,
+        );
+        pod_spec::validate_existing_pod(&self.spec, &self.metadata, &Path::new("spec"), errors);
+    }
+
     fn validate_update(&self, old: &Self, errors: &mut Errors) {
         pod_spec::validate_update(self, old, errors);
-        if !old.spec.node_name.is_empty() && self.spec.node_name != old.spec.node_name {
-            errors.forbidden(&Path::new("spec").child("nodeName"), "may not be changed once set");
-        }
+    }
+
+    fn validate_status(&self, old: &Self, errors: &mut Errors) {
+        pod_status::validate(self, old, errors);
     }
 
     fn prepare_create(&mut self) {
@@ -73,14 +85,12 @@ impl Resource for Pod {
             PodStatus { phase: "Pending".to_owned(), qos_class: qos_class(self).to_owned(), ..PodStatus::default() };
         let spec = &mut self.spec;
         pod_spec::merge_label_keys(spec, &self.metadata.labels);
-        if spec.service_account_name.is_empty() {
-            "default".clone_into(&mut spec.service_account_name);
-        }
+        pod_spec::copy_app_armor_annotations(spec, &self.metadata.annotations);
         spec.service_account.clone_from(&spec.service_account_name);
         spec.priority.get_or_insert(0);
         spec.preemption_policy.get_or_insert_with(|| "PreemptLowerPriority".to_owned());
         add_default_tolerations(&mut spec.tolerations);
-        self.status.conditions.extend(gated_condition(&self.spec));
+        self.status.conditions.extend(gated_condition(&self.spec, self.metadata.creation_timestamp));
     }
 
     fn prepare_update(&mut self, old: &Self) {
@@ -94,6 +104,7 @@ impl Resource for Pod {
     fn prepare_status_update(&mut self, old: &Self) -> StatusUpdate {
         self.spec = old.spec.clone();
         self.metadata.owner_references.clone_from(&old.metadata.owner_references);
+        pod_status::prepare(&mut self.status, &old.status);
         StatusUpdate::Taken
     }
 
@@ -160,11 +171,12 @@ fn tolerate(tolerations: &mut Vec<Toleration>, key: &str) {
 }
 
 /// Returns the `SchedulingGated` condition if the pod has scheduling gates.
-fn gated_condition(spec: &PodSpec) -> Option<PodCondition> {
+fn gated_condition(spec: &PodSpec, now: Time) -> Option<PodCondition> {
     (!spec.scheduling_gates.is_empty()).then(|| PodCondition {
         r#type: "PodScheduled".to_owned(),
         status: "False".to_owned(),
         reason: "SchedulingGated".to_owned(),
+        last_transition_time: now,
         message: "Scheduling is blocked due to non-empty scheduling gates".to_owned(),
         ..PodCondition::default()
     })

@@ -1,8 +1,9 @@
 //! ReplicaSet: its rules and table columns.
 
 use jiff::Timestamp;
-use squall_proto::apps::v1::{ReplicaSet, ReplicaSetStatus};
+use squall_proto::apps::v1::ReplicaSet;
 
+use super::status_rules::ReplicaCounts;
 use super::workload::{
     container_images, container_names, replica_owner_methods, selector_text, validate_selector,
     validate_selector_update,
@@ -60,11 +61,23 @@ impl Resource for ReplicaSet {
                 errors,
             );
         }
-        validate_status(&self.status, errors);
     }
 
     fn validate_update(&self, old: &Self, errors: &mut Errors) {
         validate_selector_update(self.spec.selector.as_ref(), old.spec.selector.as_ref(), errors);
+    }
+
+    fn validate_status(&self, _old: &Self, errors: &mut Errors) {
+        let status = &self.status;
+        let counts = ReplicaCounts {
+            observed_generation: status.observed_generation,
+            replicas: status.replicas,
+            subset: ("fullyLabeledReplicas", status.fully_labeled_replicas),
+            ready: status.ready_replicas,
+            available: status.available_replicas,
+            terminating: status.terminating_replicas,
+        };
+        counts.validate(errors);
     }
 
     replica_owner_methods!();
@@ -84,27 +97,5 @@ impl Resource for ReplicaSet {
             container_images(&self.spec.template.spec),
             selector_text(self.spec.selector.as_ref()),
         ]
-    }
-}
-
-fn validate_status(status: &ReplicaSetStatus, errors: &mut Errors) {
-    let path = Path::new("status");
-    for (name, value) in [
-        ("replicas", status.replicas),
-        ("fullyLabeledReplicas", status.fully_labeled_replicas),
-        ("readyReplicas", status.ready_replicas),
-        ("availableReplicas", status.available_replicas),
-    ] {
-        errors.non_negative(&path.child(name), value.into());
-        if value > status.replicas {
-            errors.invalid(&path.child(name), &value, "cannot be greater than status.replicas");
-        }
-    }
-    if status.available_replicas > status.ready_replicas {
-        errors.invalid(
-            &path.child("availableReplicas"),
-            &status.available_replicas,
-            "cannot be greater than readyReplicas",
-        );
     }
 }

@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 use squall_proto::core::v1::ReplicationController;
 
+use super::status_rules::ReplicaCounts;
 use super::workload::{container_images, container_names, replica_owner_methods};
 use super::{Kind, KindInfo, Resource, Scope};
 use super::{pod_spec, pod_warnings};
@@ -73,7 +74,24 @@ impl Resource for ReplicationController {
         }
     }
 
+    fn validate_status(&self, _old: &Self, errors: &mut Errors) {
+        let status = &self.status;
+        let counts = ReplicaCounts {
+            observed_generation: status.observed_generation,
+            replicas: status.replicas,
+            subset: ("fullyLabeledReplicas", status.fully_labeled_replicas),
+            ready: status.ready_replicas,
+            available: status.available_replicas,
+            terminating: None,
+        };
+        counts.validate(errors);
+    }
+
     replica_owner_methods!();
+
+    fn selectable(&self, field: &str) -> Option<String> {
+        (field == "status.replicas").then(|| self.status.replicas.to_string())
+    }
 
     fn warn(&self, old: Option<&Self>, warnings: &mut Warnings) {
         pod_warnings::warn_workload(

@@ -58,6 +58,9 @@ pub trait Resource:
     /// Validates the change from the old object.
     fn validate_update(&self, _old: &Self, _errors: &mut Errors) {}
 
+    /// Validates an update of the status subresource.
+    fn validate_status(&self, _old: &Self, _errors: &mut Errors) {}
+
     /// Prepares a new object for storage: drops fields that only controllers may set, and adds fields that the server
     /// sets.
     fn prepare_create(&mut self) {}

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use squall_proto::core::v1::{ResourceQuota, ResourceQuotaSpec, ScopedResourceSelectorRequirement};
 
-use super::{Kind, KindInfo, Resource, Scope, StatusUpdate, pod_spec};
+use super::{Kind, KindInfo, Resource, Scope, StatusUpdate, pod_spec, resource_list};
 use crate::field::{Errors, Path};
 use crate::quantity::{self, Quantity};
 use crate::table::{Column, narrow};
@@ -29,6 +29,12 @@ impl Resource for ResourceQuota {
     };
     const COLUMNS: &'static [Column] = &[narrow("Name"), narrow("Request"), narrow("Limit"), narrow("Age")];
 
+    fn set_defaults(&mut self) {
+        for amounts in [&mut self.spec.hard, &mut self.status.hard, &mut self.status.used] {
+            resource_list::round_up(amounts);
+        }
+    }
+
     fn validate(&self, errors: &mut Errors) {
         let spec = Path::new("spec");
         for (name, amount) in &self.spec.hard {
@@ -39,10 +45,16 @@ impl Resource for ResourceQuota {
     }
 
     fn validate_update(&self, old: &Self, errors: &mut Errors) {
-        let new = sorted(&self.spec.scopes);
-        let old = sorted(&old.spec.scopes);
-        if new != old {
+        if BTreeSet::from_iter(&self.spec.scopes) != BTreeSet::from_iter(&old.spec.scopes) {
             errors.invalid(&Path::new("spec").child("scopes"), &self.spec.scopes, "field is immutable");
+        }
+    }
+
+    fn validate_status(&self, _old: &Self, errors: &mut Errors) {
+        for (field, amounts) in [("status.hard", &self.status.hard), ("status.used", &self.status.used)] {
+            for (name, amount) in amounts {
+                validate_hard(name, amount, &Path::new(field).key(name), errors);
+            }
         }
     }
 
@@ -55,6 +67,7 @@ impl Resource for ResourceQuota {
     }
 
     fn prepare_status_update(&mut self, old: &Self) -> StatusUpdate {
+        self.set_defaults();
         self.spec = old.spec.clone();
         StatusUpdate::Taken
     }
@@ -94,29 +107,49 @@ const COMPUTE_RESOURCES: [&str; 9] = [
     "limits.memory",
     "limits.ephemeral-storage",
 ];
-const SCOPES: [&str; 6] =
-    ["BestEffort", "CrossNamespacePodAffinity", "NotBestEffort", "NotTerminating", "PriorityClass", "Terminating"];
+const SCOPES: [&str; 7] = [
+    "BestEffort",
+    "CrossNamespacePodAffinity",
+    "NotBestEffort",
+    "NotTerminating",
+    "PriorityClass",
+    "Terminating",
+    "VolumeAttributesClass",
+];
 
 fn validate_hard(name: &str, amount: &Quantity, path: &Path, errors: &mut Errors) {
     pod_spec::resource_name(name, path, errors);
-    let is_standard = pod_spec::COUNTED.contains(&name)
-        || COMPUTE_RESOURCES.contains(&name)
-        || name == "requests.storage"
-        || ["hugepages-", "requests.hugepages-"].iter().any(|prefix| name.starts_with(prefix));
-    if !name.contains('/') && !is_standard {
+    if !name.contains('/') && !is_standard(name) {
         errors.invalid(path, &name, "must be a standard resource for quota");
     }
     pod_spec::validate_amount(name, amount, path, errors);
 }
 
-/// Returns whether a scope can be applied to a resource. Scopes select pods, so a scoped quota can limit only pods and
-/// their compute resources. `BestEffort` pods request no resources, so only the number of such pods can be limited.
-fn scope_applies_to(scope: &str, resource: &str) -> bool {
-    let is_pods = resource == "pods" || resource == "count/pods";
-    match scope {
-        "BestEffort" => is_pods,
-        _ => is_pods || COMPUTE_RESOURCES.contains(&resource),
-    }
+fn is_standard(name: &str) -> bool {
+    pod_spec::COUNTED.contains(&name)
+        || COMPUTE_RESOURCES.contains(&name)
+        || name == "requests.storage"
+        || ["hugepages-", "requests.hugepages-"].iter().any(|prefix| name.starts_with(prefix))
+}
+
+/// Returns the scopes that cannot be applied to one of the quota's resources. For example, `BestEffort` pods request
+/// nothing, so only their number can be limited.
+fn unfit_scopes(spec: &ResourceQuotaSpec) -> Vec<&'static str> {
+    let applies = |scope: &str, resource: &str| match scope {
+        "BestEffort" => resource == "pods",
+        "VolumeAttributesClass" => matches!(resource, "persistentvolumeclaims" | "requests.storage"),
+        _ => resource == "pods" || (COMPUTE_RESOURCES.contains(&resource) && !resource.ends_with("storage")),
+    };
+    SCOPES
+        .into_iter()
+        .filter(|scope| spec.hard.keys().any(|resource| is_standard(resource) && !applies(scope, resource)))
+        .collect()
+}
+
+fn has_conflict(scopes: &BTreeSet<&str>) -> bool {
+    [["BestEffort", "NotBestEffort"], ["Terminating", "NotTerminating"]]
+        .iter()
+        .any(|pair| pair.iter().all(|scope| scopes.contains(scope)))
 }
 
 fn validate_scopes(spec: &ResourceQuotaSpec, path: &Path, errors: &mut Errors) {
@@ -124,17 +157,12 @@ fn validate_scopes(spec: &ResourceQuotaSpec, path: &Path, errors: &mut Errors) {
     if spec.scopes.iter().any(|scope| !SCOPES.contains(&scope.as_str())) {
         errors.invalid(path, &spec.scopes, "unsupported scope");
     }
-    let scopes: BTreeSet<&String> = spec.scopes.iter().filter(|scope| SCOPES.contains(&scope.as_str())).collect();
-    let is_unfit = |scope: &&String| {
-        spec.hard.keys().any(|resource| !resource.contains('/') && !scope_applies_to(scope, resource))
-    };
-    if scopes.iter().any(is_unfit) {
+    let scopes: BTreeSet<&str> = spec.scopes.iter().map(String::as_str).collect();
+    if unfit_scopes(spec).iter().any(|scope| scopes.contains(scope)) {
         errors.invalid(path, &spec.scopes, "unsupported scope applied to resource");
     }
-    for pair in [["BestEffort", "NotBestEffort"], ["Terminating", "NotTerminating"]] {
-        if pair.iter().all(|scope| spec.scopes.iter().any(|other| other == scope)) {
-            errors.invalid(path, &spec.scopes, "conflicting scopes");
-        }
+    if has_conflict(&scopes) {
+        errors.invalid(path, &spec.scopes, "conflicting scopes");
     }
 }
 
@@ -147,16 +175,21 @@ fn validate_scope_selector(spec: &ResourceQuotaSpec, path: &Path, errors: &mut E
         if !SCOPES.contains(&scope.as_str()) {
             errors.invalid(&path.child("scopeName"), scope, "unsupported scope");
         }
-        if spec.hard.keys().any(|resource| !resource.contains('/') && !scope_applies_to(scope, resource)) {
-            errors.invalid(&path, selector, "unsupported scope applied to resource");
-        }
         validate_operator(requirement, &path, errors);
+    }
+    let scopes: BTreeSet<&str> =
+        selector.match_expressions.iter().map(|requirement| requirement.scope_name.as_str()).collect();
+    if unfit_scopes(spec).iter().any(|scope| scopes.contains(scope)) {
+        errors.invalid(&path, selector, "unsupported scope applied to resource");
+    }
+    if has_conflict(&scopes) {
+        errors.invalid(&path, &spec.scopes, "conflicting scopes");
     }
 }
 
 fn validate_operator(requirement: &ScopedResourceSelectorRequirement, path: &Path, errors: &mut Errors) {
     let ScopedResourceSelectorRequirement { scope_name, operator, values } = requirement;
-    if scope_name != "PriorityClass" && operator != "Exists" {
+    if SCOPES.contains(&scope_name.as_str()) && !scope_name.ends_with("Class") && operator != "Exists" {
         errors.invalid(
             &path.child("operator"),
             operator,
@@ -179,12 +212,6 @@ fn validate_operator(requirement: &ScopedResourceSelectorRequirement, path: &Pat
         "In" | "NotIn" | "Exists" | "DoesNotExist" => {}
         _ => errors.invalid(&path.child("operator"), operator, "not a valid selector operator"),
     }
-}
-
-fn sorted(scopes: &[String]) -> Vec<&String> {
-    let mut sorted: Vec<&String> = scopes.iter().collect();
-    sorted.sort();
-    sorted
 }
 
 /// Warns if a request quota exceeds the corresponding limit quota.

@@ -4,9 +4,9 @@ use jiff::Timestamp;
 use squall_proto::meta::v1::ObjectMeta;
 use squall_proto::rbac::v1::{ClusterRole, PolicyRule, Role};
 
+use super::label_selector::check_selector;
 use super::{Kind, KindInfo, Resource, Scope};
 use crate::field::{Errors, Path};
-use crate::labels::{self, Selector};
 use crate::names;
 use crate::table::{Column, narrow};
 
@@ -64,8 +64,7 @@ impl Resource for ClusterRole {
         }
         for (index, selector) in aggregation.cluster_role_selectors.iter().enumerate() {
             let path = path.index(index);
-            labels::validate_selector(selector, &path, errors);
-            if Selector::from_label_selector(Some(selector)).is_none() {
+            if !check_selector(selector, &path, errors) {
                 // Kubernetes prints an unparsable selector as null.
                 errors.invalid(&path, &(), "invalid label selector.");
             }

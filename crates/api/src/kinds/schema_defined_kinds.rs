@@ -45,7 +45,7 @@ fn info(description: &'static Kept) -> KindInfo {
         scope: if description.cluster { Scope::Cluster } else { Scope::Namespaced },
         message: MESSAGES[description.message].name,
         name_rule: match description.kind {
-            "APIService" => names::path_segment,
+            "APIService" | "CertificateSigningRequest" => names::path_segment,
             "StatefulSet" => names::dns1123_label,
             "IPAddress" => names::ip_address,
             _ => names::dns1123_subdomain,
@@ -92,6 +92,18 @@ impl From<SchemaDefinedObject> for Object {
 impl SchemaDefinedObject {
     pub(super) fn validate(&self, errors: &mut Errors) {
         rules::validate(self, None, errors);
+    }
+
+    pub(super) fn validate_status(&self, old: &Self, errors: &mut Errors) {
+        rules::validate_status(self, old, errors);
+    }
+
+    /// Rejects a status update that approves or denies a `CertificateSigningRequest`. Only the `approval` subresource
+    /// may do that.
+    pub fn forbid_approval(&self, old: &Self, errors: &mut Errors) {
+        if self.kind().name() == "CertificateSigningRequest" {
+            rules::forbid_approval(self, old, errors);
+        }
     }
 
     pub(super) fn prepare_status_update(&mut self, old: &Self) -> StatusUpdate {

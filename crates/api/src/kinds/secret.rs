@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use squall_proto::core::v1::Secret;
 
-use super::data::{validate_immutable, validate_keys, validate_size};
+use super::data::{MAX_BYTES, validate_immutable, validate_keys};
 use super::{Kind, KindInfo, Resource, Scope};
 use crate::field::{Errors, Path};
 use crate::table::{Column, narrow};
@@ -30,6 +30,7 @@ impl Resource for Secret {
     const COLUMNS: &'static [Column] = &[narrow("Name"), narrow("Type"), narrow("Data"), narrow("Age")];
 
     fn set_defaults(&mut self) {
+        store_string_data(self);
         if self.r#type.is_empty() {
             "Opaque".clone_into(&mut self.r#type);
         }
@@ -37,7 +38,7 @@ impl Resource for Secret {
 
     fn validate(&self, errors: &mut Errors) {
         validate_keys(self.data.keys(), "data", errors);
-        validate_size(self.data.values().map(Vec::len).sum(), errors);
+        errors.max_bytes(&Path::new("data"), self.data.values().map(Vec::len).sum(), MAX_BYTES);
         validate_type(self, errors);
     }
 
@@ -46,14 +47,6 @@ impl Resource for Secret {
             errors.invalid(&Path::new("type"), &self.r#type, "field is immutable");
         }
         validate_immutable(old.immutable, self.immutable, &[("data", self.data != old.data)], errors);
-    }
-
-    fn prepare_create(&mut self) {
-        store_string_data(self);
-    }
-
-    fn prepare_update(&mut self, _old: &Self) {
-        store_string_data(self);
     }
 
     fn selectable(&self, field: &str) -> Option<String> {
@@ -83,10 +76,9 @@ impl Resource for Secret {
 }
 
 /// The types of secrets with required keys.
-const REQUIRED_KEYS: [(&str, &[&str]); 4] = [
+const REQUIRED_KEYS: [(&str, &[&str]); 3] = [
     ("kubernetes.io/dockercfg", &[".dockercfg"]),
     ("kubernetes.io/dockerconfigjson", &[".dockerconfigjson"]),
-    ("kubernetes.io/ssh-auth", &["ssh-privatekey"]),
     ("kubernetes.io/tls", &["tls.crt", "tls.key"]),
 ];
 
@@ -120,6 +112,9 @@ fn validate_type(secret: &Secret, errors: &mut Errors) {
         "kubernetes.io/basic-auth" if !has("username") && !has("password") => {
             errors.required(&data.key("username"), "");
             errors.required(&data.key("password"), "");
+        }
+        "kubernetes.io/ssh-auth" if secret.data.get("ssh-privatekey").is_none_or(Vec::is_empty) => {
+            errors.required(&data.key("ssh-privatekey"), "");
         }
         "kubernetes.io/service-account-token" => {
             const ACCOUNT: &str = "kubernetes.io/service-account.name";

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use squall_proto::core::v1::{Service, ServicePort, ServiceStatus};
 use squall_proto::intstr::IntOrString;
 
-use super::{Kind, KindInfo, Resource, Scope, StatusUpdate, service_rules, service_type};
+use super::{Kind, KindInfo, Resource, Scope, StatusUpdate, service_addresses, service_rules, service_type};
 use crate::field::Errors;
 use crate::table::{Column, NONE, narrow, or_none, pairs, wide};
 use crate::warnings::Warnings;
@@ -36,6 +36,7 @@ impl Resource for Service {
     ];
 
     fn set_defaults(&mut self) {
+        default_ip_modes(&mut self.status);
         let spec = &mut self.spec;
         if spec.r#type.is_empty() {
             "ClusterIP".clone_into(&mut spec.r#type);
@@ -67,36 +68,45 @@ impl Resource for Service {
         }
         if spec.r#type != "ExternalName" {
             spec.internal_traffic_policy.get_or_insert_with(|| "Cluster".to_owned());
-            spec.ip_family_policy.get_or_insert_with(|| "SingleStack".to_owned());
-            if spec.ip_families.is_empty() {
-                spec.ip_families.push("IPv4".to_owned());
-            }
         }
     }
 
     fn validate(&self, errors: &mut Errors) {
-        service_rules::validate(self, errors);
+        service_rules::validate(self, None, errors);
     }
 
-    fn validate_update(&self, old: &Self, errors: &mut Errors) {
-        service_rules::validate_update(&self.spec, &old.spec, errors);
+    fn validate_again(&self, old: &Self, errors: &mut Errors) {
+        service_rules::validate(self, Some(&old.spec), errors);
+    }
+
+    fn validate_status(&self, _old: &Self, errors: &mut Errors) {
+        service_rules::validate_status(self, errors);
     }
 
     fn prepare_create(&mut self) {
         self.status = ServiceStatus::default();
-        sync_cluster_ips(self);
+        service_addresses::prepare(&mut self.spec, None);
     }
 
     fn prepare_update(&mut self, old: &Self) {
         self.status = old.status.clone();
         service_type::keep_allocated(self, old);
+        service_addresses::prepare(&mut self.spec, Some(&old.spec));
         service_type::drop_unused(self, old);
-        sync_cluster_ips(self);
     }
 
     fn prepare_status_update(&mut self, old: &Self) -> StatusUpdate {
         self.spec = old.spec.clone();
+        default_ip_modes(&mut self.status);
         StatusUpdate::Taken
+    }
+
+    fn selectable(&self, field: &str) -> Option<String> {
+        match field {
+            "spec.clusterIP" => Some(self.spec.cluster_ip.clone()),
+            "spec.type" => Some(self.spec.r#type.clone()),
+            _ => None,
+        }
     }
 
     fn warn(&self, _old: Option<&Self>, warnings: &mut Warnings) {
@@ -116,13 +126,9 @@ impl Resource for Service {
     }
 }
 
-/// Makes `clusterIP` and `clusterIPs[0]` the same.
-fn sync_cluster_ips(service: &mut Service) {
-    let spec = &mut service.spec;
-    match (spec.cluster_ip.is_empty(), spec.cluster_ips.is_empty()) {
-        (false, true) => spec.cluster_ips.push(spec.cluster_ip.clone()),
-        (true, false) => spec.cluster_ip.clone_from(&spec.cluster_ips[0]),
-        _ => {}
+fn default_ip_modes(status: &mut ServiceStatus) {
+    for ingress in status.load_balancer.ingress.iter_mut().filter(|ingress| !ingress.ip.is_empty()) {
+        ingress.ip_mode.get_or_insert_with(|| "VIP".to_owned());
     }
 }
 

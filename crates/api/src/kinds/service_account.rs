@@ -1,7 +1,7 @@
 //! ServiceAccount: its rules and table columns.
 
 use jiff::Timestamp;
-use squall_proto::core::v1::ServiceAccount;
+use squall_proto::core::v1::{ObjectReference, ServiceAccount};
 
 use super::{Kind, KindInfo, Resource, Scope};
 use crate::field::Path;
@@ -27,6 +27,13 @@ impl Resource for ServiceAccount {
         in_all: false,
     };
     const COLUMNS: &'static [Column] = &[narrow("Name"), narrow("Secrets"), narrow("Age")];
+
+    /// As in Kubernetes, a reference to a Secret keeps only the name.
+    fn set_defaults(&mut self) {
+        for secret in &mut self.secrets {
+            *secret = ObjectReference { name: std::mem::take(&mut secret.name), ..ObjectReference::default() };
+        }
+    }
 
     fn warn(&self, old: Option<&Self>, warnings: &mut Warnings) {
         let has = |account: &Self| account.metadata.annotations.contains_key(ENFORCE_MOUNTABLE);

@@ -6,6 +6,7 @@ use serde::Serialize;
 use squall_proto::core::v1::{Service, ServicePort, ServiceSpec};
 
 use super::pod_spec::{validate_port, validate_port_number};
+use super::{service_addresses, status_rules};
 use crate::addresses;
 use crate::field::{Errors, Path};
 use crate::names;
@@ -20,9 +21,13 @@ const SOURCE_RANGES: &str = "service.beta.kubernetes.io/load-balancer-source-ran
 const TOPOLOGY_MODE: &str = "service.kubernetes.io/topology-mode";
 const TOPOLOGY_HINTS: &str = "service.kubernetes.io/topology-aware-hints";
 
-/// Validates a service.
-pub(super) fn validate(service: &Service, errors: &mut Errors) {
+/// Validates a service on create, or on update if `old` is set.
+pub(super) fn validate(service: &Service, old: Option<&ServiceSpec>, errors: &mut Errors) {
     let spec = &service.spec;
+    service_addresses::validate(spec, errors);
+    if let Some(old) = old {
+        validate_update(spec, old, errors);
+    }
     let path = Path::new("spec");
     let annotations = &service.metadata.annotations;
     if let (Some(mode), Some(hints)) = (annotations.get(TOPOLOGY_MODE), annotations.get(TOPOLOGY_HINTS))
@@ -35,9 +40,6 @@ pub(super) fn validate(service: &Service, errors: &mut Errors) {
     validate_ports(&spec.ports, &path.child("ports"), errors);
     crate::labels::validate(&spec.selector, &path.child("selector"), errors);
     validate_affinity(spec, &path, errors);
-    if spec.r#type != "ExternalName" {
-        validate_addresses(spec, &path, errors);
-    }
     for (index, address) in spec.external_ips.iter().enumerate() {
         let path = path.child("externalIPs").index(index);
         match addresses::validate(address, &path, errors) {
@@ -55,12 +57,42 @@ pub(super) fn validate(service: &Service, errors: &mut Errors) {
     validate_traffic(spec, &path, errors);
 }
 
-/// Validates that the cluster IP does not change, unless the old or new type is `ExternalName`.
-pub(super) fn validate_update(new: &ServiceSpec, old: &ServiceSpec, errors: &mut Errors) {
+/// Validates the fields that cannot change while the type of the service needs them.
+fn validate_update(new: &ServiceSpec, old: &ServiceSpec, errors: &mut Errors) {
     let is_immutable = new.r#type != "ExternalName" && old.r#type != "ExternalName" && !old.cluster_ip.is_empty();
     if is_immutable && new.cluster_ip != old.cluster_ip {
         let path = Path::new("spec").child("clusterIPs").index(0);
         errors.invalid(&path, &new.cluster_ips, "may not change once set");
+    }
+    if new.r#type != "LoadBalancer" || old.r#type != "LoadBalancer" {
+        return;
+    }
+    if new.load_balancer_class != old.load_balancer_class {
+        errors.invalid(&Path::new("spec.loadBalancerClass"), &new.load_balancer_class, "may not change once set");
+    }
+    let has_health_port = new.external_traffic_policy == "Local" && old.health_check_node_port != 0;
+    if has_health_port && new.health_check_node_port != old.health_check_node_port {
+        errors.forbidden(&Path::new("spec.healthCheckNodePort"), "field is immutable");
+    }
+}
+
+/// Validates the load balancer addresses in a status.
+pub(super) fn validate_status(service: &Service, errors: &mut Errors) {
+    let path = Path::new("status.loadBalancer.ingress");
+    let entries = &service.status.load_balancer.ingress;
+    if service.spec.r#type != "LoadBalancer" && !entries.is_empty() {
+        return errors.forbidden(&path, "may only be used when `spec.type` is 'LoadBalancer'");
+    }
+    for (index, ingress) in entries.iter().enumerate() {
+        let path = path.index(index);
+        status_rules::validate_load_balancer_ingress(&ingress.ip, &ingress.hostname, &path, errors);
+        match &ingress.ip_mode {
+            Some(_) if ingress.ip.is_empty() => {
+                errors.forbidden(&path.child("ipMode"), "may not be specified when `ip` is not set");
+            }
+            Some(mode) => errors.one_of(&path.child("ipMode"), mode, &["Proxy", "VIP"]),
+            None => {}
+        }
     }
 }
 
@@ -138,45 +170,6 @@ fn validate_affinity(spec: &ServiceSpec, path: &Path, errors: &mut Errors) {
     }
 }
 
-fn validate_addresses(spec: &ServiceSpec, path: &Path, errors: &mut Errors) {
-    let addresses_path = path.child("clusterIPs");
-    match (spec.cluster_ip.as_str(), spec.cluster_ips.first()) {
-        ("", Some(_)) => {
-            let detail = "must be empty when `clusterIP` is not specified";
-            errors.invalid(&addresses_path, &spec.cluster_ips, detail);
-        }
-        ("", None) => {}
-        (_, None) => errors.required(&addresses_path, ""),
-        (address, Some(first)) if first != address => {
-            errors.invalid(&addresses_path, &spec.cluster_ips, "first value must match `clusterIP`");
-        }
-        _ => {}
-    }
-    let mut seen = HashSet::new();
-    for (index, family) in spec.ip_families.iter().enumerate() {
-        let path = path.child("ipFamilies").index(index);
-        errors.one_of(&path, family, &["IPv4", "IPv6"]);
-        if !seen.insert(family) {
-            errors.duplicate(&path, family);
-        }
-    }
-    if let Some(policy) = &spec.ip_family_policy {
-        errors.one_of(&path.child("ipFamilyPolicy"), policy, &["PreferDualStack", "RequireDualStack", "SingleStack"]);
-    }
-    for (index, address) in spec.cluster_ips.iter().enumerate() {
-        if index == 0 && address == "None" {
-            if spec.cluster_ips.len() > 1 {
-                errors.invalid(&addresses_path, &spec.cluster_ips, "'None' must be the first and only value");
-            }
-        } else {
-            addresses::validate(address, &addresses_path.index(index), errors);
-        }
-    }
-    if spec.cluster_ips.len() > 2 {
-        errors.invalid(&addresses_path, &spec.cluster_ips, "may only hold up to 2 values");
-    }
-}
-
 /// A port as Kubernetes prints it in messages.
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
@@ -218,7 +211,10 @@ fn validate_numbers(spec: &ServiceSpec, path: &Path, errors: &mut Errors) {
         }
     }
     for (index, port) in spec.ports.iter().enumerate() {
-        if port.node_port != 0 && spec.r#type != "ClusterIP" && !(30_000..=32_767).contains(&port.node_port) {
+        if port.node_port != 0
+            && matches!(spec.r#type.as_str(), "NodePort" | "LoadBalancer")
+            && !(30_000..=32_767).contains(&port.node_port)
+        {
             let detail = "provided port is not in the valid range. The range of valid ports is 30000-32767";
             errors.invalid(&path.index(index).child("nodePort"), &port.node_port, detail);
         }
@@ -279,6 +275,8 @@ fn validate_traffic(spec: &ServiceSpec, path: &Path, errors: &mut Errors) {
     if spec.health_check_node_port != 0 && !needs_health {
         let detail = "may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'";
         errors.invalid(&health, &spec.health_check_node_port, detail);
+    } else if spec.health_check_node_port != 0 {
+        validate_port_number(spec.health_check_node_port, &health, errors);
     }
     let internal = path.child("internalTrafficPolicy");
     match &spec.internal_traffic_policy {

@@ -9,7 +9,7 @@ use squall_proto::core::v1::{Service, ServicePort, ServiceStatus};
 /// `patchAllocatedValues`).
 pub fn keep_allocated(new: &mut Service, old: &Service) {
     if needs_cluster_ip(new) && needs_cluster_ip(old) {
-        if new.spec.cluster_ip.is_empty() && new.spec.cluster_ips.is_empty() {
+        if new.spec.cluster_ip.is_empty() {
             new.spec.cluster_ip.clone_from(&old.spec.cluster_ip);
         }
         if new.spec.cluster_ips.is_empty() && new.spec.cluster_ip == old.spec.cluster_ip {
@@ -24,17 +24,12 @@ pub fn keep_allocated(new: &mut Service, old: &Service) {
     }
 }
 
-/// Restores the node port of each port, matched by name. No node port is assigned twice.
+/// Restores the node port of each port, matched by name, unless the update has moved that node port to another port.
 fn keep_node_ports(new: &mut [ServicePort], old: &[ServicePort]) {
-    let ports = |ports: &[ServicePort]| -> BTreeSet<i32> { ports.iter().map(|port| port.node_port).collect() };
-    let mut used: BTreeSet<i32> = &ports(new) & &ports(old);
+    let used: BTreeSet<i32> = new.iter().map(|port| port.node_port).collect();
     let by_name: BTreeMap<&str, i32> = old.iter().map(|port| (port.name.as_str(), port.node_port)).collect();
     for port in new.iter_mut().filter(|port| port.node_port == 0) {
-        if let Some(old_port) = by_name.get(port.name.as_str())
-            && used.insert(*old_port)
-        {
-            port.node_port = *old_port;
-        }
+        port.node_port = by_name.get(port.name.as_str()).copied().filter(|number| !used.contains(number)).unwrap_or(0);
     }
 }
 
@@ -43,7 +38,7 @@ fn keep_node_ports(new: &mut [ServicePort], old: &[ServicePort]) {
 pub fn drop_unused(new: &mut Service, old: &Service) {
     let dropped = |needs: fn(&Service) -> bool| needs(old) && !needs(new);
     let ips = dropped(needs_cluster_ip);
-    let node_ports = dropped(needs_node_ports);
+    let node_ports = dropped(|service| service.spec.r#type == "NodePort" || is_load_balancer(service));
     let health = dropped(needs_health_port);
     let load_balancer = dropped(is_load_balancer);
     let policy = dropped(is_external);
@@ -119,6 +114,7 @@ mod tests {
         service_type.clone_into(&mut service.spec.r#type);
         service.spec.ports.push(ServicePort { port: 80, ..ServicePort::default() });
         service.set_defaults();
+        service.prepare_create();
         service
     }
 

@@ -3,6 +3,7 @@
 use squall_proto::core::v1::PodSpec;
 use squall_proto::meta::v1::LabelSelector;
 
+use super::label_selector::check_selector;
 use crate::field::{Errors, Path};
 use crate::labels::Selector;
 use crate::table::or_none;
@@ -45,10 +46,7 @@ pub(super) fn validate_selector(selector: Option<&LabelSelector>, errors: &mut E
             errors.invalid(&path, selector, "empty selector is invalid for deployment");
         }
         Some(selector) => {
-            let mut selector_errors = Errors::default();
-            crate::labels::validate_selector(selector, &path, &mut selector_errors);
-            let is_valid = selector_errors.is_empty();
-            errors.append(selector_errors);
+            let is_valid = check_selector(selector, &path, errors);
             if !is_valid {
                 errors.invalid(&path, selector, "invalid label selector");
             }

@@ -48,7 +48,7 @@ enum Problem {
     Required,
     /// The value has the wrong type. `message` is the complete error detail.
     Type {
-        found: &'static str,
+        found: String,
         message: String,
     },
     Value {
@@ -130,7 +130,7 @@ impl Validator {
         let expected: Vec<&str> = schema.types.iter().map(|expected| expected.name()).collect();
         let actual = type_name(value);
         let message = format!("{} must be of type {}: {actual:?}", self.in_body(), expected.join(","));
-        self.add(found, Problem::Type { found: actual, message });
+        self.add(found, Problem::Type { found: actual.to_owned(), message });
     }
 
     fn check_values(&self, value: &Value, limits: &Limits, found: &mut Vec<Finding>) {
@@ -157,7 +157,8 @@ impl Validator {
         }
         let is_text = schema.types.is_empty() || schema.types.contains(&Type::String);
         if is_text && !formats::is_valid(&limits.format, text) {
-            self.invalid(found, value, &format!("must be of type {}: {text:?}", limits.format));
+            let message = format!("{} must be of type {}: {text:?}", self.in_body(), limits.format);
+            self.add(found, Problem::Type { found: text.to_owned(), message });
         }
     }
 

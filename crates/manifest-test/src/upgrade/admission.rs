@@ -111,7 +111,7 @@ fn validate(kind: Kind, stored: &Value, updated: &Value) -> Errors {
     // The model has decoded both objects before.
     if let [Ok(mut stored), Ok(mut updated)] = decoded {
         stored.object.set_defaults();
-        // This moves the `stringData` of a Secret into `data`, as storing it did.
+        // This fills in the IP families of a Service, as storing it did.
         stored.object.prepare_update(&stored.object.clone());
         updated.object.set_defaults();
         updated.object.prepare_update(&stored.object);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use squall_proto::core::v1::PodSpec;
+use squall_proto::core::v1::{AppArmorProfile, PodSpec};
 
 use super::{containers_of, paths};
 use crate::field::{Errors, Path};
@@ -65,4 +65,29 @@ fn validate_app_armor(profile: &str, path: &Path, errors: &mut Errors) {
     if !is_known {
         errors.invalid(path, &profile, &format!("invalid AppArmor profile name: {profile:?}"));
     }
+}
+
+/// Sets the `appArmorProfile` of each container that has only the legacy annotation, as Kubernetes does for a new pod.
+pub fn copy_app_armor_annotations(spec: &mut PodSpec, annotations: &BTreeMap<String, String>) {
+    if annotations.is_empty() || spec.os.as_ref().is_some_and(|os| os.name == "windows") {
+        return;
+    }
+    let inherited = spec.security_context.as_ref().and_then(|context| context.app_armor_profile.as_ref());
+    for container in spec.init_containers.iter_mut().chain(&mut spec.containers) {
+        let profile =
+            annotations.get(&format!("{APP_ARMOR}{}", container.name)).and_then(|text| app_armor_profile(text));
+        if let Some(profile) = profile.filter(|profile| Some(profile) != inherited) {
+            container.security_context.get_or_insert_default().app_armor_profile.get_or_insert(profile);
+        }
+    }
+}
+
+fn app_armor_profile(annotation: &str) -> Option<AppArmorProfile> {
+    let file = annotation.strip_prefix("localhost/").filter(|file| !file.is_empty() && file.trim() == *file);
+    let profile_type = match annotation {
+        "unconfined" => "Unconfined",
+        "runtime/default" => "RuntimeDefault",
+        _ => file.map(|_| "Localhost")?,
+    };
+    Some(AppArmorProfile { r#type: profile_type.to_owned(), localhost_profile: file.map(str::to_owned) })
 }

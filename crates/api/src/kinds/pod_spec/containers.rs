@@ -2,12 +2,11 @@
 
 use std::collections::{HashMap, HashSet};
 
-use prost::Message;
 use squall_proto::core::v1::{
     Container, ContainerResizePolicy, ContainerRestartRule, EphemeralContainer, Pod, PodSpec,
 };
 
-use super::defaults::set_container_defaults;
+use super::defaults::{as_container, set_ephemeral_defaults};
 use super::{Context, environment, handlers, is_sidecar, mounts, ports, resources, security};
 use crate::field::{Errors, Path};
 use crate::names;
@@ -20,17 +19,21 @@ const MAX_EXIT_CODES: usize = 255;
 pub(super) fn validate(spec: &PodSpec, context: &Context<'_>, path: &Path, errors: &mut Errors) {
     validate_regular(&spec.containers, context, &path.child("containers"), errors);
     validate_init(spec, context, &path.child("initContainers"), errors);
+    validate_ephemeral(spec, context, &path.child("ephemeralContainers"), errors);
 }
 
 /// Rejects white space around image names. As in Kubernetes, this applies to pods but not to templates.
 pub(super) fn validate_images(spec: &PodSpec, path: &Path, errors: &mut Errors) {
     for (list, containers) in [("containers", &spec.containers), ("initContainers", &spec.init_containers)] {
         for (index, container) in containers.iter().enumerate() {
-            if container.image.trim() != container.image {
-                let path = path.child(list).index(index).child("image");
-                errors.invalid(&path, &container.image, "must not have leading or trailing whitespace");
-            }
+            validate_image(container, &path.child(list).index(index), errors);
         }
+    }
+}
+
+fn validate_image(container: &Container, path: &Path, errors: &mut Errors) {
+    if container.image.trim() != container.image {
+        errors.invalid(&path.child("image"), &container.image, "must not have leading or trailing whitespace");
     }
 }
 
@@ -59,8 +62,10 @@ fn validate_init(spec: &PodSpec, context: &Context<'_>, path: &Path, errors: &mu
         let path = path.index(index);
         validate_common(container, context, &path, errors);
         validate_restart(container, &path, errors);
-        if !container.name.is_empty() && !seen.insert(&container.name) {
+        if seen.contains(&container.name) {
             errors.duplicate(&path.child("name"), &container.name);
+        } else if !container.name.is_empty() {
+            seen.insert(&container.name);
         }
         // Init containers run sequentially, so they may use the same host port.
         ports::validate_host_ports(std::slice::from_ref(container), list, errors);
@@ -79,53 +84,52 @@ fn validate_init(spec: &PodSpec, context: &Context<'_>, path: &Path, errors: &mu
     }
 }
 
-/// Converts an ephemeral container to a regular container. The two messages have the same fields.
-#[must_use]
-pub fn as_container(ephemeral: &EphemeralContainer) -> Container {
-    Container::decode(ephemeral.ephemeral_container_common.encode_to_vec().as_slice()).unwrap_or_default()
-}
-
 /// Sets the ephemeral containers of a pod. The new list must include the existing containers unchanged (Kubernetes:
 /// `ValidatePodEphemeralContainersUpdate`).
 pub fn add_ephemeral(pod: &mut Pod, mut desired: Vec<EphemeralContainer>, errors: &mut Errors) {
-    let spec = &pod.spec;
-    let list = Path::new("spec").child("ephemeralContainers");
-    let context = Context::new(spec, Some(&pod.metadata), &Path::new("spec"), errors);
-    let others: HashSet<&String> = spec.init_containers.iter().chain(&spec.containers).map(|one| &one.name).collect();
-    let mut seen = HashSet::new();
-    for (index, ephemeral) in desired.iter_mut().enumerate() {
-        let path = list.index(index);
-        let mut container = as_container(ephemeral);
-        set_container_defaults(&mut container);
-        ephemeral.ephemeral_container_common =
-            Message::decode(container.encode_to_vec().as_slice()).unwrap_or_default();
-        validate_common(&container, &context, &path, errors);
-        forbid_in_ephemeral(&container, &path, errors);
-        let target = &ephemeral.target_container_name;
-        if !target.is_empty() && !others.contains(target) {
-            errors.not_found(&path.child("targetContainerName"), target);
-        }
-        if others.contains(&container.name) || !seen.insert(container.name.clone()) {
-            errors.duplicate(&path.child("name"), &container.name);
-        }
-    }
-    let by_name: HashMap<_, _> = desired.iter().map(|one| (&one.ephemeral_container_common.name, one)).collect();
-    for old in &spec.ephemeral_containers {
+    desired.iter_mut().for_each(set_ephemeral_defaults);
+    let existing = std::mem::replace(&mut pod.spec.ephemeral_containers, desired);
+    let path = Path::new("spec");
+    let list = path.child("ephemeralContainers");
+    super::validate_spec(&pod.spec, Some(&pod.metadata), &path, errors);
+    let by_name: HashMap<_, _> =
+        pod.spec.ephemeral_containers.iter().map(|one| (&one.ephemeral_container_common.name, one)).collect();
+    for old in &existing {
         let name = &old.ephemeral_container_common.name;
         let violation = by_name.get(name).map_or(Some("removed"), |new| (*new != old).then_some("changed"));
         if let Some(violation) = violation {
             errors.forbidden(&list, &format!("existing ephemeral containers {name:?} may not be {violation}\n"));
         }
     }
-    if pod.spec.ephemeral_containers != desired {
-        pod.spec.ephemeral_containers = desired;
+    if pod.spec.ephemeral_containers != existing {
         pod.metadata.generation = pod.metadata.generation.saturating_add(1);
     }
 }
 
+fn validate_ephemeral(spec: &PodSpec, context: &Context<'_>, list: &Path, errors: &mut Errors) {
+    if spec.ephemeral_containers.is_empty() {
+        return;
+    }
+    let others: HashSet<&String> = spec.init_containers.iter().chain(&spec.containers).map(|one| &one.name).collect();
+    let mut seen = HashSet::new();
+    for (index, ephemeral) in spec.ephemeral_containers.iter().enumerate() {
+        let path = list.index(index);
+        let container = as_container(ephemeral);
+        validate_common(&container, context, &path, errors);
+        validate_image(&container, &path, errors);
+        if others.contains(&container.name) || !seen.insert(container.name.clone()) {
+            errors.duplicate(&path.child("name"), &container.name);
+        }
+        let target = &ephemeral.target_container_name;
+        if !target.is_empty() && !others.contains(target) {
+            errors.not_found(&path.child("targetContainerName"), target);
+        }
+        forbid_in_ephemeral(&container, &path, errors);
+    }
+}
+
 fn forbid_in_ephemeral(container: &Container, path: &Path, errors: &mut Errors) {
-    let has_sub_path =
-        container.volume_mounts.iter().any(|mount| !(mount.sub_path.is_empty() && mount.sub_path_expr.is_empty()));
+    const DETAIL: &str = "cannot be set for an Ephemeral Container";
     let fields = [
         ("ports", !container.ports.is_empty()),
         ("resources", container.resources != Default::default()),
@@ -136,10 +140,16 @@ fn forbid_in_ephemeral(container: &Container, path: &Path, errors: &mut Errors) 
         ("readinessProbe", container.readiness_probe.is_some()),
         ("startupProbe", container.startup_probe.is_some()),
         ("lifecycle", container.lifecycle.is_some()),
-        ("volumeMounts.subPath", has_sub_path),
     ];
     for (field, _) in fields.into_iter().filter(|(_, is_set)| *is_set) {
-        errors.forbidden(&path.child(field), "cannot be set for an Ephemeral Container");
+        errors.forbidden(&path.child(field), DETAIL);
+    }
+    for (index, mount) in container.volume_mounts.iter().enumerate() {
+        for (field, value) in [("subPath", &mount.sub_path), ("subPathExpr", &mount.sub_path_expr)] {
+            if !value.is_empty() {
+                errors.forbidden(&path.child("volumeMounts").index(index).child(field), DETAIL);
+            }
+        }
     }
 }
 

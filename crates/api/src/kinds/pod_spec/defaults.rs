@@ -1,10 +1,12 @@
 //! Defaults of a pod's spec.
 
+use prost::Message;
 use squall_proto::core::v1::{
-    Container, DownwardApiVolumeFile, EnvVar, HttpGetAction, PodSpec, Probe, Volume, VolumeSource,
+    Container, DownwardApiVolumeFile, EnvVar, EphemeralContainer, HttpGetAction, PodSpec, Probe, Volume, VolumeSource,
 };
 
-use super::resources;
+use super::{image_name, resources};
+use crate::kinds::resource_list::round_up;
 
 /// Kubernetes' default mode for ConfigMap, Secret and downward API files.
 const FILE_MODE: i32 = 0o644;
@@ -25,6 +27,14 @@ pub fn set_spec_defaults(spec: &mut PodSpec) {
     spec.security_context.get_or_insert_default();
     spec.volumes.iter_mut().for_each(set_volume_defaults);
     spec.init_containers.iter_mut().chain(&mut spec.containers).for_each(set_container_defaults);
+    spec.ephemeral_containers.iter_mut().for_each(set_ephemeral_defaults);
+    round_up(&mut spec.overhead);
+    if let Some(resources) = &mut spec.resources {
+        round_up(&mut resources.limits);
+        round_up(&mut resources.requests);
+    }
+    // The feature gate `GenericWorkload` is off by default.
+    spec.scheduling_group = None;
 }
 
 /// Fills in the defaults that only pods get, and templates do not.
@@ -55,11 +65,26 @@ fn default(field: &mut String, value: &str) {
     }
 }
 
-pub(super) fn set_container_defaults(container: &mut Container) {
+/// Converts an ephemeral container to a regular container. The two messages have the same fields.
+#[must_use]
+pub fn as_container(ephemeral: &EphemeralContainer) -> Container {
+    Container::decode(ephemeral.ephemeral_container_common.encode_to_vec().as_slice()).unwrap_or_default()
+}
+
+pub(super) fn set_ephemeral_defaults(ephemeral: &mut EphemeralContainer) {
+    let mut container = as_container(ephemeral);
+    set_container_defaults(&mut container);
+    ephemeral.ephemeral_container_common = Message::decode(container.encode_to_vec().as_slice()).unwrap_or_default();
+}
+
+fn set_container_defaults(container: &mut Container) {
+    round_up(&mut container.resources.limits);
+    round_up(&mut container.resources.requests);
     default(&mut container.termination_message_path, "/dev/termination-log");
     default(&mut container.termination_message_policy, "File");
-    let policy = default_pull_policy(&container.image);
-    default(&mut container.image_pull_policy, policy);
+    if container.image_pull_policy.is_empty() {
+        default_pull_policy(&container.image).clone_into(&mut container.image_pull_policy);
+    }
     for port in &mut container.ports {
         default(&mut port.protocol, "TCP");
     }
@@ -87,12 +112,7 @@ fn set_variable_defaults(variable: &mut EnvVar) {
 /// Returns Kubernetes' default pull policy. It is `Always` if the tag is `latest` or missing. It is `IfNotPresent` for
 /// any other tag, a digest or an invalid image name.
 fn default_pull_policy(image: &str) -> &'static str {
-    if image.is_empty() || image.contains(char::is_whitespace) {
-        return "IfNotPresent";
-    }
-    let name = image.rsplit('/').next().unwrap_or(image);
-    let is_pinned = name.contains('@') || name.split_once(':').is_some_and(|(_, tag)| tag != "latest");
-    if is_pinned { "IfNotPresent" } else { "Always" }
+    if image_name::is_latest(image) { "Always" } else { "IfNotPresent" }
 }
 
 fn set_probe_defaults(probe: &mut Probe) {
@@ -137,6 +157,9 @@ fn set_volume_defaults(volume: &mut Volume) {
     if let Some(projected) = &mut source.projected {
         projected.default_mode.get_or_insert(FILE_MODE);
         for source in &mut projected.sources {
+            // The feature gates `ClusterTrustBundleProjection` and `PodCertificateRequest` are off by default.
+            source.cluster_trust_bundle = None;
+            source.pod_certificate = None;
             source.downward_api.iter_mut().flat_map(|fields| &mut fields.items).for_each(set_file_defaults);
             if let Some(token) = &mut source.service_account_token {
                 token.expiration_seconds.get_or_insert(TOKEN_SECONDS);
@@ -144,6 +167,8 @@ fn set_volume_defaults(volume: &mut Volume) {
         }
     }
     if let Some(template) = source.ephemeral.as_mut().and_then(|source| source.volume_claim_template.as_mut()) {
+        round_up(&mut template.spec.resources.limits);
+        round_up(&mut template.spec.resources.requests);
         template.spec.volume_mode.get_or_insert_with(|| "Filesystem".to_owned());
     }
     if let Some(image) = &mut source.image {

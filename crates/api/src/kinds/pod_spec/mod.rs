@@ -10,6 +10,7 @@ mod containers;
 mod defaults;
 mod environment;
 mod handlers;
+mod image_name;
 mod mounts;
 mod names;
 mod network;
@@ -18,6 +19,7 @@ mod ports;
 mod resize;
 mod resource_names;
 mod resources;
+mod restart;
 mod scheduling;
 mod security;
 mod spread;
@@ -35,17 +37,21 @@ use squall_proto::meta::v1::ObjectMeta;
 use crate::field::{Errors, Path};
 
 pub use affinity::{merge_label_keys, validate_node_selector};
+pub(super) use annotations::copy_app_armor_annotations;
 pub use annotations::{APP_ARMOR, SECCOMP_CONTAINER, SECCOMP_POD, validate_annotations};
-pub use containers::{add_ephemeral, as_container};
-pub use defaults::{set_pod_defaults, set_spec_defaults};
+pub use containers::add_ephemeral;
+pub use defaults::{as_container, set_pod_defaults, set_spec_defaults};
 pub use ports::{validate_port, validate_port_number};
 pub use resize::spec_during_resize;
 pub(crate) use resize::{resized_spec, validate_resize};
 pub use resources::container_name;
+pub(super) use resources::is_extended;
 pub use resources::{COUNTED, may_overcommit, resource_name, validate_amount, validate_overhead};
+pub use restart::{RESTART_ALL, could_restart_all, restart_rule_for, should_restart};
 pub use scheduling::{validate_taint_effect, validate_tolerations};
 pub use template::{validate_template, validate_template_spec};
 pub use totals::{Totals, has_resources, pod_limits, pod_requests, without_overhead};
+pub(super) use update::validate_annotation_changes;
 pub use update::validate_update;
 
 /// The parts of a spec that its containers refer to.
@@ -105,10 +111,15 @@ pub fn validate_spec(spec: &PodSpec, pod: Option<&ObjectMeta>, path: &Path, erro
 }
 
 /// Validates the spec of a pod: the rules for templates, and the rules that apply only to pods.
-pub fn validate_pod(spec: &PodSpec, metadata: &ObjectMeta, path: &Path, errors: &mut Errors) {
+pub(super) fn validate_existing_pod(spec: &PodSpec, metadata: &ObjectMeta, path: &Path, errors: &mut Errors) {
     validate_spec(spec, Some(metadata), path, errors);
     volumes::validate_tokens(spec, path, errors);
     containers::validate_images(spec, path, errors);
+}
+
+/// Validates the spec of a new pod.
+pub fn validate_pod(spec: &PodSpec, metadata: &ObjectMeta, path: &Path, errors: &mut Errors) {
+    validate_existing_pod(spec, metadata, path, errors);
     if !spec.ephemeral_containers.is_empty() {
         errors.forbidden(&path.child("ephemeralContainers"), "cannot be set on create");
     }

@@ -85,11 +85,13 @@ fn validate_amounts(limits: &Amounts, requests: &Amounts, name: NameRule, path: 
         let path = limits_path.key(resource);
         name(resource, &path, errors);
         validate_amount(resource, amount, &path, errors);
+        validate_page_size(resource, amount, &path, errors);
     }
     for (resource, amount) in requests {
         let path = requests_path.key(resource);
         name(resource, &path, errors);
         validate_amount(resource, amount, &path, errors);
+        validate_page_size(resource, amount, &path, errors);
         match limits.get(resource) {
             Some(limit) => {
                 compare(resource, amount, limit, &requests_path, errors);
@@ -107,8 +109,7 @@ fn validate_amounts(limits: &Amounts, requests: &Amounts, name: NameRule, path: 
     }
 }
 
-/// Validates a quantity. It must not be negative, must be an integer for a counted resource, and must be a multiple of
-/// the page size for huge pages.
+/// Validates a quantity. It must not be negative, and must be an integer for a counted resource.
 pub fn validate_amount(resource: &str, amount: &Quantity, path: &Path, errors: &mut Errors) {
     errors.quantity(path, amount);
     let Some(Milli(value)) = quantity::parse(amount) else { return };
@@ -116,7 +117,11 @@ pub fn validate_amount(resource: &str, amount: &Quantity, path: &Path, errors: &
     if !is_whole && (COUNTED.contains(&resource) || is_extended(resource)) {
         errors.invalid(path, &amount.string, "must be an integer");
     }
+}
+
+fn validate_page_size(resource: &str, amount: &Quantity, path: &Path, errors: &mut Errors) {
     if let Some(size) = resource.strip_prefix(HUGE_PAGES)
+        && let Some(Milli(value)) = quantity::parse(amount)
         && !is_multiple(value, size)
     {
         let detail = format!("{} is not positive integer multiple of {resource}", amount.string);
@@ -147,7 +152,8 @@ fn is_native(resource: &str) -> bool {
     !resource.contains('/') || resource.contains("kubernetes.io/")
 }
 
-fn is_extended(resource: &str) -> bool {
+/// Returns whether a resource is an extended resource, such as `example.com/gpu`.
+pub fn is_extended(resource: &str) -> bool {
     !is_native(resource)
         && !resource.starts_with("requests.")
         && names::qualified_name(&format!("requests.{resource}")).is_empty()
@@ -234,15 +240,18 @@ fn validate_claims(claims: &[ResourceClaim], known: &BTreeSet<&str>, path: &Path
 /// Validates that pod-level requests cover the sum of the container requests, and that no container limit exceeds the
 /// pod-level limit.
 fn validate_sums(spec: &PodSpec, resources: &ResourceRequirements, path: &Path, errors: &mut Errors) {
-    let sums = container_totals(spec, |resources| &resources.requests, &[]);
-    for (resource, amount) in &resources.requests {
-        let sum = sums.get(resource.as_str()).copied().unwrap_or_default();
-        if quantity::parse(amount).is_some_and(|amount| amount < sum) {
-            let detail = format!(
-                "must be greater than or equal to aggregate container requests of {}",
-                format_amount(resource, sum)
-            );
-            errors.invalid(&path.child("requests").key(resource), &amount.string, &detail);
+    let requests = container_totals(spec, |resources| &resources.requests, &[]);
+    let mut limits = container_totals(spec, |resources| &resources.limits, &[]);
+    limits.retain(|resource, _| resource.starts_with(HUGE_PAGES));
+    for (side, sums, amounts) in [("requests", requests, &resources.requests), ("limits", limits, &resources.limits)] {
+        for (resource, sum) in sums {
+            if let Some(amount) = amounts.get(resource)
+                && quantity::parse(amount).is_some_and(|amount| amount < sum)
+            {
+                let sum = format_amount(resource, sum);
+                let detail = format!("must be greater than or equal to aggregate container {side} of {sum}");
+                errors.invalid(&path.child(side).key(resource), &amount.string, &detail);
+            }
         }
     }
     for (index, container) in spec.containers.iter().enumerate() {

@@ -10,7 +10,7 @@ use crate::field::{Errors, Path};
 
 /// Validates a pod update. The new spec has already been validated on its own.
 pub fn validate_update(new: &Pod, old: &Pod, errors: &mut Errors) {
-    validate_annotations(
+    validate_annotation_changes(
         &new.metadata.annotations,
         &old.metadata.annotations,
         &Path::new("metadata").child("annotations"),
@@ -46,7 +46,8 @@ pub fn validate_update(new: &Pod, old: &Pod, errors: &mut Errors) {
     }
 }
 
-fn validate_annotations(
+/// Validates that an update leaves the immutable annotations of a pod unchanged.
+pub fn validate_annotation_changes(
     new: &BTreeMap<String, String>,
     old: &BTreeMap<String, String>,
     path: &Path,
@@ -70,10 +71,14 @@ fn validate_annotations(
     }
 }
 
-/// Validates that an update only sets or lowers `activeDeadlineSeconds`. Returns `false` if the value was raised,
-/// because Kubernetes then skips the remaining checks.
+/// Validates that an update only sets or lowers `activeDeadlineSeconds`. Returns `false` if the value was raised or is
+/// out of range, because Kubernetes then skips the remaining checks.
 fn validate_deadline(new: &PodSpec, old: &PodSpec, path: &Path, errors: &mut Errors) -> bool {
     match (new.active_deadline_seconds, old.active_deadline_seconds) {
+        (Some(now), _) if now < 0 || now > i32::MAX.into() => {
+            errors.in_range(path, now, 0..=i32::MAX.into());
+            false
+        }
         (Some(now), Some(before)) if now > before => {
             errors.invalid(path, &now, "must be less than or equal to previous value");
             false

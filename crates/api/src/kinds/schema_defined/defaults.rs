@@ -7,12 +7,18 @@ use squall_proto::schema::{Field, Kind, MESSAGES, Message, Shape};
 
 use super::field_ref::at;
 use super::object::SchemaDefinedObject;
-use crate::kinds::pod_spec;
+use crate::kinds::{pod_spec, resource_list};
+
+/// The annotation in which Kubernetes counts the changes to a DaemonSet's template.
+pub(super) const TEMPLATE_GENERATION: &str = "deprecated.daemonset.template.generation";
 
 type Fields = Map<String, Value>;
 
 /// Applies the defaults of a message and its nested messages.
 pub(super) fn fill(fields: &mut Fields, message: &'static Message) {
+    for name in disabled_fields(message.name) {
+        fields.remove(*name);
+    }
     fill_dependent(fields, message.name);
     for field in message.fields {
         if !field.default.is_empty() && is_unset(fields.get(field.json), field) {
@@ -21,6 +27,13 @@ pub(super) fn fill(fields: &mut Fields, message: &'static Message) {
         let Kind::Message(index) = field.kind else { continue };
         let inner = &MESSAGES[index];
         match fields.get_mut(field.json) {
+            Some(Value::Object(amounts)) if is_resource_list(message, field, inner) => {
+                for amount in amounts.values_mut() {
+                    if let Value::String(text) = amount {
+                        resource_list::round_up_text(text);
+                    }
+                }
+            }
             _ if inner.custom_json => {}
             None if field.json.is_empty() => fill(fields, inner),
             Some(value) if inner.name == "core.v1.PodSpec" => fill_pod(value),
@@ -34,6 +47,21 @@ pub(super) fn fill(fields: &mut Fields, message: &'static Message) {
             _ => {}
         }
     }
+}
+
+/// Returns the fields that Kubernetes drops because their feature gates are off by default.
+fn disabled_fields(message: &str) -> &'static [&'static str] {
+    match message {
+        "resource.v1.Device" => &["nodeAllocatableResourceMappings"],
+        "resource.v1.DeviceAttribute" => &["bools", "ints", "strings", "versions"],
+        "storage.v1.CSIDriverSpec" => &["preventPodSchedulingIfMissing"],
+        _ => &[],
+    }
+}
+
+/// Returns whether a field is a `ResourceList` that Kubernetes rounds. `element` is the type of the field's values.
+fn is_resource_list(message: &Message, field: &Field, element: &Message) -> bool {
+    field.shape == Shape::Map && element.name.ends_with(".Quantity") && message.name.starts_with("core.")
 }
 
 /// Returns whether a field is unset. In Go, the zero value of a non-pointer field counts as unset.
@@ -78,6 +106,7 @@ fn fill_dependent(fields: &mut Fields, message: &str) {
         {
             set_if_unset(fields, "count", json!(1));
         }
+        "autoscaling.v1.HorizontalPodAutoscalerSpec" => set_if_unset(fields, "minReplicas", json!(1)),
         "core.v1.LimitRangeItem" if text("type") == "Container" => fill_limits(fields),
         "autoscaling.v2.HorizontalPodAutoscalerBehavior" => fill_behavior(fields),
         _ => {}
@@ -125,9 +154,16 @@ fn fill_behavior(behavior: &mut Fields) {
 
 /// Applies the defaults that top-level objects get but embedded templates do not.
 pub(super) fn fill_top_level(object: &mut SchemaDefinedObject) {
-    if object.kind().name() != "Job" {
-        return;
+    match object.kind().name() {
+        "Job" => fill_job(object),
+        "DaemonSet" => {
+            object.metadata.annotations.entry(TEMPLATE_GENERATION.to_owned()).or_insert_with(|| "0".to_owned());
+        }
+        _ => {}
     }
+}
+
+fn fill_job(object: &mut SchemaDefinedObject) {
     let has = |path| at(&object.fields, path).is_some();
     let count = (!has("spec.completions") && !has("spec.parallelism")).then_some(1);
     let retries = if has("spec.backoffLimitPerIndex") { i32::MAX } else { 6 };

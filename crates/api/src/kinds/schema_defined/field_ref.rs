@@ -6,6 +6,7 @@ use squall_proto::schema::{Field, Kind, MESSAGES, Message};
 
 use super::go_form;
 use crate::field::Path;
+use crate::quantity::{self, Milli, Quantity};
 
 /// Returns the value at a path of field names such as `.spec.replicas`.
 pub fn at<'a>(fields: &'a Map<String, Value>, path: &str) -> Option<&'a Value> {
@@ -101,6 +102,11 @@ impl<'a> FieldRef<'a> {
     /// Returns the value as an integer, or 0.
     pub fn number(&self) -> i64 {
         self.value.as_i64().unwrap_or_default()
+    }
+
+    /// Returns the value as a quantity, or 0.
+    pub fn amount(&self) -> Milli {
+        self.typed::<Quantity>().as_ref().and_then(quantity::parse).unwrap_or_default()
     }
 
     /// Returns whether the value is true.

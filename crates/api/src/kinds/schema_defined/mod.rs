@@ -5,14 +5,17 @@
 //! A file in `proto/proto/kept` describes each kind's fields, defaults, subresources and columns. This module has the
 //! rules that cannot be expressed as data, organized by API group.
 
+mod approval;
 mod cells;
 mod defaults;
+mod device_id;
 mod field_ref;
 mod go_form;
 mod kind;
 mod object;
 mod prepare;
 pub mod rules;
+mod status_times;
 mod summaries;
 mod typed;
 mod value_text;

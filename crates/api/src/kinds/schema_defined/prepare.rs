@@ -5,13 +5,12 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value};
 use squall_proto::json::normalize;
 
-use super::defaults;
+use super::defaults::TEMPLATE_GENERATION;
 use super::field_ref::at;
 use super::object::SchemaDefinedObject;
+use super::{approval, defaults, device_id};
 
 const STATUS: &str = "status";
-/// The annotation in which Kubernetes counts the changes to a DaemonSet's template.
-const TEMPLATE_GENERATION: &str = "deprecated.daemonset.template.generation";
 /// The labels that associate pods with their Job. The first name of each pair is the legacy name.
 const JOB_NAME_LABELS: [&str; 2] = ["job-name", "batch.kubernetes.io/job-name"];
 const JOB_UID_LABELS: [&str; 2] = ["controller-uid", "batch.kubernetes.io/controller-uid"];
@@ -29,8 +28,7 @@ const STATUS_ONLY_KINDS: [&str; 7] = [
 /// Prepares a new object: clears its status and sets its generation to 1.
 pub(super) fn create(object: &mut SchemaDefinedObject) {
     let description = object.kind().description();
-    // The controller that creates a VolumeAttachment may already know its status.
-    if description.status && description.kind != "VolumeAttachment" {
+    if description.status {
         object.fields.remove(STATUS);
         restore_form(object);
     }
@@ -40,9 +38,11 @@ pub(super) fn create(object: &mut SchemaDefinedObject) {
     match description.kind {
         "APIService" if at(&object.fields, "spec.service").is_none() => mark_available(object),
         "Job" => generate_job_selector(object),
-        "DaemonSet" => set_template_generation(object, 1),
-        "StatefulSet" => drop_max_unavailable(object, None),
-        "PersistentVolumeClaim" => normalize_data_source(object),
+        "DaemonSet" => {
+            let given = template_generation(&object.metadata.annotations).unwrap_or(1);
+            set_template_generation(object, given.max(1));
+        }
+        "PersistentVolumeClaim" => normalize_data_source(object, None),
         _ => {}
     }
 }
@@ -75,8 +75,8 @@ pub(super) fn update(object: &mut SchemaDefinedObject, old: &SchemaDefinedObject
     if description.status {
         copy_field(STATUS, &old.fields, &mut object.fields);
     }
-    if description.kind == "StatefulSet" {
-        drop_max_unavailable(object, Some(old));
+    if description.kind == "PersistentVolumeClaim" {
+        normalize_data_source(object, Some(old));
     }
     if description.kind == "DaemonSet" {
         let before = template_generation(&old.metadata.annotations).unwrap_or(1);
@@ -84,18 +84,32 @@ pub(super) fn update(object: &mut SchemaDefinedObject, old: &SchemaDefinedObject
         let is_new = template(object) != template(old);
         set_template_generation(object, before.saturating_add(i64::from(is_new)));
     }
-    if description.generation && description.kind != "PriorityClass" && object.fields != old.fields {
+    // In Kubernetes, a CSIDriver has no generation until it changes, and that of a PriorityClass stays 1.
+    let counts_changes =
+        description.kind == "CSIDriver" || (description.generation && description.kind != "PriorityClass");
+    if counts_changes && object.fields != old.fields {
         object.metadata.generation = old.metadata.generation.saturating_add(1);
     }
 }
 
 /// Prepares a status update: everything except the status keeps its old value.
 pub(super) fn update_status(object: &mut SchemaDefinedObject, old: &SchemaDefinedObject) {
+    // The spec is discarded, so it needs no defaults.
+    object.fields.retain(|name, _| name == STATUS);
+    let message = object.kind().message();
+    defaults::fill(&mut object.fields, message);
+    if object.kind().name() == "DaemonSet" {
+        set_template_generation(object, template_generation(&old.metadata.annotations).unwrap_or(1));
+    }
     let mut fields = old.fields.clone();
     copy_field(STATUS, &object.fields, &mut fields);
     object.fields = fields;
+    defaults::fill_top_level(object);
     if object.kind().name() == "CertificateSigningRequest" {
-        restore_approval_conditions(object, old);
+        approval::restore_decisions(object, old);
+    }
+    if object.kind().name() == "ResourceClaim" {
+        drop_deallocated_devices(object, old);
     }
     if STATUS_ONLY_KINDS.contains(&object.kind().name()) {
         let managed_fields = std::mem::take(&mut object.metadata.managed_fields);
@@ -105,25 +119,11 @@ pub(super) fn update_status(object: &mut SchemaDefinedObject, old: &SchemaDefine
     }
 }
 
-/// The conditions that approve or deny a certificate. They are written through the `approval` subresource.
-const APPROVAL_CONDITIONS: [&str; 2] = ["Approved", "Denied"];
-
 /// Prepares an update of the `approval` subresource, which changes only the conditions.
 pub(super) fn approve(request: &mut SchemaDefinedObject, old: &SchemaDefinedObject) {
     let conditions = at(&request.fields, "status.conditions").cloned().unwrap_or_default();
     request.fields.clone_from(&old.fields);
     set_conditions(request, conditions);
-}
-
-/// Restores the approval conditions from the old object, because a status update may not change them.
-fn restore_approval_conditions(request: &mut SchemaDefinedObject, old: &SchemaDefinedObject) {
-    let conditions = |object: &SchemaDefinedObject, are_decisions: bool| {
-        let list = at(&object.fields, "status.conditions").and_then(Value::as_array).cloned().unwrap_or_default();
-        let is_decision = |condition: &Value| APPROVAL_CONDITIONS.iter().any(|decision| condition["type"] == *decision);
-        list.into_iter().filter(move |condition| is_decision(condition) == are_decisions)
-    };
-    let merged: Vec<Value> = conditions(old, true).chain(conditions(request, false)).collect();
-    set_conditions(request, merged.into());
 }
 
 fn set_conditions(request: &mut SchemaDefinedObject, conditions: Value) {
@@ -178,29 +178,41 @@ fn generate_job_selector(job: &mut SchemaDefinedObject) {
     if let Some(labels) = map_at(&mut job.fields, &["spec", "selector", "matchLabels"]) {
         labels.entry(uid_label).or_insert(uid);
     }
+    // A Job without labels gets those of its template, which now has some.
+    defaults::fill_top_level(job);
 }
 
-/// Drops `maxUnavailable` unless the old object already had it, as Kubernetes 1.36 does.
-fn drop_max_unavailable(set: &mut SchemaDefinedObject, old: Option<&SchemaDefinedObject>) {
-    const FIELD: &str = "spec.updateStrategy.rollingUpdate.maxUnavailable";
-    if old.is_none_or(|old| at(&old.fields, FIELD).is_none())
-        && at(&set.fields, FIELD).is_some()
-        && let Some(rolling) = map_at(&mut set.fields, &["spec", "updateStrategy", "rollingUpdate"])
-    {
-        rolling.remove("maxUnavailable");
-    }
-}
-
-/// Keeps a claim's legacy `dataSource` and its `dataSourceRef` in sync, as Kubernetes does.
-fn normalize_data_source(claim: &mut SchemaDefinedObject) {
+/// Drops the data sources of a claim that Kubernetes ignores, and keeps `dataSource` and `dataSourceRef` in sync.
+fn normalize_data_source(claim: &mut SchemaDefinedObject, old: Option<&SchemaDefinedObject>) {
     let Some(spec) = map_at(&mut claim.fields, &["spec"]) else { return };
-    let old = spec.get("dataSource").cloned();
-    let new = spec.get("dataSourceRef").cloned();
-    match (old, new) {
-        (Some(old), None) => drop(spec.insert("dataSourceRef".to_owned(), old)),
-        (None, Some(new)) if new.get("namespace").and_then(Value::as_str).unwrap_or_default().is_empty() => {
-            spec.insert("dataSource".to_owned(), new);
-        }
-        _ => {}
+    let had_source = old.is_some_and(|old| old.at("spec.dataSourceRef").is_some());
+    let is_local = |source: &Value| source["namespace"].as_str().is_none_or(str::is_empty);
+    let is_claim_or_snapshot = |source: &Value| {
+        matches!(
+            (source["apiGroup"].as_str().unwrap_or_default(), source["kind"].as_str()),
+            ("", Some("PersistentVolumeClaim")) | ("snapshot.storage.k8s.io", Some("VolumeSnapshot"))
+        )
+    };
+    // The feature gate `CrossNamespaceVolumeDataSource` is off by default.
+    let reference = spec.remove("dataSourceRef").filter(|source| had_source || is_local(source));
+    let legacy =
+        spec.remove("dataSource").filter(|source| had_source || reference.is_some() || is_claim_or_snapshot(source));
+    let reference = reference.or_else(|| legacy.clone());
+    let mut legacy = legacy.or_else(|| reference.clone().filter(is_local));
+    if let Some(Value::Object(fields)) = &mut legacy {
+        fields.remove("namespace");
+    }
+    spec.extend(legacy.map(|source| ("dataSource".to_owned(), source)));
+    spec.extend(reference.map(|source| ("dataSourceRef".to_owned(), source)));
+}
+
+/// Drops the statuses of the devices that an update removes from the allocation of a ResourceClaim.
+fn drop_deallocated_devices(claim: &mut SchemaDefinedObject, old: &SchemaDefinedObject) {
+    let deallocated = &device_id::allocated(old) - &device_id::allocated(claim);
+    let Some(status) = map_at(&mut claim.fields, &[STATUS]) else { return };
+    let Some(devices) = status.get_mut("devices").and_then(Value::as_array_mut) else { return };
+    devices.retain(|device| !deallocated.contains(&device_id::of(device)));
+    if devices.is_empty() {
+        status.remove("devices");
     }
 }

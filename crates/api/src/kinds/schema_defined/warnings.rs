@@ -43,6 +43,11 @@ pub(super) fn warn(object: &SchemaDefinedObject, old: Option<&SchemaDefinedObjec
                 let reported = if is_new { claim.clone() } else { claim.child("Spec") };
                 claim_size(&reported, &claim.child("spec"), warnings);
             }
+            let unavailable = spec.child("updateStrategy").child("rollingUpdate").child("maxUnavailable");
+            if unavailable.is_set() && is_changed {
+                let text = "Kubernetes 1.36 ignores this field unless the feature gate MaxUnavailableStatefulSet is on";
+                warnings.at(&unavailable.path, text);
+            }
             if spec.child("revisionHistoryLimit").number() < 0 {
                 let text = "a negative value retains all historical revisions; a value >= 0 is recommended";
                 warnings.at(&spec.path.child("revisionHistoryLimit"), text);
@@ -65,6 +70,9 @@ pub(super) fn warn(object: &SchemaDefinedObject, old: Option<&SchemaDefinedObjec
                 warnings,
             );
             claim_size(&spec, &spec, warnings);
+        }
+        "CSIDriver" if object.at("spec.tokenRequests") != old.and_then(|old| old.at("spec.tokenRequests")) => {
+            driver_tokens(&spec, warnings);
         }
         "NetworkPolicy" => ranges(&spec, warnings),
         _ => {}
@@ -128,5 +136,13 @@ fn ranges(spec: &FieldRef<'_>, warnings: &mut Warnings) {
                 warnings.of_range(&range.path, range.text());
             }
         }
+    }
+}
+
+fn driver_tokens(spec: &FieldRef<'_>, warnings: &mut Warnings) {
+    if spec.child("tokenRequests").is_set() && !spec.child("serviceAccountTokenInSecrets").is_set() {
+        let text = "spec.serviceAccountTokenInSecrets is unset; if supported by this CSI driver, set to true to \
+                    prevent possible logging of tokens in volume attributes";
+        warnings.push(text.to_owned());
     }
 }

@@ -49,8 +49,16 @@ pub fn template_metadata(metadata: &ObjectMeta, path: &Path, errors: &mut Errors
         ("name", !metadata.name.is_empty()),
         ("generateName", !metadata.generate_name.is_empty()),
         ("namespace", !metadata.namespace.is_empty()),
+        ("selfLink", !metadata.self_link.is_empty()),
+        ("uid", !metadata.uid.is_empty()),
+        ("resourceVersion", !metadata.resource_version.is_empty()),
+        ("generation", metadata.generation != 0),
+        ("creationTimestamp", !metadata.creation_timestamp.is_zero()),
+        ("deletionTimestamp", metadata.deletion_timestamp.is_some()),
+        ("deletionGracePeriodSeconds", metadata.deletion_grace_period_seconds.is_some()),
         ("ownerReferences", !metadata.owner_references.is_empty()),
         ("finalizers", !metadata.finalizers.is_empty()),
+        ("managedFields", !metadata.managed_fields.is_empty()),
     ];
     for (name, _) in others.into_iter().filter(|(_, given)| *given) {
         errors.forbidden(&path.child(name), "cannot be set");
@@ -81,6 +89,13 @@ pub fn claim(spec: &PersistentVolumeClaimSpec, path: &Path, errors: &mut Errors)
     if let Some(mode) = &spec.volume_mode {
         errors.one_of(&path.child("volumeMode"), mode, &["Block", "Filesystem"]);
     }
+    data_sources(spec, path, errors);
+    if let Some(class) = spec.volume_attributes_class_name.as_deref().filter(|class| !class.is_empty()) {
+        errors.named(&path.child("volumeAttributesClassName"), class, dns1123_subdomain);
+    }
+}
+
+fn data_sources(spec: &PersistentVolumeClaimSpec, path: &Path, errors: &mut Errors) {
     if let Some(source) = &spec.data_source {
         data_source(source, &path.child("dataSource"), errors);
     }
@@ -90,11 +105,17 @@ pub fn claim(spec: &PersistentVolumeClaimSpec, path: &Path, errors: &mut Errors)
             kind: source.kind.clone(),
             name: source.name.clone(),
         };
-        let path = path.child("dataSourceRef");
-        data_source(&local, &path, errors);
-        if let Some(namespace) = source.namespace.as_deref().filter(|namespace| !namespace.is_empty()) {
-            errors.named(&path.child("namespace"), namespace, dns1123_label);
+        data_source(&local, &path.child("dataSourceRef"), errors);
+        let namespace = source.namespace.as_deref().filter(|namespace| !namespace.is_empty());
+        if let Some(namespace) = namespace {
+            errors.named(&path.child("dataSourceRef.namespace"), namespace, dns1123_label);
         }
+        let detail = match &spec.data_source {
+            Some(_) if namespace.is_some() => "may not be specified when dataSourceRef.namespace is specified",
+            Some(legacy) if *legacy != local => "must match dataSourceRef",
+            _ => return,
+        };
+        errors.invalid_text(path, "{}".to_owned(), detail);
     }
 }
 

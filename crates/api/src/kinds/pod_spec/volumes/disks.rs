@@ -29,7 +29,7 @@ fn partition(partition: i32, path: &Path, errors: &mut Errors) {
     }
 }
 
-pub(super) fn iscsi(source: &IscsiVolumeSource, path: &Path, errors: &mut Errors) {
+pub(crate) fn iscsi(source: &IscsiVolumeSource, path: &Path, errors: &mut Errors) {
     required(&source.target_portal, "targetPortal", path, errors);
     required(&source.iqn, "iqn", path, errors);
     if !source.iqn.is_empty() {
@@ -92,7 +92,7 @@ pub(super) fn rbd(source: &RbdVolumeSource, path: &Path, errors: &mut Errors) {
     required(&source.image, "image", path, errors);
 }
 
-pub(super) fn cinder(source: &CinderVolumeSource, path: &Path, errors: &mut Errors) {
+pub(crate) fn cinder(source: &CinderVolumeSource, path: &Path, errors: &mut Errors) {
     required(&source.volume_id, "volumeID", path, errors);
     if let Some(secret) = &source.secret_ref {
         required(&secret.name, "name", &path.child("secretRef"), errors);
@@ -138,7 +138,7 @@ pub fn azure(source: &AzureDiskVolumeSource, path: &Path, errors: &mut Errors) {
     }
 }
 
-pub(super) fn storage_os(source: &StorageOsVolumeSource, path: &Path, errors: &mut Errors) {
+pub(crate) fn storage_os(source: &StorageOsVolumeSource, path: &Path, errors: &mut Errors) {
     required(&source.volume_name, "volumeName", path, errors);
     for (field, name) in [("volumeName", &source.volume_name), ("volumeNamespace", &source.volume_namespace)] {
         if !name.is_empty() {

@@ -23,9 +23,8 @@ pub(super) fn validate<'a>(
     path: &Path,
     errors: &mut Errors,
 ) -> BTreeMap<&'a str, &'a VolumeSource> {
-    let is_pod = pod.is_some();
-    let pod = pod.map(|pod| pod.name.as_str()).filter(|name| !name.is_empty());
-    let created: HashSet<String> = pod
+    let pod_name = pod.map(|pod| pod.name.as_str()).filter(|name| !name.is_empty());
+    let created: HashSet<String> = pod_name
         .into_iter()
         .flat_map(|pod| volumes.iter().filter(|v| v.volume_source.ephemeral.is_some()).map(move |v| claim_name(pod, v)))
         .collect();
@@ -34,10 +33,6 @@ pub(super) fn validate<'a>(
         let path = path.index(index);
         let mut volume_errors = Errors::default();
         validate_source(volume, pod, &path, &mut volume_errors);
-        if let Some(image) = volume.volume_source.image.as_ref().filter(|_| is_pod) {
-            // As in Kubernetes, a template may omit the reference, because its controller may set it later.
-            required(&image.reference, "reference", &path.child("image"), &mut volume_errors);
-        }
         if volume.name.is_empty() {
             volume_errors.required(&path.child("name"), "");
         } else {
@@ -111,7 +106,7 @@ impl Sources<'_> {
     }
 }
 
-fn validate_source(volume: &Volume, pod: Option<&str>, path: &Path, errors: &mut Errors) {
+fn validate_source(volume: &Volume, pod: Option<&ObjectMeta>, path: &Path, errors: &mut Errors) {
     let source = &volume.volume_source;
     let mut sources = Sources { path, errors, found: false };
     sources.check(source.empty_dir.as_ref(), "emptyDir", |source, path, errors| {
@@ -159,11 +154,17 @@ fn validate_source(volume: &Volume, pod: Option<&str>, path: &Path, errors: &mut
     sources.check(source.csi.as_ref(), "csi", claim::csi);
     sources.check(source.ephemeral.as_ref(), "ephemeral", |source, ephemeral, errors| {
         claim::ephemeral(source, ephemeral, errors);
-        if let Some(pod) = pod.filter(|_| !volume.name.is_empty()) {
-            claim::name(&claim_name(pod, volume), &volume.name, path, errors);
+        if let Some(pod) = pod.filter(|pod| !pod.name.is_empty() && !volume.name.is_empty()) {
+            claim::name(&claim_name(&pod.name, volume), &volume.name, path, errors);
         }
     });
-    sources.check(source.image.as_ref(), "image", files::image);
+    sources.check(source.image.as_ref(), "image", |source, path, errors| {
+        // As in Kubernetes, a template may omit the reference, because its controller may set it later.
+        if pod.is_some() {
+            required(&source.reference, "reference", path, errors);
+        }
+        files::image(source, path, errors);
+    });
     if !sources.found {
         errors.required(path, "must specify a volume type");
     }

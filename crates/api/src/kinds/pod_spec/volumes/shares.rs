@@ -22,7 +22,7 @@ pub(super) fn glusterfs(source: &GlusterfsVolumeSource, path: &Path, errors: &mu
     required(&source.path, "path", path, errors);
 }
 
-pub(super) fn flocker(source: &FlockerVolumeSource, path: &Path, errors: &mut Errors) {
+pub(crate) fn flocker(source: &FlockerVolumeSource, path: &Path, errors: &mut Errors) {
     match (source.dataset_name.is_empty(), source.dataset_uuid.is_empty()) {
         (true, true) => errors.required(path, "one of datasetName and datasetUUID is required"),
         (false, false) => {
@@ -41,7 +41,7 @@ pub(super) fn cephfs(source: &CephFsVolumeSource, path: &Path, errors: &mut Erro
     }
 }
 
-pub(super) fn quobyte(source: &QuobyteVolumeSource, path: &Path, errors: &mut Errors) {
+pub(crate) fn quobyte(source: &QuobyteVolumeSource, path: &Path, errors: &mut Errors) {
     let registry = path.child("registry");
     let detail = "must be a host:port pair or multiple pairs separated by commas";
     if source.registry.is_empty() {
@@ -58,7 +58,7 @@ fn is_host_port(text: &str) -> bool {
     text.rsplit_once(':').is_some_and(|(host, _)| !host.contains(':') || (host.starts_with('[') && host.ends_with(']')))
 }
 
-pub(super) fn flex(source: &FlexVolumeSource, path: &Path, errors: &mut Errors) {
+pub(crate) fn flex(source: &FlexVolumeSource, path: &Path, errors: &mut Errors) {
     required(&source.driver, "driver", path, errors);
     for key in source.options.keys() {
         let domain = key.split_once('/').map_or(key.as_str(), |(domain, _)| domain);

@@ -53,8 +53,10 @@ pub(super) fn stateful_set(new: &SchemaDefinedObject, old: Option<&SchemaDefined
     if old.is_none() {
         name(&spec.child("serviceName"), names::dns1123_label, errors);
     }
-    required_selector(&spec.child("selector"), "empty selector is invalid for statefulset", errors);
-    stateful_template(&spec, errors);
+    if stateful_selector(&spec.child("selector"), errors) {
+        stateful_template(&spec, errors);
+    }
+    long_running(&spec.child("template"), "StatefulSet", errors);
     if let Some(old) = old
         && immutable_fields(new) != immutable_fields(old)
     {
@@ -90,7 +92,7 @@ fn stateful_strategy(strategy: &FieldRef<'_>, errors: &mut Errors) {
             let unavailable = rolling.child("maxUnavailable");
             if let Some(amount) = unavailable.typed::<IntOrString>() {
                 validate_amount(&amount, &unavailable.path, errors);
-                if number(&amount) == Some(0) {
+                if number(&amount) == 0 {
                     errors.invalid(&unavailable.path, &amount, "cannot be 0");
                 }
                 not_over_100_percent(&amount, &unavailable.path, errors);
@@ -106,14 +108,17 @@ fn not_over_100_percent(amount: &IntOrString, path: &Path, errors: &mut Errors) 
     }
 }
 
-fn required_selector(field: &FieldRef<'_>, empty_detail: &str, errors: &mut Errors) {
+/// Validates the selector of a StatefulSet. Returns whether the template can be validated against it.
+fn stateful_selector(field: &FieldRef<'_>, errors: &mut Errors) -> bool {
+    let is_valid = selector(field, errors);
     if !field.is_set() {
-        return errors.required(&field.path, "");
+        errors.required(&field.path, "");
+    } else if field.len() == 0 {
+        errors.invalid(&field.path, field.value, "empty selector is invalid for statefulset");
+    } else if !is_valid {
+        errors.invalid(&field.path, field.value, "");
     }
-    selector(field, errors);
-    if field.value.as_object().is_some_and(serde_json::Map::is_empty) {
-        errors.invalid(&field.path, field.value, empty_detail);
-    }
+    is_valid
 }
 
 /// Validates the pod template of a StatefulSet, taking into account that the controller sets the pods' hostname,
@@ -142,7 +147,6 @@ fn stateful_template(spec: &FieldRef<'_>, errors: &mut Errors) {
     // As in Kubernetes, a missing selector selects nothing.
     matching_template(&template, spec.child("selector").is_set() && is_selected, &field.path, errors);
     pod_spec::validate_template_spec(&template, &field.path, errors);
-    long_running(&template, "StatefulSet", &field.path, errors);
 }
 
 fn matching_template(template: &PodTemplateSpec, is_selected: bool, path: &Path, errors: &mut Errors) {
@@ -154,12 +158,11 @@ fn matching_template(template: &PodTemplateSpec, is_selected: bool, path: &Path,
 }
 
 /// Validates the template of a workload whose pods run indefinitely.
-fn long_running(template: &PodTemplateSpec, workload: &str, path: &Path, errors: &mut Errors) {
-    let path = path.child("spec");
-    errors.one_of(&path.child("restartPolicy"), &template.spec.restart_policy, &["Always"]);
-    if template.spec.active_deadline_seconds.is_some() {
-        let detail = format!("activeDeadlineSeconds in {workload} is not Supported");
-        errors.forbidden(&path.child("activeDeadlineSeconds"), &detail);
+fn long_running(template: &FieldRef<'_>, workload: &str, errors: &mut Errors) {
+    let [policy, deadline] = ["restartPolicy", "activeDeadlineSeconds"].map(|name| template.child("spec").child(name));
+    errors.one_of(&policy.path, policy.text(), &["Always"]);
+    if deadline.is_set() {
+        errors.forbidden(&deadline.path, &format!("activeDeadlineSeconds in {workload} is not Supported"));
     }
 }
 
@@ -169,7 +172,7 @@ pub(super) fn daemon_set(new: &SchemaDefinedObject, old: Option<&SchemaDefinedOb
     if let Some(old) = old {
         immutable(&selector_field, &old.field("spec").child("selector"), errors);
     }
-    selector(&selector_field, errors);
+    let is_valid = selector(&selector_field, errors);
     let template_field = spec.child("template");
     let template: PodTemplateSpec = template_field.typed().unwrap_or_default();
     // As in Kubernetes, a missing selector selects nothing.
@@ -177,12 +180,12 @@ pub(super) fn daemon_set(new: &SchemaDefinedObject, old: Option<&SchemaDefinedOb
     let label_selector = Selector::from_label_selector(label_selector.as_ref());
     let is_selected =
         label_selector.as_ref().is_some_and(|label_selector| label_selector.matches(&template.metadata.labels));
-    matching_template(&template, is_selected, &template_field.path, errors);
+    matching_template(&template, is_selected || !is_valid, &template_field.path, errors);
     if label_selector.is_some_and(|label_selector| label_selector.is_everything()) {
         errors.invalid(&selector_field.path, selector_field.value, "empty selector is invalid for daemonset");
     }
     pod_spec::validate_template_spec(&template, &template_field.path, errors);
-    long_running(&template, "DaemonSet", &template_field.path, errors);
+    long_running(&template_field, "DaemonSet", errors);
     non_negative(&spec, &["minReadySeconds"], errors);
     daemon_strategy(&spec.child("updateStrategy"), errors);
     non_negative(&spec, &["revisionHistoryLimit"], errors);
@@ -205,7 +208,7 @@ fn daemon_strategy(strategy: &FieldRef<'_>, errors: &mut Errors) {
             for (amount, field) in amounts.iter().zip([&unavailable, &surge]) {
                 not_over_100_percent(amount, &field.path, errors);
             }
-            let [some_unavailable, some_surge] = amounts.each_ref().map(|amount| number(amount).unwrap_or(0) != 0);
+            let [some_unavailable, some_surge] = amounts.each_ref().map(|amount| number(amount) != 0);
             match (some_unavailable, some_surge) {
                 (true, true) => {
                     errors.invalid(&surge.path, surge.value, "may not be set when maxUnavailable is non-zero");

@@ -21,7 +21,7 @@ const TYPES: [&str; 5] = ["ContainerResource", "External", "Object", "Pods", "Re
 const MAX_STABILIZATION_WINDOW_SECONDS: i64 = 3_600;
 const MAX_PERIOD_SECONDS: i64 = 1_800;
 
-pub(super) fn autoscaler(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, errors: &mut Errors) {
+pub(super) fn autoscaler(new: &SchemaDefinedObject, _: Option<&SchemaDefinedObject>, errors: &mut Errors) {
     let spec = new.field("spec");
     let min = spec.child("minReplicas");
     let max = spec.child("maxReplicas");
@@ -38,11 +38,9 @@ pub(super) fn autoscaler(new: &SchemaDefinedObject, old: Option<&SchemaDefinedOb
     }
     let target = spec.child("scaleTargetRef");
     reference(&target, errors);
-    let has_group = |version: FieldRef<'_>| version.text().contains('/');
     let version = target.child("apiVersion");
-    // As in Kubernetes, an object that already lacked the API group is exempt.
-    let is_exempt = old.is_some_and(|old| !has_group(old.field("spec").child("scaleTargetRef").child("apiVersion")));
-    if !is_exempt && !has_group(version.clone()) {
+    let has_group = version.text().rsplit_once('/').is_some_and(|(group, _)| !group.is_empty());
+    if !has_group && target.child("kind").text() != "ReplicationController" {
         errors.invalid(&version.path, &version.text(), "apiVersion must specify API group");
     }
     let metrics = spec.child("metrics");

@@ -1,11 +1,12 @@
 //! The checks that several kinds share.
 
 use serde_json::Value;
-use squall_proto::meta::v1::LabelSelector;
+use squall_proto::meta::v1::{Condition, LabelSelector};
 
 use super::super::field_ref::FieldRef;
-use crate::field::{Errors, Path};
-use crate::labels;
+use crate::field::Errors;
+use crate::kinds::label_selector::check_selector;
+use crate::kinds::status_rules::validate_conditions;
 use crate::names::{self, Rule};
 
 /// The maximum length of a manager name, in bytes.
@@ -67,18 +68,14 @@ pub fn immutable(new: &FieldRef<'_>, old: &FieldRef<'_>, errors: &mut Errors) {
     }
 }
 
-/// Validates a label selector, if there is one.
-pub fn selector(field: &FieldRef<'_>, errors: &mut Errors) {
-    if let Some(selector) = field.typed::<LabelSelector>() {
-        labels::validate_selector(&selector, &field.path, errors);
-    }
+/// Validates a label selector, if there is one. Returns `false` if the selector is invalid.
+pub fn selector(field: &FieldRef<'_>, errors: &mut Errors) -> bool {
+    field.typed::<LabelSelector>().is_none_or(|selector| check_selector(&selector, &field.path, errors))
 }
 
-/// Reports a length that exceeds `max`.
-pub fn max_length(path: &Path, length: usize, max: usize, errors: &mut Errors) {
-    if length > max {
-        errors.too_long(path, &format!("may not be more than {max} bytes"));
-    }
+/// Validates a list of standard conditions.
+pub fn conditions(list: &FieldRef<'_>, errors: &mut Errors) {
+    validate_conditions(&list.typed::<Vec<Condition>>().unwrap_or_default(), &list.path, errors);
 }
 
 /// Validates a path that begins with a domain, such as `example.com/name`.
@@ -104,6 +101,6 @@ pub fn domain_path(field: &FieldRef<'_>, errors: &mut Errors) {
 pub fn manager(field: &FieldRef<'_>, errors: &mut Errors) {
     if field.is_set() {
         domain_path(field, errors);
-        max_length(&field.path, field.text().len(), MAX_MANAGER_BYTES, errors);
+        errors.max_bytes(&field.path, field.text().len(), MAX_MANAGER_BYTES);
     }
 }

@@ -6,7 +6,7 @@ use squall_proto::core::v1::Toleration;
 use squall_proto::resource::Quantity;
 
 use super::super::object::SchemaDefinedObject;
-use super::checks::{immutable, one_of, required_name};
+use super::checks::{immutable, required_name, required_one_of};
 use crate::field::{Errors, Path};
 use crate::kinds::pod_spec::{validate_overhead, validate_tolerations};
 use crate::{labels, names};
@@ -48,7 +48,9 @@ pub(super) fn priority(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObje
         let detail = format!("maximum allowed value of a user defined priority is {MAX_USER_PRIORITY}");
         errors.forbidden(&value.path, &detail);
     }
-    one_of(&policy, &["PreemptLowerPriority", "Never"], errors);
+    if policy.is_set() {
+        required_one_of(&policy, &["PreemptLowerPriority", "Never"], errors);
+    }
 }
 
 pub(super) fn runtime(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, errors: &mut Errors) {

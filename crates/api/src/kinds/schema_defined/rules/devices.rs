@@ -1,30 +1,33 @@
-//! Validates the dynamic resource allocation kinds: DeviceClass, ResourceClaim, ResourceClaimTemplate and
-//! ResourceSlice.
+//! Validates DeviceClasses, ResourceClaims and ResourceClaimTemplates, and has the checks that all kinds of dynamic
+//! resource allocation share.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cel::{Program, Variable};
-use squall_proto::core::v1::NodeSelector;
 use squall_proto::meta::v1::ObjectMeta;
 
 use super::super::field_ref::FieldRef;
 use super::super::object::SchemaDefinedObject;
-use super::checks::{immutable, max_length, name, required, required_name};
+use super::checks::{immutable, name, required, required_name};
 use crate::field::{Errors, Path};
-use crate::kinds::pod_spec::validate_node_selector;
+use crate::kinds::pod_spec::is_extended;
 use crate::kinds::pod_spec::volumes::claim::{driver_name, template_metadata};
 use crate::names;
 
-const MAX_ITEMS: usize = 32;
+pub(super) const MAX_ITEMS: usize = 32;
 const MAX_SUBREQUESTS: usize = 8;
-/// The maximum length of an attribute value, in bytes.
-const MAX_ATTRIBUTE_BYTES: usize = 64;
-const MAX_DEVICES: usize = 128;
-const MAX_DEVICES_WITH_ADVANCED_FEATURES: usize = 64;
+const MAX_BINDING_CONDITIONS: usize = 4;
+const MAX_IDENTIFIER_BYTES: usize = 32;
+const MAX_PARAMETER_BYTES: usize = 10 * 1024;
 const MAX_EXPRESSION_BYTES: usize = 10 * 1024;
 
 /// Validates each element of a list, unless there are too many.
-fn each<'a>(list: &FieldRef<'a>, max: usize, errors: &mut Errors, mut rule: impl FnMut(&FieldRef<'a>, &mut Errors)) {
+pub(super) fn each<'a>(
+    list: &FieldRef<'a>,
+    max: usize,
+    errors: &mut Errors,
+    mut rule: impl FnMut(&FieldRef<'a>, &mut Errors),
+) {
     if list.len() > max {
         return errors.too_many(&list.path, list.len(), max);
     }
@@ -32,10 +35,15 @@ fn each<'a>(list: &FieldRef<'a>, max: usize, errors: &mut Errors, mut rule: impl
 }
 
 /// Reports names that occur twice in a list.
-fn unique(list: &FieldRef<'_>, errors: &mut Errors) {
+pub(super) fn unique(list: &FieldRef<'_>, errors: &mut Errors) {
+    unique_by(list, "name", errors);
+}
+
+/// Reports the elements of a list that repeat the field `key` of an earlier element. A string is its own key.
+pub(super) fn unique_by(list: &FieldRef<'_>, key: &str, errors: &mut Errors) {
     let mut seen = BTreeSet::new();
     for item in list.items() {
-        let name = if item.value.is_string() { item.text() } else { item.child("name").text() };
+        let name = if item.value.is_string() { item.text() } else { item.child(key).text() };
         if !seen.insert(name) {
             errors.duplicate(&item.path, &name);
         }
@@ -46,6 +54,10 @@ pub(super) fn class(new: &SchemaDefinedObject, _: Option<&SchemaDefinedObject>, 
     let spec = new.field("spec");
     selectors(&spec.child("selectors"), errors);
     each(&spec.child("config"), MAX_ITEMS, errors, configuration);
+    let resource = spec.child("extendedResourceName");
+    if resource.is_set() && !is_extended(resource.text()) {
+        errors.invalid(&resource.path, resource.value, "must be a valid extended resource name");
+    }
 }
 
 fn selectors(list: &FieldRef<'_>, errors: &mut Errors) {
@@ -54,7 +66,7 @@ fn selectors(list: &FieldRef<'_>, errors: &mut Errors) {
         if cel.is_set() {
             let expression = cel.child("expression");
             let text = expression.text();
-            max_length(&expression.path, text.len(), MAX_EXPRESSION_BYTES, errors);
+            errors.max_bytes(&expression.path, text.len(), MAX_EXPRESSION_BYTES);
             if let Some(problem) = Some(text).filter(|text| text.len() <= MAX_EXPRESSION_BYTES).and_then(problem) {
                 errors.invalid(&expression.path, &text, &problem);
             }
@@ -73,13 +85,18 @@ fn problem(text: &str) -> Option<String> {
     }
 }
 
-fn configuration(config: &FieldRef<'_>, errors: &mut Errors) {
+pub(super) fn configuration(config: &FieldRef<'_>, errors: &mut Errors) {
     let opaque = config.child("opaque");
     if !opaque.is_set() {
         return errors.required(&opaque.path, "");
     }
     driver_name(opaque.child("driver").text(), &opaque.path.child("driver"), errors);
-    let parameters = opaque.child("parameters");
+    json_object(&opaque.child("parameters"), errors);
+}
+
+/// Validates the JSON that a driver defines.
+pub(super) fn json_object(parameters: &FieldRef<'_>, errors: &mut Errors) {
+    errors.max_bytes(&parameters.path, parameters.value.to_string().len(), MAX_PARAMETER_BYTES);
     if !parameters.is_set() {
         errors.required(&parameters.path, "");
     } else if !parameters.value.is_object() {
@@ -97,26 +114,28 @@ pub(super) fn claim(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>
 
 pub(super) fn claim_template(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, errors: &mut Errors) {
     let spec = new.field("spec");
-    if let Some(old) = old {
-        return immutable(&spec, &old.field("spec"), errors);
-    }
     let metadata: ObjectMeta = spec.child("metadata").typed().unwrap_or_default();
     template_metadata(&metadata, &spec.path.child("metadata"), errors);
     devices(&spec.child("spec").child("devices"), errors);
+    if let Some(old) = old {
+        immutable(&spec, &old.field("spec"), errors);
+    }
 }
 
 /// The names of a claim's requests, each with the names of its subrequests.
-type Requests<'a> = BTreeMap<&'a str, BTreeSet<&'a str>>;
+pub(super) type Requests<'a> = BTreeMap<&'a str, BTreeSet<&'a str>>;
+
+pub(super) fn request_names<'a>(requests: &FieldRef<'a>) -> Requests<'a> {
+    let name = |request: &FieldRef<'a>| request.child("name").text();
+    requests
+        .items()
+        .map(|request| (name(&request), request.child("firstAvailable").items().map(|one| name(&one)).collect()))
+        .collect()
+}
 
 fn devices(devices: &FieldRef<'_>, errors: &mut Errors) {
     let requests = devices.child("requests");
-    let names: Requests<'_> = requests
-        .items()
-        .map(|request| {
-            let alternatives = request.child("firstAvailable").items();
-            (request.child("name").text(), alternatives.map(|one| one.child("name").text()).collect())
-        })
-        .collect();
+    let names = request_names(&requests);
     each(&requests, MAX_ITEMS, errors, request);
     unique(&requests, errors);
     each(&devices.child("constraints"), MAX_ITEMS, errors, |constraint, errors| {
@@ -124,10 +143,11 @@ fn devices(devices: &FieldRef<'_>, errors: &mut Errors) {
         let [same, distinct] = ["matchAttribute", "distinctAttribute"].map(|name| constraint.child(name));
         match [&same, &distinct].into_iter().find(|attribute| attribute.is_set()) {
             Some(attribute) if !attribute.text().contains('/') => {
+                attribute_name(attribute.text(), &attribute.path, errors);
                 let detail = "a fully qualified name must be a domain and a name separated by a slash";
                 errors.invalid(&attribute.path, attribute.value, detail);
             }
-            Some(_) => {}
+            Some(attribute) => attribute_name(attribute.text(), &attribute.path, errors),
             None => {
                 let detail = "exactly one of \"matchAttribute\" or \"distinctAttribute\" is required, but multiple \
                               fields are set";
@@ -141,20 +161,23 @@ fn devices(devices: &FieldRef<'_>, errors: &mut Errors) {
     });
 }
 
-fn references(list: &FieldRef<'_>, requests: &Requests<'_>, errors: &mut Errors) {
-    let is_known = |text: &str| match text.split_once('/') {
+pub(super) fn references(list: &FieldRef<'_>, requests: &Requests<'_>, errors: &mut Errors) {
+    each(list, MAX_ITEMS, errors, |name, errors| reference(name, requests, errors));
+    unique(list, errors);
+}
+
+pub(super) fn reference(name: &FieldRef<'_>, requests: &Requests<'_>, errors: &mut Errors) {
+    let text = name.text();
+    let is_known = match text.split_once('/') {
         None => requests.contains_key(text),
         Some((request, one)) => requests.get(request).is_some_and(|alternatives| alternatives.contains(one)),
     };
-    each(list, MAX_ITEMS, errors, |reference, errors| {
-        reference.text().split('/').for_each(|part| errors.named(&reference.path, part, names::dns1123_label));
-        if !is_known(reference.text()) {
-            let detail = "must be the name of a request in the claim or the name of a request and a subrequest \
-                          separated by '/'";
-            errors.invalid(&reference.path, reference.value, detail);
-        }
-    });
-    unique(list, errors);
+    text.split('/').for_each(|part| errors.named(&name.path, part, names::dns1123_label));
+    if !is_known {
+        let detail = "must be the name of a request in the claim or the name of a request and a subrequest \
+                      separated by '/'";
+        errors.invalid(&name.path, &text, detail);
+    }
 }
 
 fn request(request: &FieldRef<'_>, errors: &mut Errors) {
@@ -208,113 +231,61 @@ fn device_request(device_request: &FieldRef<'_>, errors: &mut Errors) {
     }
 }
 
-fn effect(effect: &FieldRef<'_>, errors: &mut Errors) {
+pub(super) fn effect(effect: &FieldRef<'_>, errors: &mut Errors) {
     if !effect.text().is_empty() {
         errors.one_of(&effect.path, effect.text(), &["NoExecute", "NoSchedule", "None"]);
     }
 }
 
-pub(super) fn slice(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, errors: &mut Errors) {
-    let spec = new.field("spec");
-    driver_name(spec.child("driver").text(), &spec.path.child("driver"), errors);
-    pool(&spec.child("pool"), errors);
-    if let Some(old) = old.map(|old| old.field("spec")) {
-        immutable(&spec.child("pool").child("name"), &old.child("pool").child("name"), errors);
-        immutable(&spec.child("driver"), &old.child("driver"), errors);
-        immutable(&spec.child("nodeName"), &old.child("nodeName"), errors);
-    }
-    nodes(&spec, errors);
-    let devices = spec.child("devices");
-    let counters = spec.child("sharedCounters");
-    if devices.is_set() && counters.is_set() {
-        errors.invalid(&spec.path, &"", "only one of `sharedCounters` or `devices` is allowed");
-    }
-    let uses_advanced_features =
-        |device: &FieldRef<'_>| device.child("taints").len() > 0 || device.child("consumesCounters").len() > 0;
-    let max = if devices.items().any(|device| uses_advanced_features(&device)) {
-        MAX_DEVICES_WITH_ADVANCED_FEATURES
-    } else {
-        MAX_DEVICES
+/// Validates the name of an attribute or capacity, such as `model` or `example.com/model`.
+pub(super) fn attribute_name(name: &str, path: &Path, errors: &mut Errors) {
+    let identifier = match name.split_once('/') {
+        None => name,
+        // Kubernetes does not check a name with several slashes.
+        Some((_, rest)) if rest.contains('/') => return,
+        Some(("", rest)) => {
+            errors.invalid(path, &"", "the domain must not be empty");
+            rest
+        }
+        Some((domain, rest)) => {
+            driver_name(domain, path, errors);
+            rest
+        }
     };
-    each(&devices, max, errors, |device, errors| {
-        errors.named(&device.path.child("name"), device.child("name").text(), names::dns1123_label);
-        device.child("attributes").entries().for_each(|(_, value)| attribute(&value, errors));
-        for taint in device.child("taints").items() {
-            errors.named(&taint.path.child("key"), taint.child("key").text(), names::qualified_name);
-            if required(&taint.child("effect"), "", errors) {
-                effect(&taint.child("effect"), errors);
-            }
-        }
-    });
-    unique(&devices, errors);
-    unique(&counters, errors);
-}
-
-/// Validates that an attribute has exactly one value.
-fn attribute(attribute: &FieldRef<'_>, errors: &mut Errors) {
-    for value in ["string", "version"].map(|name| attribute.child(name)) {
-        if value.text().len() > MAX_ATTRIBUTE_BYTES {
-            errors.too_long(&value.path, &format!("may not be more than {MAX_ATTRIBUTE_BYTES} bytes"));
-        }
-    }
-    match attribute.value.as_object().map_or(0, |values| values.values().filter(|value| !value.is_null()).count()) {
-        0 => errors.invalid(&attribute.path, &"", "exactly one value must be specified"),
-        1 => {}
-        _ => errors.invalid(&attribute.path, attribute.value, "exactly one value must be specified"),
+    errors.max_bytes(path, identifier.len(), MAX_IDENTIFIER_BYTES);
+    if !identifier.starts_with(|c: char| !c.is_ascii_digit())
+        || !identifier.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+    {
+        let detail = "a valid C identifier must start with alphabetic character or '_', followed by a string of \
+                      alphanumeric characters or '_' (e.g. 'my_name',  or 'MY_NAME',  or 'MyName', regex used for \
+                      validation is '[A-Za-z_][A-Za-z0-9_]*')";
+        errors.invalid(path, &identifier, detail);
     }
 }
 
-fn pool(pool: &FieldRef<'_>, errors: &mut Errors) {
-    let name = pool.child("name");
-    let count = pool.child("resourceSliceCount");
-    let generation = pool.child("generation");
-    if required(&name, "", errors) {
-        max_length(&name.path, name.text().len(), 253, errors);
+pub(super) fn pool_name(name: &FieldRef<'_>, errors: &mut Errors) {
+    if required(name, "", errors) {
+        errors.max_bytes(&name.path, name.text().len(), 253);
         name.text().split('/').for_each(|part| errors.named(&name.path, part, names::dns1123_subdomain));
     }
-    errors.positive(&count.path, count.number());
-    if generation.number() < 0 {
-        errors.invalid(&generation.path, generation.value, "must be greater than or equal to zero");
-    }
 }
 
-/// Validates that a slice selects its nodes in exactly one of four ways.
-fn nodes(spec: &FieldRef<'_>, errors: &mut Errors) {
-    const EXACTLY_ONE: &str =
-        "exactly one of `nodeName`, `nodeSelector`, `allNodes`, `perDeviceNodeSelection` is required";
-    let mut given = Vec::new();
-    let node = spec.child("nodeName");
-    if node.is_set() {
-        if node.text().is_empty() {
-            errors.invalid(&node.path, node.value, "must be either unset or set to a non-empty string");
-        } else {
-            given.push("`nodeName`");
-            name(&node, names::dns1123_subdomain, errors);
+/// Validates the conditions that tell the scheduler whether a device is ready or has failed.
+pub(super) fn binding_conditions(device: &FieldRef<'_>, errors: &mut Errors) {
+    const READY: &str = "bindingConditions";
+    const FAILED: &str = "bindingFailureConditions";
+    for (field, other) in [(READY, FAILED), (FAILED, READY)] {
+        let list = device.child(field);
+        each(&list, MAX_BINDING_CONDITIONS, errors, |name, errors| {
+            errors.named(&name.path, name.text(), names::qualified_name);
+        });
+        unique(&list, errors);
+        if list.len() == 0 && device.child(other).len() > 0 {
+            errors.invalid(&list.path, list.value, &format!("{field} are required to use {other}"));
         }
     }
-    let selector_field = spec.child("nodeSelector");
-    if let Some(selector) = selector_field.typed::<NodeSelector>() {
-        given.push("`nodeSelector`");
-        validate_node_selector(&selector, &selector_field.path, errors);
-        if selector.node_selector_terms.len() != 1 {
-            let path: Path = selector_field.path.child("nodeSelectorTerms");
-            errors.invalid(&path, &selector.node_selector_terms, "must have exactly one node selector term");
-        }
-    }
-    for (field, text) in [("allNodes", "`allNodes`"), ("perDeviceNodeSelection", "`perDeviceNodeSelection`")] {
-        let flag = spec.child(field);
-        if flag.is_true() {
-            given.push(text);
-        } else if flag.is_set() {
-            errors.invalid(&flag.path, flag.value, "must be either unset or set to true");
-        }
-    }
-    match given.as_slice() {
-        [] => errors.required(&spec.path, EXACTLY_ONE),
-        [_] => {}
-        many => {
-            let value = format!("{{{}}}", many.join(", "));
-            errors.invalid(&spec.path, &value, &format!("{EXACTLY_ONE}, but multiple fields are set"));
-        }
+    let ready: BTreeSet<&str> = device.child(READY).items().map(|name| name.text()).collect();
+    for name in device.child(FAILED).items().filter(|name| ready.contains(name.text())) {
+        errors.invalid(&name.path, name.value, &format!("{FAILED} must not overlap with {READY}"));
     }
 }

@@ -161,6 +161,7 @@ pub(super) fn level(new: &SchemaDefinedObject, _: Option<&SchemaDefinedObject>, 
                 errors.forbidden(&limited.path, "must be nil if the type is not Limited");
             }
             shares(&exempt, errors);
+            lendable(&exempt, errors);
         }
         "Limited" => {
             if exempt.is_set() {
@@ -243,11 +244,9 @@ fn queues(queuing: &FieldRef<'_>, errors: &mut Errors) {
 /// Returns the number of hash bits that shuffle sharding needs to choose `hand` queues out of `deck` queues, as in
 /// Kubernetes.
 fn entropy(deck: i64, hand: i64) -> u32 {
-    // A hand of more than 64 queues always exceeds `HASH_BITS`, so the rest need not be counted.
-    let cards = (0..hand.min(64)).map(|dealt| deck.saturating_sub(dealt).max(1));
-    #[expect(clippy::cast_precision_loss, reason = "at most ten million")]
-    let bits: f64 = cards.map(|cards| (cards as f64).log2()).sum();
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a sum of at most 64 small numbers")]
+    #[expect(clippy::cast_precision_loss, reason = "both are 32-bit numbers")]
+    let bits = (deck as f64).log2() * hand as f64;
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "not negative, and saturates")]
     let whole = bits.ceil() as u32;
     whole
 }

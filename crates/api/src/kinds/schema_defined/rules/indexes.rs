@@ -17,6 +17,22 @@ pub(super) fn count(text: &str, completions: i64) -> Result<i64, String> {
     Ok(total)
 }
 
+/// Returns the first index that is in both lists. Skips malformed intervals.
+pub(super) fn first_common(one: &str, other: &str, completions: i64) -> Option<i64> {
+    let [mut one, mut other] =
+        [one, other].map(|text| text.split(',').filter_map(|interval| bounds(interval, completions).ok()).peekable());
+    loop {
+        let (&(start, end), &(other_start, other_end)) = (one.peek()?, other.peek()?);
+        if end < other_start {
+            one.next();
+        } else if other_end < start {
+            other.next();
+        } else {
+            return Some(start.max(other_start));
+        }
+    }
+}
+
 fn bounds(interval: &str, completions: i64) -> Result<(i64, i64), String> {
     let parts: Vec<&str> = interval.split('-').collect();
     let number = |text: &str| {

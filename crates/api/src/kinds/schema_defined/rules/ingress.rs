@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use super::super::field_ref::FieldRef;
 use super::super::object::SchemaDefinedObject;
-use super::checks::{domain_path, immutable, max_length, name, required, required_name};
+use super::checks::{domain_path, immutable, name, required, required_name};
 use crate::field::{Errors, Path};
 use crate::names;
 
@@ -127,7 +127,7 @@ pub(super) fn class(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>
     if let Some(old) = old {
         immutable(&controller, &old.field("spec").child("controller"), errors);
     }
-    max_length(&controller.path, controller.text().len(), 250, errors);
+    errors.max_bytes(&controller.path, controller.text().len(), 250);
     domain_path(&controller, errors);
     if !parameters.is_set() {
         return;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::super::field_ref::FieldRef;
-use super::checks::{max_length, required};
+use super::checks::required;
 use super::indexes::{self, is_indexed};
 use crate::field::Errors;
 use crate::names;
@@ -133,7 +133,7 @@ fn success_rule(spec: &FieldRef<'_>, rule: &FieldRef<'_>, errors: &mut Errors) {
     }
     let mut total = 0;
     if let Value::String(text) = succeeded.value {
-        max_length(&succeeded.path, text.len(), MAX_INDEXES_BYTES, errors);
+        errors.max_bytes(&succeeded.path, text.len(), MAX_INDEXES_BYTES);
         match indexes::count(text, completions) {
             Ok(found) => total = found,
             Err(problem) => {

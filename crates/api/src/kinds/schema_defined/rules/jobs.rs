@@ -63,6 +63,9 @@ fn generated_selector(job: &SchemaDefinedObject, spec: &FieldRef<'_>, errors: &m
             _ => errors.required(&path, &format!("must be '{expected}'")),
         }
     }
+    if !selector(&spec.child("selector"), &mut Errors::default()) {
+        return;
+    }
     let selector = spec.child("selector");
     let label_selector = Selector::from_label_selector(selector.typed::<LabelSelector>().as_ref());
     let generated_labels =
@@ -78,7 +81,9 @@ fn job_selector(spec: &FieldRef<'_>, errors: &mut Errors) {
     if !field.is_set() {
         errors.required(&field.path, "");
     }
-    selector(&field, errors);
+    if !selector(&field, errors) {
+        return;
+    }
     let labels = spec.child("template").child("metadata").child("labels");
     let label_selector = Selector::from_label_selector(field.typed::<LabelSelector>().as_ref());
     if !label_selector.is_some_and(|label_selector| label_selector.matches(&labels.typed().unwrap_or_default())) {
@@ -110,7 +115,7 @@ fn job_spec(spec: &FieldRef<'_>, errors: &mut Errors) {
     }
     if is_indexed(spec) {
         indexed(spec, errors);
-    } else if matches!(mode.text(), "" | "NonIndexed") {
+    } else if !mode.is_set() || mode.text() == "NonIndexed" {
         for field in [&limit, &failed].into_iter().filter(|field| field.is_set()) {
             errors.invalid(&field.path, field.value, "requires indexed completion mode");
         }
@@ -165,13 +170,20 @@ fn job_update(new: &FieldRef<'_>, job: &SchemaDefinedObject, errors: &mut Errors
     let before = old.child("completions");
     if !is_indexed(new) {
         immutable(&completions, &before, errors);
-    } else if completions.value != before.value && completions.number() != new.child("parallelism").number() {
+    } else if completions.is_set()
+        && completions.value != before.value
+        && completions.number() != new.child("parallelism").number()
+    {
         errors.invalid(&completions.path, completions.value, "can only be modified in tandem with spec.parallelism");
     }
     immutable(&new.child("selector"), &old.child("selector"), errors);
     let template = new.child("template");
-    if template.value != old.child("template").value && !(is_idle(job) && can_change(new, old)) {
-        errors.invalid_whole(&template.path, "field is immutable");
+    if !(old.child("suspend").is_true() && is_idle(job)) {
+        if template.value != old.child("template").value {
+            errors.invalid_whole(&template.path, "field is immutable");
+        }
+    } else if !can_change(new, old) {
+        errors.invalid_whole(&template.path.child("spec"), "field is immutable");
     }
     for field in ["completionMode", "podFailurePolicy", "backoffLimitPerIndex", "managedBy", "successPolicy"] {
         immutable(&new.child(field), &old.child(field), errors);
@@ -184,13 +196,12 @@ fn is_idle(job: &SchemaDefinedObject) -> bool {
     let conditions = job.at("status.conditions").and_then(Value::as_array);
     let has_stopped = conditions.into_iter().flatten().any(is_suspended_condition);
     let active = job.at("status.active").and_then(Value::as_i64).unwrap_or(0);
-    job.at("status.startTime").is_none() || (has_stopped && active == 0)
+    active == 0 && (has_stopped || job.at("status.startTime").is_none())
 }
 
 /// Returns whether a template change is allowed. As in Kubernetes, a suspended Job can change its pods' scheduling
 /// constraints, metadata and resources.
 fn can_change(new: &FieldRef<'_>, old: &FieldRef<'_>) -> bool {
-    let is_suspended = old.child("suspend").is_true();
     let immutable_part = |spec: &FieldRef<'_>| {
         let mut template: PodTemplateSpec = spec.child("template").typed().unwrap_or_default();
         template.metadata = Default::default();
@@ -205,7 +216,7 @@ fn can_change(new: &FieldRef<'_>, old: &FieldRef<'_>) -> bool {
         pod.containers.iter_mut().chain(&mut pod.init_containers).for_each(|c| c.resources = Default::default());
         template
     };
-    is_suspended && immutable_part(new) == immutable_part(old)
+    immutable_part(new) == immutable_part(old)
 }
 
 pub(super) fn cron_job(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, errors: &mut Errors) {

@@ -7,21 +7,28 @@ mod autoscaling;
 mod certificates;
 mod checks;
 mod classes;
+mod device_capacity;
+mod device_slice;
+mod device_status;
 mod devices;
 mod flowcontrol;
 mod indexes;
 mod ingress;
 mod job_policies;
+mod job_status;
 mod jobs;
 mod limit_range;
 mod networking;
 mod policies;
+mod statuses;
 mod storage;
 mod volumes;
 mod webhooks;
 
 use super::object::SchemaDefinedObject;
 use crate::field::{Errors, Path};
+
+pub use certificates::forbid_approval;
 
 /// Validates an object on create, or on update if there is an old object.
 type Rule = fn(&SchemaDefinedObject, Option<&SchemaDefinedObject>, &mut Errors);
@@ -41,16 +48,24 @@ pub fn validate(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, er
     }
 }
 
-/// Validates a status update. Every top-level number in a status is a count and must not be negative.
-pub fn validate_status(new: &SchemaDefinedObject, errors: &mut Errors) {
+/// Validates an update of the status subresource.
+pub fn validate_status(new: &SchemaDefinedObject, old: &SchemaDefinedObject, errors: &mut Errors) {
     validate_encodable(new, errors);
-    if new.kind().name() == "APIService" {
-        api_service::validate_status(new, errors);
-    }
-    for (name, value) in new.field("status").entries() {
-        if value.value.is_number() {
-            errors.non_negative(&Path::new("status").child(name), value.number());
-        }
+    let status = new.field("status");
+    match new.kind().name() {
+        "APIService" => api_service::validate_status(new, errors),
+        "CertificateSigningRequest" => certificates::status(new, old, errors),
+        "DaemonSet" => statuses::workload(&status, &old.field("status"), errors),
+        "FlowSchema" | "PriorityLevelConfiguration" => statuses::flow_control(&status, errors),
+        "HorizontalPodAutoscaler" => checks::non_negative(&status, &["currentReplicas", "desiredReplicas"], errors),
+        "Ingress" => statuses::ingress(&status, errors),
+        "Job" => job_status::validate(new, old, errors),
+        "PersistentVolumeClaim" => statuses::claim(&status, errors),
+        "ResourceClaim" => device_status::validate(new, old, errors),
+        "StatefulSet" => statuses::stateful_set(&status, &old.field("status"), errors),
+        "ValidatingAdmissionPolicy" => statuses::policy(&status, errors),
+        "VolumeAttachment" => statuses::attachment(&status, errors),
+        _ => {}
     }
 }
 
@@ -83,7 +98,7 @@ fn rule_of(kind: &str) -> Option<Rule> {
         "PriorityLevelConfiguration" => flowcontrol::level,
         "ResourceClaim" => devices::claim,
         "ResourceClaimTemplate" => devices::claim_template,
-        "ResourceSlice" => devices::slice,
+        "ResourceSlice" => device_slice::validate,
         "RuntimeClass" => classes::runtime,
         "ServiceCIDR" => networking::range,
         "StatefulSet" => apps::stateful_set,

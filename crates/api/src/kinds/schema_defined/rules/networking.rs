@@ -125,7 +125,7 @@ fn service_ranges(ranges: &FieldRef<'_>, errors: &mut Errors) {
 pub(super) fn address(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, errors: &mut Errors) {
     let parent = new.field("spec").child("parentRef");
     if let Some(old) = old {
-        return immutable(&parent, &old.field("spec").child("parentRef"), errors);
+        immutable(&parent, &old.field("spec").child("parentRef"), errors);
     }
     if !parent.is_set() {
         return errors.required(&parent.path, "");

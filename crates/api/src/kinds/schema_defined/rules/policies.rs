@@ -16,7 +16,7 @@ const MAX_VALUE_EXPRESSION_BYTES: usize = 5 * 1024;
 
 /// Validates the fields that validating and mutating policies share.
 fn policy(spec: &FieldRef<'_>, errors: &mut Errors) {
-    required_one_of(&spec.child("failurePolicy"), &FAILURE_POLICIES, errors);
+    one_of(&spec.child("failurePolicy"), &FAILURE_POLICIES, errors);
     let parameters = spec.child("paramKind");
     if parameters.is_set() {
         parameter_kind(&parameters, errors);
@@ -121,6 +121,8 @@ pub(super) fn validating(new: &SchemaDefinedObject, _: Option<&SchemaDefinedObje
             errors.required(&value.path, "valueExpression is not specified");
         } else if length > MAX_VALUE_EXPRESSION_BYTES {
             errors.required(&value.path, &format!("must not exceed {MAX_VALUE_EXPRESSION_BYTES} bytes in length"));
+        } else {
+            compiles(&value, scope, ResultType::Any, errors);
         }
         if !seen.insert(key.text()) {
             errors.duplicate(&key.path, &key.text());

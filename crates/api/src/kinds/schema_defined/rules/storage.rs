@@ -7,7 +7,7 @@ use squall_proto::resource::Quantity;
 
 use super::super::field_ref::FieldRef;
 use super::super::object::SchemaDefinedObject;
-use super::checks::{immutable, max_length, non_negative, one_of, required, selector};
+use super::checks::{immutable, non_negative, one_of, required, selector};
 use super::volumes::volume_spec;
 use crate::field::Errors;
 use crate::kinds::pod_spec::volumes::claim::driver_name;
@@ -22,7 +22,6 @@ pub(super) fn class(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>
         for field in ["parameters", "provisioner", "reclaimPolicy", "volumeBindingMode"] {
             immutable(&new.field(field), &old.field(field), errors);
         }
-        return;
     }
     provisioner(&new.field("provisioner"), errors);
     parameters(&new.field("parameters"), errors);
@@ -31,11 +30,18 @@ pub(super) fn class(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>
         one_of(&policy, &["Delete", "Retain"], errors);
     }
     one_of(&new.field("volumeBindingMode"), &["Immediate", "WaitForFirstConsumer"], errors);
-    new.field("allowedTopologies").items().for_each(|term| topology(&term, errors));
+    // Kubernetes counts even the first empty term as a duplicate.
+    let mut seen = BTreeSet::from([BTreeMap::new()]);
+    for term in new.field("allowedTopologies").items() {
+        if !seen.insert(topology(&term, errors)) {
+            errors.duplicate(&term.path.child("matchLabelExpressions"), &"");
+        }
+    }
 }
 
-fn topology(term: &FieldRef<'_>, errors: &mut Errors) {
-    let mut keys = BTreeSet::new();
+/// Validates a topology term, and returns its values by key.
+fn topology<'a>(term: &FieldRef<'a>, errors: &mut Errors) -> BTreeMap<&'a str, BTreeSet<&'a str>> {
+    let mut keys = BTreeMap::new();
     for expression in term.child("matchLabelExpressions").items() {
         let key = expression.child("key");
         let values = expression.child("values");
@@ -45,10 +51,11 @@ fn topology(term: &FieldRef<'_>, errors: &mut Errors) {
             errors.duplicate(&value.path, value.value);
         }
         errors.named(&key.path, key.text(), names::qualified_name);
-        if !keys.insert(key.text()) {
+        if keys.insert(key.text(), seen).is_some() {
             errors.duplicate(&key.path, key.value);
         }
     }
+    keys
 }
 
 fn provisioner(field: &FieldRef<'_>, errors: &mut Errors) {
@@ -62,14 +69,14 @@ fn provisioner(field: &FieldRef<'_>, errors: &mut Errors) {
 
 fn parameters(field: &FieldRef<'_>, errors: &mut Errors) {
     if field.len() > MAX_PARAMETERS {
-        return max_length(&field.path, field.len(), MAX_PARAMETERS, errors);
+        return errors.max_bytes(&field.path, field.len(), MAX_PARAMETERS);
     }
     let entries = field.entries();
     let bytes = entries.map(|(key, value)| key.len().saturating_add(value.text().len())).sum();
     if field.entries().any(|(key, _)| key.is_empty()) {
         errors.invalid(&field.path, &"", "field can not be empty.");
     }
-    max_length(&field.path, bytes, MAX_PARAMETER_BYTES, errors);
+    errors.max_bytes(&field.path, bytes, MAX_PARAMETER_BYTES);
 }
 
 pub(super) fn attributes(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObject>, errors: &mut Errors) {
@@ -200,7 +207,7 @@ pub(super) fn capacity(new: &SchemaDefinedObject, old: Option<&SchemaDefinedObje
     let size = new.field("capacity");
     if let Some(old) = old {
         immutable(&topology, &old.field("nodeTopology"), errors);
-        return immutable(&class, &old.field("storageClassName"), errors);
+        immutable(&class, &old.field("storageClassName"), errors);
     }
     selector(&topology, errors);
     errors.named(&class.path, class.text(), names::dns1123_subdomain);

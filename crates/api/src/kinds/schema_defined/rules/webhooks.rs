@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::super::field_ref::FieldRef;
 use super::super::object::SchemaDefinedObject;
-use super::checks::{one_of, required, required_one_of, selector};
+use super::checks::{one_of, required, selector};
 use crate::field::{Errors, Path};
 use crate::names;
 use crate::policy_expressions::{ResultType, Scope, check};
@@ -227,7 +227,7 @@ pub(super) fn match_resources(field: &FieldRef<'_>, errors: &mut Errors) {
     if !field.is_set() {
         return;
     }
-    required_one_of(&field.child("matchPolicy"), &MATCH_POLICIES, errors);
+    one_of(&field.child("matchPolicy"), &MATCH_POLICIES, errors);
     selector(&field.child("namespaceSelector"), errors);
     selector(&field.child("objectSelector"), errors);
     for list in ["resourceRules", "excludeResourceRules"].map(|name| field.child(name)) {
