@@ -68,6 +68,7 @@ pub mod metrics;
 pub mod node_affinity;
 pub mod openapi;
 pub mod patch;
+pub mod pod_security;
 pub mod policy_expressions;
 pub mod quantity;
 pub mod revision;
