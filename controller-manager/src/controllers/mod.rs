@@ -99,6 +99,9 @@ const CONTROLLERS: &[(&str, StartFn)] = &[
     ("persistentvolume-protection-controller", |caches, client, _| {
         start(volume_protection::VolumeProtection, caches, client.clone())
     }),
+    ("volumeattributesclass-protection-controller", |caches, client, _| {
+        start(volume_protection::AttributesClassProtection, caches, client.clone())
+    }),
     ("ephemeral-volume-controller", |caches, client, _| {
         start(ephemeral_volume::EphemeralVolumeController, caches, client.clone())
     }),

@@ -1,5 +1,5 @@
-//! Prevents the deletion of claims that pods use, and of volumes that are bound. Each such object has a finalizer,
-//! which is removed once the object is no longer in use.
+//! Prevents the deletion of claims that pods use, of volumes that are bound, and of the VolumeAttributesClasses that
+//! either names. Each such object has a finalizer, which is removed once the object is no longer in use.
 
 use std::time::Duration;
 
@@ -17,6 +17,7 @@ use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, 
 
 const PVC_PROTECTION: &str = "kubernetes.io/pvc-protection";
 const PV_PROTECTION: &str = "kubernetes.io/pv-protection";
+const VAC_PROTECTION: &str = "kubernetes.io/vac-protection";
 /// Delay before retrying when the pod cache may lag behind the claim cache.
 const CACHE_SYNC_RETRY: Duration = Duration::from_millis(200);
 
@@ -26,7 +27,10 @@ pub struct ClaimProtection;
 /// Protects volumes.
 pub struct VolumeProtection;
 
-/// A claim or a volume.
+/// Protects VolumeAttributesClasses.
+pub struct AttributesClassProtection;
+
+/// A protected object.
 pub struct Observed {
     object: Object,
     /// The protection finalizer for the object's kind.
@@ -118,6 +122,51 @@ impl Controller for VolumeProtection {
     fn plan(&self, observed: Observed, _: Timestamp) -> Plan {
         plan(observed)
     }
+}
+
+impl Controller for AttributesClassProtection {
+    type Observed = Observed;
+
+    const NAME: &'static str = "vac-protection-controller";
+
+    fn schema_defined_kinds(&self) -> Vec<Kind> {
+        attributes_class_users().chain(attributes_class_kind()).collect()
+    }
+
+    fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
+        match change.kind {
+            CachedKind::Untyped(kind) if self.schema_defined_kinds().contains(&kind) => self.all_keys(caches),
+            _ => Vec::new(),
+        }
+    }
+
+    fn all_keys(&self, caches: &Caches) -> Vec<Key> {
+        attributes_class_kind().map(|kind| caches.untyped_keys(kind)).unwrap_or_default()
+    }
+
+    fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Observed> {
+        let object = caches.find(CachedKind::Untyped(attributes_class_kind()?), "", &key.name)?;
+        let names_class = |user: &Object| {
+            let Object::Kept(user) = user else { return false };
+            let paths = ["spec.volumeAttributesClassName", "status.currentVolumeAttributesClassName"];
+            paths.into_iter().filter_map(|path| user.at(path)?.as_str()).any(|name| name == object.meta().name)
+        };
+        let mut users = attributes_class_users().flat_map(|kind| caches.untyped.all(kind));
+        let is_kept = object.meta().deletion_timestamp.is_none() || users.any(|user| names_class(&user.0));
+        Some(Observed { object, finalizer: VAC_PROTECTION, usage: if is_kept { Usage::InUse } else { Usage::Unused } })
+    }
+
+    fn plan(&self, observed: Observed, _: Timestamp) -> Plan {
+        plan(observed)
+    }
+}
+
+fn attributes_class_kind() -> Option<Kind> {
+    Kind::find("storage.k8s.io", "volumeattributesclasses")
+}
+
+fn attributes_class_users() -> impl Iterator<Item = Kind> {
+    Volume::kind().into_iter().chain([PersistentVolumeClaim::kind()])
 }
 
 /// Returns whether any pod uses a terminating claim. `cache_synced` tells whether the pod cache has caught up with the

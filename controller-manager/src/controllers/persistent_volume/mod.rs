@@ -1,5 +1,5 @@
 //! The PersistentVolume controller (the binder), which binds claims to volumes and reclaims volumes after their claims
-//! are deleted. A simulated `provisioner` creates the volumes.
+//! are deleted. A simulated `provisioner` creates the volumes, and grows them as `expansion` plans.
 //!
 //! `cached` collects the state from the caches. `claims`, `volumes` and `provision` make plans from that state. The
 //! scheduler also uses `matching` to find volumes, and `binding` to start a binding.
@@ -12,6 +12,7 @@ pub mod class;
 mod events;
 #[cfg(test)]
 mod exhaustive_tests;
+mod expansion;
 pub mod matching;
 pub mod pods;
 mod provision;

@@ -104,6 +104,7 @@ fn volume(
         "persistentVolumeReclaimPolicy": class.reclaim_policy,
         "storageClassName": class_of(claim),
         "volumeMode": volume_mode(claim),
+        "volumeAttributesClassName": claim.spec.volume_attributes_class_name.as_ref().filter(|name| !name.is_empty()),
     });
     let fields = spec.as_object_mut()?;
     // If the provisioner's name is a valid CSI driver name (for example, it has no slash), create a CSI volume.

@@ -5,15 +5,16 @@ use jiff::Timestamp;
 use squall_api::Kind;
 
 use super::volume::Volume;
-use super::{cached, claims, provision};
-use crate::runtime::{Caches, Controller, Key, ObjectChange, Plan};
+use super::{cached, claims, expansion, pods, provision};
+use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
-/// Provisions volumes for claims, and deletes the volumes after they are released.
+/// Provisions volumes for claims, expands them, and deletes them after they are released.
 pub struct VolumeProvisioner;
 
 /// The observed state of a claim or a volume. A work queue key with an empty namespace refers to a volume.
 pub enum Observed {
     Claim(Box<claims::Observed>),
+    Expansion(Box<expansion::Observed>),
     Volume(Box<Volume>),
 }
 
@@ -26,7 +27,13 @@ impl Controller for VolumeProvisioner {
     }
 
     fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
-        cached::keys(change, caches)
+        if change.kind != CachedKind::Pod {
+            return cached::keys(change, caches);
+        }
+        // An expansion may be waiting for this pod.
+        let pod = change.latest().and_then(|meta| caches.pods.get(&meta.namespace, &meta.name));
+        let Some(pod) = pod.filter(|pod| pod.status.phase == "Running") else { return Vec::new() };
+        pods::claims(&pod).map(|claim| Key::new(&pod.metadata.namespace, &claim.name)).collect()
     }
 
     fn all_keys(&self, caches: &Caches) -> Vec<Key> {
@@ -37,12 +44,20 @@ impl Controller for VolumeProvisioner {
         if key.namespace.is_empty() {
             return cached::find_volume(caches, &key.name).map(|volume| Observed::Volume(Box::new(volume)));
         }
-        cached::observe_claim(caches, key).map(|observed| Observed::Claim(Box::new(observed)))
+        let observed = cached::observe_claim(caches, key)?;
+        if !expansion::is_requested(&observed.claim) {
+            return Some(Observed::Claim(Box::new(observed)));
+        }
+        let neighbors = caches.pods.in_namespace(&key.namespace);
+        let is_mounted = neighbors.iter().any(|pod| pod.status.phase == "Running" && pods::uses(pod, &key.name));
+        let growing = expansion::Observed { claim: observed.claim, volume: observed.named_volume?, is_mounted };
+        Some(Observed::Expansion(Box::new(growing)))
     }
 
-    fn plan(&self, observed: Observed, _: Timestamp) -> Plan {
+    fn plan(&self, observed: Observed, now: Timestamp) -> Plan {
         match observed {
             Observed::Claim(observed) => provision::provision(&observed),
+            Observed::Expansion(observed) => expansion::plan(&observed, now),
             Observed::Volume(volume) => provision::delete(&volume),
         }
     }

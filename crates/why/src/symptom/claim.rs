@@ -36,6 +36,12 @@ pub fn explain_claim(claim: &PersistentVolumeClaim, facts: &Facts) -> Explanatio
         return explanation.with_evidence([evidence]);
     }
     let explanation = match phase {
+        "Bound" if claim.status.conditions.iter().any(|condition| condition.r#type == "FileSystemResizePending") => {
+            Explanation::unblocked(format!(
+                "is bound to the volume {}, whose file system grows once a pod mounts it",
+                claim.spec.volume_name
+            ))
+        }
         "Bound" => Explanation::unblocked(format!("is bound to the volume {}", claim.spec.volume_name)),
         "Lost" => Explanation::blocked(
             "Lost",
