@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, de};
 use serde_json::Value;
 use squall_api::manifest;
+use squall_api::pod_security::Standard;
 
 use crate::finding::{Finding, Status};
 use crate::inline_yaml::to_inline_yaml;
@@ -22,6 +23,7 @@ use crate::versions::DeployTool;
 
 /// The name of the project file.
 pub const FILE_NAME: &str = "squall.yaml";
+const POD_SECURITY_PATTERN: &str = r"^(privileged|baseline|restricted)(:(latest|v1\.(0|[1-9][0-9]*)))?$";
 
 /// The contents of a project file.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
@@ -47,6 +49,11 @@ pub struct Project {
     #[serde(default, deserialize_with = "or_default")]
     #[schemars(with = "Option<ClusterShape>")]
     pub cluster: ClusterShape,
+    /// The Pod Security level of namespaces that the manifests do not label, by name or `*` for all others.
+    #[serde(default, deserialize_with = "or_default")]
+    #[schemars(with = "Option<BTreeMap<String, String>>")]
+    #[schemars(extend("additionalProperties" = {"type": "string", "pattern": POD_SECURITY_PATTERN}))]
+    pub pod_security: BTreeMap<String, Standard>,
     /// The ingress controller or load balancer in front of every app.
     #[serde(default, deserialize_with = "or_default")]
     #[schemars(with = "Option<squall_edge::Settings>")]

@@ -12,6 +12,11 @@ apps:
 edge:
 #  profile: ingress-nginx
 
+# The Pod Security level of namespaces that the manifests do not label.
+podSecurity:
+#  "*": baseline
+#  shop: restricted
+
 # Your nodes and storage classes. "squall test --read-cluster" fills this in.
 cluster:
 #  nodes:

@@ -52,6 +52,8 @@ rules! {
         "Correct the line that the message names." }
     Duplicate { "duplicate", "An object is defined twice.",
         "Remove one definition, or test the files separately." }
+    PodSecurity { "pod-security", "Pods violate the Pod Security level of their namespace.",
+        "Make the pods comply, or deploy them to a namespace that allows their privileges." }
     ImmutableField { "immutable-field", "An upgrade changes a field that a cluster does not allow to change.",
         "Keep the old value, or replace the object in two steps." }
     ServiceChange { "service-change", "An upgrade changes a Service so that it drops the running pods or its clients.",

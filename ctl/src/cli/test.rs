@@ -95,6 +95,11 @@ pub struct TestArgs {
     /// The version is passed to Helm charts. Proposed fixes use only fields that this version supports.
     #[arg(long, value_name = "VERSION", help_heading = INPUT)]
     pub kube_version: Option<String>,
+    /// Pod Security level of your namespaces: privileged, baseline or restricted
+    ///
+    /// A label on a Namespace in the manifests takes precedence. To pin a version, write restricted:v1.31.
+    #[arg(long, value_name = "LEVEL", help_heading = INPUT)]
+    pub pod_security: Option<squall_api::pod_security::Standard>,
     /// Additional API versions to report to Helm charts, like monitoring.coreos.com/v1
     #[arg(long, value_name = "VERSION", value_delimiter = ',', help_heading = INPUT)]
     pub api_versions: Vec<String>,

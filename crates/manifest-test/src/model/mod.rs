@@ -15,6 +15,7 @@
 //!   what each container runs, `container_roles` and `mesh` find the proxies, and `known_shutdown` says how each stops.
 //! - `cluster` describes the nodes and the storage of the user's cluster.
 //! - `settings` reads a workload's configuration, and `permissions` reads its RBAC rules.
+//! - `pod_security` finds the Pod Security level of each namespace.
 //! - `role` infers what kind of program a workload is.
 //! - `facts` holds what the user states about an app.
 //! - `image_set` holds the real images of a test. `image_inspection` and `image` read their files, and `measured`
@@ -46,6 +47,7 @@ mod measured;
 mod mesh;
 mod node_checks;
 mod permissions;
+mod pod_security;
 mod programs;
 mod requests;
 mod role;
@@ -68,6 +70,7 @@ use std::sync::Arc;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use squall_api::Kind;
+use squall_api::pod_security::Standard;
 
 pub use autoscalers::Autoscaler;
 pub use chain::{Chain, Member, MissingProgram, Position};
@@ -91,6 +94,7 @@ pub use links::{Budget, Service, Webhook};
 pub use measured::{Measured, Measurement, stop_timeout};
 pub use mesh::{CONSUL_GRACE, CONSUL_LIFECYCLE, ISTIO_CONFIG, KUMA_DRAIN, LINKERD_WAIT, Mesh, MeshKind};
 pub use node_checks::NodeChecks;
+pub use pod_security::{ANY_NAMESPACE, NamespacePolicy, SharedNamespaces};
 pub use programs::{ProgramPolicy, SIMULATED_PROGRAM, images};
 pub use requests::{MAX_GRPC_STATUS, Traffic};
 pub use role::{Role, Singleton};
@@ -120,6 +124,10 @@ pub struct Context {
     pub cluster: ClusterShape,
     /// What the project file states about the edge in front of every app.
     pub edge: squall_edge::Settings,
+    /// The Pod Security level of namespaces without a label, by name or [`ANY_NAMESPACE`].
+    pub pod_security: BTreeMap<String, Standard>,
+    /// The Namespaces of all targets.
+    pub namespaces: SharedNamespaces,
 }
 
 /// The typed model of a target.
@@ -146,6 +154,8 @@ pub struct Model {
     pub webhooks: Vec<Webhook>,
     /// The namespaces that have a ResourceQuota.
     pub quota_namespaces: BTreeSet<String>,
+    /// The Pod Security policies, by namespace.
+    pub pod_security: BTreeMap<String, NamespacePolicy>,
     /// The problems found by static validation.
     pub problems: Vec<Problem>,
     /// The workloads that are not tested.
@@ -208,6 +218,7 @@ impl Model {
         role::assign(&mut model);
         edge_choice::attach(&mut model, &context.edge);
         container_analysis::analyze(&mut model);
+        model.pod_security = pod_security::policies(&model, context);
         model
     }
 

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use serde_json::{Value, json};
 use squall_api::decode::{self, FieldValidation};
 use squall_api::field::Errors;
+use squall_api::pod_security::Policy;
 use squall_api::{Kind, manifest, meta};
 
 use super::api_versions::{self, Unserved};
@@ -229,6 +230,9 @@ fn with_defaults(
     let mut errors = Errors::default();
     meta::validate(kind, object.meta(), &mut errors);
     object.validate(&mut errors);
+    if kind == Kind::Namespace {
+        errors.append(Policy::label_errors(&object.meta().labels));
+    }
     let rejection =
         errors.iter().next().map(|first| Rejection { field: first.cause().field, message: first.to_string() });
     let name = object.meta().name.clone();

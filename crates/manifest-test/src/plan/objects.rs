@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use squall_api::core::v1::Volume;
 use squall_api::manifest;
+use squall_api::pod_security::LABEL_PREFIX;
 use squall_lab::runner::Backend;
 use squall_lab::scenario::WorkloadKind;
 
@@ -133,7 +134,7 @@ pub fn supporting_objects(model: &Model, batch: &Batch, workloads: &[Value], sto
         } else if (ADMISSION_KINDS.contains(&kind) && is_in_scope)
             || (has_programs && (PROGRAM_KINDS.contains(&kind) || is_without_selector(object)))
         {
-            objects.push(object.json.clone());
+            objects.push(without_pod_security(object));
         }
     }
     let mut all: Vec<Value> = references.iter().map(|(reference, keys)| reference.stub(keys)).collect();
@@ -141,6 +142,17 @@ pub fn supporting_objects(model: &Model, batch: &Batch, workloads: &[Value], sto
     all.extend(batch.workloads(model).flat_map(|workload| argo::generated_objects(model, workload)));
     all.extend(defined_custom_resources(model).filter(|_| has_programs));
     all
+}
+
+/// Returns an object without the Pod Security labels of a Namespace. Simulated pods lack the user's security contexts,
+/// so a rule judges the original templates instead.
+fn without_pod_security(object: &Object) -> Value {
+    let mut json = object.json.clone();
+    let labels = json.pointer_mut("/metadata/labels").and_then(Value::as_object_mut);
+    if let Some(labels) = labels.filter(|_| object.kind_name() == "Namespace") {
+        labels.retain(|key, _| !key.starts_with(LABEL_PREFIX));
+    }
+    json
 }
 
 fn is_without_selector(object: &Object) -> bool {

@@ -18,6 +18,7 @@ mod image;
 mod late_start;
 mod missing_program;
 mod placement;
+mod pod_security;
 mod probes;
 mod rollouts;
 mod selection;
@@ -101,6 +102,7 @@ const RULES: &[fn(&Case<'_>) -> Option<Finding>] = &[
 #[must_use]
 pub fn find(model: &Model, behaviors: &[Behavior]) -> Vec<Finding> {
     let mut findings: Vec<Finding> = model.problems.iter().map(problem_finding).collect();
+    findings.extend(pod_security::findings(model));
     for (index, (workload, behavior)) in model.workloads.iter().zip(behaviors).enumerate() {
         let case = Case { model, index, workload, behavior };
         let mut explained = image::findings(&case);

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 
 use squall_cluster::own_name;
 use squall_lab::runner::Backend;
-use squall_manifest_test::model::{Context, Model, ProgramPolicy};
+use squall_manifest_test::model::{ANY_NAMESPACE, Context, Model, ProgramPolicy, SharedNamespaces};
 use squall_manifest_test::project::{self, Project};
 use squall_manifest_test::report::{FindingReport, Report, Verdict, visible};
 use squall_manifest_test::sources::{HelmOptions, Request};
@@ -77,6 +77,7 @@ async fn test(global: &Global, args: &TestArgs) -> Result<(), Failure> {
     let repository = Repository::containing(&working_directory);
     let context = context(args, &project, &working_directory)?;
     let found = old_version::discover(global, &args.change, &request, &project, &repository).await?;
+    let context = Context { namespaces: SharedNamespaces::of(&found.targets), ..context };
     let mut models = Vec::new();
     for target in found.targets {
         let mut model = Model::new(target, &context);
@@ -246,6 +247,11 @@ fn context(args: &TestArgs, project: &Project, working_directory: &Path) -> Resu
         kubernetes_minor: version.map(|version| project::minor_version(version)).transpose().map_err(usage_error)?,
         cluster: project.cluster.clone(),
         edge: project.edge.clone(),
+        pod_security: match args.pod_security {
+            Some(standard) => [(ANY_NAMESPACE.to_owned(), standard)].into(),
+            None => project.pod_security.clone(),
+        },
+        namespaces: SharedNamespaces::default(),
     })
 }
 
