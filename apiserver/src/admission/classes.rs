@@ -1,10 +1,11 @@
 //! Applies the classes that a new pod refers to (Kubernetes: the Priority and RuntimeClass admission plugins). Also
-//! selects the default class, such as the default StorageClass, for objects that do not specify a class.
+//! selects the default class, such as the default StorageClass, for objects that do not specify a class, and
+//! taints new nodes.
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use squall_api::core::v1::{Pod, Toleration};
+use squall_api::core::v1::{Node, Pod, Taint, Toleration};
 use squall_api::kinds::SchemaDefinedObject;
 use squall_api::quantity::Quantity;
 
@@ -69,6 +70,16 @@ pub fn set_runtime(pod: &mut Pod, class: Option<&SchemaDefinedObject>) -> Result
     let added: Vec<Toleration> = added.collect();
     spec.tolerations.extend(added);
     Ok(())
+}
+
+/// Keeps pods off a new node until the node controller has seen it ready (Kubernetes: the TaintNodesByCondition admission
+/// plugin).
+pub fn taint_as_not_ready(node: &mut Node) {
+    let taint =
+        Taint { key: "node.kubernetes.io/not-ready".to_owned(), effect: "NoSchedule".to_owned(), ..Taint::default() };
+    if !node.spec.taints.iter().any(|other| other.key == taint.key && other.effect == taint.effect) {
+        node.spec.taints.push(taint);
+    }
 }
 
 /// Returns the name of the default class. If several classes are marked as default, the newest wins.

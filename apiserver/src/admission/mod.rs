@@ -2,14 +2,18 @@
 
 mod apply;
 mod binding;
+pub mod certificates;
 mod classes;
 mod create;
 mod definition;
 mod delete;
+pub mod expansion;
+pub mod field_support;
 mod limits;
 mod metadata;
 mod node;
 mod patch;
+pub mod pod_security;
 mod quota;
 mod resize;
 mod review;
@@ -19,7 +23,7 @@ mod update;
 
 pub use apply::{apply, apply_create, config_from_scale};
 pub use binding::{apply_binding, check_binding};
-pub use classes::{default_class, set_priority, set_runtime};
+pub use classes::{default_class, set_priority, set_runtime, taint_as_not_ready};
 pub use create::{CreateContext, clear_server_fields, create};
 pub use definition::{awaits_objects, is_reconciled, reconcile_definition};
 pub use delete::{

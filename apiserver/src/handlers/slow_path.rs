@@ -72,7 +72,8 @@ impl Handlers {
         default_namespace(&mut new.object, &resources.stored.namespace)?;
         self.registry.check_namespace(&new.object).await?;
         self.registry.apply_account(&mut new.object).await?;
-        if let Some(object) = admission.mutate(Some(new.object.clone()), None).await? {
+        let admitted = self.registry.before_webhooks(&new.object, &options.caller).await;
+        if let Some(object) = admission.mutate(Some(admitted), None).await? {
             new.object = object;
         }
         match self.registry.create(resources.stored, new.clone(), &as_dry_run(options)).await {

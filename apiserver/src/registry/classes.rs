@@ -3,14 +3,16 @@
 
 use serde_json::Value;
 use squall_api::core::v1::Pod;
-use squall_api::kinds::SchemaDefinedObject;
+use squall_api::kinds::{SchemaDefinedObject, add_default_tolerations};
 use squall_api::{Error, Kind, Object, Resource};
 use squall_server::identity::Caller;
 
 use super::schema_defined::{GroupResource, list_schema_defined};
 use super::{Freshness, Registry, decode_stored};
+use crate::admission::expansion::STORAGE_CLASS_ANNOTATION;
 use crate::admission::{
     Limits, claim_violations, default_class, pod_violations, set_default_resources, set_priority, set_runtime,
+    taint_as_not_ready,
 };
 use crate::keys;
 
@@ -20,13 +22,15 @@ const RUNTIMES: GroupResource<'static> = GroupResource { group: "node.k8s.io", p
 const LIMIT_RANGES: GroupResource<'static> = GroupResource { group: "", plural: "limitranges" };
 pub(super) const STORAGE: GroupResource<'static> = GroupResource { group: "storage.k8s.io", plural: "storageclasses" };
 const INGRESSES: GroupResource<'static> = GroupResource { group: "networking.k8s.io", plural: "ingressclasses" };
-/// The legacy annotations with which an Ingress and a PersistentVolumeClaim name their class.
+/// The legacy annotation with which an Ingress names its class.
 const INGRESS_CLASS_ANNOTATION: &str = "kubernetes.io/ingress.class";
-const STORAGE_CLASS_ANNOTATION: &str = "volume.beta.kubernetes.io/storage-class";
-/// The finalizers that protect claims and volumes while they are in use (Kubernetes: the StorageObjectInUseProtection
+/// The finalizers that protect storage objects while they are in use (Kubernetes: the StorageObjectInUseProtection
 /// admission plugin). Controllers remove them.
-const PROTECTION_FINALIZERS: [(&str, &str); 2] =
-    [("PersistentVolume", "kubernetes.io/pv-protection"), ("PersistentVolumeClaim", "kubernetes.io/pvc-protection")];
+const PROTECTION_FINALIZERS: [(&str, &str); 3] = [
+    ("PersistentVolume", "kubernetes.io/pv-protection"),
+    ("PersistentVolumeClaim", "kubernetes.io/pvc-protection"),
+    ("VolumeAttributesClass", "kubernetes.io/vac-protection"),
+];
 
 impl Registry {
     /// Applies the classes and limits of the cluster to a new object.
@@ -38,8 +42,23 @@ impl Registry {
                 self.apply_to_pod(pod).await
             }
             Object::Kept(schema_defined) => self.set_cluster_defaults(schema_defined, caller),
+            // Squall's kubelets are ready when they register, and their cluster may have no node controller.
+            Object::Node(node) if caller.node().is_none() => {
+                taint_as_not_ready(node);
+                Ok(())
+            }
             _ => Ok(()),
         }
+    }
+
+    /// Returns a new object as mutating webhooks see it in Kubernetes, where the built-in plugins run first. An object
+    /// that the plugins reject stays unchanged: a webhook may still correct it, and they run again afterwards.
+    pub(crate) async fn before_webhooks(&self, object: &Object, caller: &Caller) -> Object {
+        let mut changed = object.clone();
+        if let Object::Pod(pod) = &mut changed {
+            add_default_tolerations(&mut pod.spec.tolerations);
+        }
+        self.apply_classes(&mut changed, caller).await.map_or_else(|_| object.clone(), |()| changed)
     }
 
     async fn apply_to_pod(&self, pod: &mut Pod) -> Result<(), Error> {

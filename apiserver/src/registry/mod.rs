@@ -34,6 +34,7 @@ mod grants;
 mod ownership;
 mod page;
 mod pinned;
+mod plugins;
 mod quota;
 mod read;
 mod resize;

@@ -62,6 +62,7 @@ impl Registry {
         self.admit(&mut object, &options.caller).await?;
         let named = ResourceRef::object(resource.kind, &resource.namespace, &object.meta().name);
         let request = ChangeRequest { resource: &named, options, read_from: ReadFrom::None, version: "" };
+        let mut plugin_warnings = Vec::new();
         let created = self.change(&request, |_, context| {
             let create_context = CreateContext {
                 uid: context.uid.clone(),
@@ -69,11 +70,14 @@ impl Registry {
                 seed: context.seed,
                 dry_run: options.dry_run,
             };
-            Ok(admission::create(object.clone(), &create_context)?.into())
+            let new = admission::create(object.clone(), &create_context)?;
+            plugin_warnings = self.run_plugins(&resource.subresource, &options.caller, None, &new)?;
+            Ok(new.into())
         });
         match created.await {
             Ok(ChangeOutcome { object, .. }) => {
                 warnings.extend(object.warnings(None));
+                warnings.extend(plugin_warnings);
                 Ok(Reply { created: true, ..Reply::new(&object, warnings) })
             }
             // No attempt found a free name.
@@ -360,6 +364,7 @@ fn admit_update(
     };
     let mut object = object?;
     object.meta_mut().managed_fields = owners;
+    warnings.extend(registry.run_plugins(&resource.subresource, &options.caller, Some(old), &object)?);
     Ok(Decoded { object, warnings })
 }
 

@@ -211,8 +211,8 @@ async fn valid_objects_get_kubernetes_warnings() {
         let (code, response) = response.unwrap();
         let head = response.split_once("\r\n\r\n").map_or("", |(head, _)| head);
         let texts = head.lines().filter_map(|line| line.strip_prefix("warning: 299 - \"")?.strip_suffix('"'));
-        // Ignore Squall's own warning about kinds that have no controller.
-        let texts = texts.filter(|text| !text.starts_with("Squall only keeps"));
+        // Ignore Squall's own warnings about kinds and fields that have no effect.
+        let texts = texts.filter(|text| !text.starts_with("Squall "));
         let texts: Vec<String> = texts.map(|text| text.replace("\\\"", "\"")).collect();
         assert_eq!((code, &texts), (201, &case.warnings), "{}", case.name);
     }

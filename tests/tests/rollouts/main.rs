@@ -1,5 +1,6 @@
 //! Tests of rollouts and the controllers, kubelets and runtimes behind them, on real processes.
 
+mod admission;
 mod autoscaler;
 mod bad_version;
 mod cascading_deletion;

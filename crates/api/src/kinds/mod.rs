@@ -70,7 +70,9 @@ pub use info::{KindInfo, Scope};
 pub use namespace::NAMESPACE_CONTENT;
 pub use node::{covers, node_roles};
 pub use object::{Kind, Object, Typed, with_type};
-pub use pod::{is_pod_active, is_pod_ready, is_pod_terminal, pod_condition, resize_pod, set_pod_condition};
+pub use pod::{
+    add_default_tolerations, is_pod_active, is_pod_ready, is_pod_terminal, pod_condition, resize_pod, set_pod_condition,
+};
 pub use resource::{Meta, OneKind, Resource, StatusUpdate};
 pub use schema_defined::{SchemaDefinedKind, SchemaDefinedObject};
 pub use subresource::Subresource;

@@ -149,7 +149,7 @@ impl Resource for Pod {
 /// Adds the tolerations that let a pod stay on a not-ready or unreachable node for five minutes, unless the pod already
 /// tolerates these taints. Kubernetes does this in the `DefaultTolerationSeconds` admission plugin, which also handles
 /// updates.
-fn add_default_tolerations(tolerations: &mut Vec<Toleration>) {
+pub fn add_default_tolerations(tolerations: &mut Vec<Toleration>) {
     for key in ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"] {
         tolerate(tolerations, key);
     }

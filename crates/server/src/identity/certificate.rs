@@ -1,6 +1,8 @@
 //! Reads the subject and validity period of a certificate. The TLS layer verifies everything else.
 
 use jiff::Timestamp;
+use tokio_rustls::rustls::pki_types::CertificateSigningRequestDer;
+use tokio_rustls::rustls::pki_types::pem::PemObject;
 use yasna::models::TaggedDerValue;
 use yasna::{ASN1Result, BERReader, BERReaderSeq, Tag};
 
@@ -24,9 +26,25 @@ pub struct Subject {
 
 /// Reads the subject of a DER certificate. Returns `None` if the certificate is malformed.
 pub fn subject(der: &[u8]) -> Option<Subject> {
+    read_signed(der, read_tbs_subject)
+}
+
+/// Returns the groups that a PEM certificate request asks for. Returns `None` if the request is malformed.
+#[must_use]
+pub fn requested_groups(pem: &[u8]) -> Option<Vec<String>> {
+    let subject = read_signed(&CertificateSigningRequestDer::from_pem_slice(pem).ok()?, |parts| {
+        // Only the version comes before the subject.
+        parts.next().read_der()?;
+        read_subject(parts)
+    });
+    Some(subject?.organizations)
+}
+
+/// Reads the signed part of a certificate or a request with `read`.
+fn read_signed(der: &[u8], read: fn(&mut BERReaderSeq<'_, '_>) -> ASN1Result<Subject>) -> Option<Subject> {
     let certificate = |reader: BERReader<'_, '_>| {
         reader.read_sequence(|parts| {
-            let subject = parts.next().read_sequence(read_tbs_subject)?;
+            let subject = parts.next().read_sequence(read)?;
             skip_rest(parts)?;
             Ok(subject)
         })
@@ -80,6 +98,11 @@ fn read_tbs_subject(parts: &mut BERReaderSeq<'_, '_>) -> ASN1Result<Subject> {
     for _ in 0..4 {
         parts.next().read_der()?;
     }
+    read_subject(parts)
+}
+
+/// Reads the next part as a subject, and skips the remaining parts.
+fn read_subject(parts: &mut BERReaderSeq<'_, '_>) -> ASN1Result<Subject> {
     let mut subject = Subject::default();
     parts.next().read_sequence_of(|set| {
         set.read_set_of(|pair| {

@@ -9,5 +9,5 @@ mod connection;
 mod slots;
 
 pub use caller::{Caller, MEMBER, NODES};
-pub use certificate::is_valid_at;
+pub use certificate::{is_valid_at, requested_groups};
 pub use connection::{Connection, accepted, incoming};
