@@ -72,7 +72,10 @@ impl Search {
             Object::Event(event) => Some(event.as_ref()),
             _ => None,
         });
-        let copy = ClusterCopy::new(originals, events);
+        let mut copy = ClusterCopy::new(originals, events);
+        if diagnosis.reason != "PodSecurity" {
+            copy.lift_pod_security();
+        }
         let simulator = Simulator::new(&copy, Key::of(&diagnosis.object))?;
         // The first candidate usually works, so its trial runs alongside the baseline.
         let (baseline, mut outcome) = tokio::try_join!(simulator.run(None), simulator.run(self.queue.front()))?;

@@ -1,6 +1,6 @@
 //! Finds what acts on the real cluster but not on its copy, and so makes a trial meaningless.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use squall_api::core::v1::{Pod, PodSpec};
 use squall_api::meta::controller_of;
 use squall_api::{Kind, Object};
@@ -8,8 +8,6 @@ use squall_api::{Kind, Object};
 use super::other_pods::AGGREGATE_NAMESPACE;
 use super::reduce::{ABSENT_OWNER, ClusterCopy};
 use crate::objects::{Key, containers, described_pod, field, is_workload, selector};
-
-const POD_SECURITY: &str = "pod-security.kubernetes.io/enforce";
 
 impl ClusterCopy {
     /// Returns whether the object exists both in the copy and in the real cluster.
@@ -32,18 +30,24 @@ impl ClusterCopy {
         if self.autoscaled.contains(&key) && differs("/spec/replicas") {
             return Some(format!("a HorizontalPodAutoscaler scales {key}, and may undo the change"));
         }
-        let spec = described_pod(changed)?.spec;
+        let Pod { metadata, spec, .. } = described_pod(changed)?;
         if !spec.resource_claims.is_empty() {
             return Some("the simulation does not allocate devices for resource claims".to_owned());
         }
         let selector = selector(original)?;
         let pods: Vec<&Pod> =
             self.pods_in(&key.namespace).filter(|pod| selector.matches(&pod.metadata.labels)).collect();
-        if self.enforces_pod_security(&key.namespace) && !pods.iter().any(|pod| has_same_privileges(&spec, &pod.spec)) {
-            return Some(
-                "the namespace enforces Pod Security, which is not simulated, and has not admitted such a pod yet"
-                    .to_owned(),
-            );
+        if let Some(standard) = self.pod_security.get(&key.namespace) {
+            if !standard.check(&metadata, &spec).is_empty() {
+                return Some(format!("the pods violate the Pod Security level {standard} of the namespace"));
+            }
+            let original = described_pod(original)?;
+            let mut known = pods.iter().copied().chain([&original]);
+            if !known.any(|pod| has_same_privileges(&spec, &pod.spec)) {
+                return Some(
+                    "the namespace admits the pods, but none has run with this security context yet".to_owned(),
+                );
+            }
         }
         let injected = pods.iter().find_map(|pod| self.injected_container(pod))?;
         let has_quota = self.objects.values().any(|object| object.kind() == Kind::ResourceQuota);
@@ -58,13 +62,6 @@ impl ClusterCopy {
         })
     }
 
-    fn enforces_pod_security(&self, namespace: &str) -> bool {
-        let namespace = self.objects.get(&Key::new(Kind::Namespace, "", namespace));
-        namespace
-            .and_then(|namespace| namespace.meta().labels.get(POD_SECURITY))
-            .is_some_and(|level| level != "privileged")
-    }
-
     /// Returns the name of a container that requests resources, and is not in the template of the pod's controller.
     fn injected_container<'a>(&self, pod: &'a Pod) -> Option<&'a str> {
         let owner = controller_of(&pod.metadata)?;
@@ -77,18 +74,8 @@ impl ClusterCopy {
     }
 }
 
-/// Returns whether a template agrees with an admitted pod in the fields that Pod Security checks.
-fn has_same_privileges(template: &PodSpec, admitted: &PodSpec) -> bool {
-    let privileges = |spec: &PodSpec| {
-        let of_containers = containers(spec).map(|container| {
-            json!([container.security_context, container.ports.iter().any(|port| port.host_port != 0)])
-        });
-        let volume_types = spec.volumes.iter().map(|volume| {
-            json!(json!(volume.volume_source).as_object().map(|source| source.keys().collect::<Vec<_>>()))
-        });
-        let of_pod = json!([spec.security_context, spec.host_network, spec.host_pid, spec.host_ipc]);
-        of_containers.chain(volume_types).chain([of_pod]).collect::<Vec<Value>>()
-    };
-    let allowed = privileges(admitted);
-    privileges(template).iter().all(|privilege| allowed.contains(privilege))
+/// Returns whether a pod has the security contexts of a template. The pod may have further containers.
+fn has_same_privileges(template: &PodSpec, pod: &PodSpec) -> bool {
+    template.security_context.clone().unwrap_or_default() == pod.security_context.clone().unwrap_or_default()
+        && containers(template).all(|own| containers(pod).any(|other| other.security_context == own.security_context))
 }

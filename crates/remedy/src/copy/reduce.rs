@@ -9,6 +9,7 @@ use squall_api::core::v1::{Event, Node, Pod, Secret};
 use squall_api::kinds::pod_spec::set_spec_defaults;
 use squall_api::meta::controller_of;
 use squall_api::metav1::v1::ObjectMeta;
+use squall_api::pod_security::{ENFORCE_LABEL, Level, Policy, Standard};
 use squall_api::{Kind, Object, controller_revision, timing};
 
 use super::other_pods;
@@ -31,6 +32,8 @@ pub struct ClusterCopy {
     pub autoscaled: BTreeSet<Key>,
     /// Whether a Secret that is missing from the copy is also missing from the cluster.
     pub knows_secrets: bool,
+    /// The standard of each namespace that restricts its pods in the real cluster.
+    pub pod_security: BTreeMap<String, Standard>,
 }
 
 impl ClusterCopy {
@@ -62,12 +65,27 @@ impl ClusterCopy {
             }
             _ => true,
         });
+        let pod_security = environment.iter().filter_map(enforced_standard).collect();
         let leases: Vec<Object> = environment.iter().filter(|node| node.kind() == Kind::Node).map(lease).collect();
         let all: Vec<Object> = involved.into_iter().chain(environment).chain(leases).collect();
         let uids: BTreeSet<String> = all.iter().map(|object| object.meta().uid.clone()).collect();
         let objects = all.into_iter().map(|object| (Key::of(&object), prepare(object, &uids))).collect();
-        Self { objects, subjects, autoscaled, knows_secrets }
+        Self { objects, subjects, autoscaled, knows_secrets, pod_security }
     }
+
+    /// Stops enforcing Pod Security in the simulation. The real cluster may admit the pods of a violating template,
+    /// because of an exemption or a webhook that the copy lacks.
+    pub fn lift_pod_security(&mut self) {
+        for namespace in self.objects.values_mut().filter(|object| object.kind() == Kind::Namespace) {
+            namespace.meta_mut().labels.remove(ENFORCE_LABEL);
+        }
+    }
+}
+
+fn enforced_standard(object: &Object) -> Option<(String, Standard)> {
+    let Object::Namespace(namespace) = object else { return None };
+    let standard = Policy::from_labels(&namespace.metadata.labels).enforce;
+    (standard.level != Level::Privileged).then(|| (namespace.metadata.name.clone(), standard))
 }
 
 fn scale_target(autoscaler: &Object) -> Option<Key> {

@@ -89,6 +89,7 @@ fn changes_that_the_real_cluster_may_undo_or_reject_are_doubted() {
         ("", APP, Some(&autoscaler), APP, Some("HorizontalPodAutoscaler")),
         ("", APP, Some(&strict), APP, None),
         ("", APP, Some(&strict), privileged, Some("Pod Security")),
+        ("", APP, Some(&strict), "securityContext: {runAsUser: 7}", Some("none has run")),
         ("", injected, None, APP, Some("adds the container proxy")),
     ] {
         let original = workload(metadata, 1, APP);
