@@ -29,7 +29,7 @@ async fn restricted_namespace_warns_about_a_deployment_and_rejects_its_pods() {
     assert!(created.stderr.contains("would violate PodSecurity \"restricted:latest\""), "{created:?}");
     ctl.wait_for_text("get deployment web -o yaml", "violates").await.unwrap();
     let why = ctl.run("why deployment web").await.unwrap();
-    assert!(why.stdout.contains("enforces the Pod Security level"), "{why:?}");
+    assert!(why.stdout.contains("enforces PodSecurity"), "{why:?}");
 }
 
 #[tokio::test]

@@ -77,7 +77,7 @@ fn pod_security(workload: &Workload<'_>, rejection: &str) -> Option<Finding> {
     let finding = Finding::stuck(
         "PodSecurity",
         Target::new(Kind::Namespace, "", &workload.meta().namespace),
-        format!("enforces the Pod Security level {violations}"),
+        format!("enforces PodSecurity {violations}"),
     )
     .remedies(comply.map(|remedy| remedy.but("the images must work without root and without capabilities")))
     .remedies(workload.rollback());
