@@ -188,6 +188,15 @@ impl ClientProcess {
         self.handle.state()
     }
 
+    /// Returns the ID of the command's process group, or `None` in a simulation.
+    #[must_use]
+    pub fn process_group(&self) -> Option<i32> {
+        match &self.handle {
+            ClientHandle::System { id, .. } => Some(id.pid()),
+            ClientHandle::Simulated(_) => None,
+        }
+    }
+
     /// Kills the process group with SIGKILL.
     pub fn kill(&self) -> anyhow::Result<()> {
         self.signal(Signal::KILL, Process::kill)

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use squall_lab::tap::TapEntry;
+use squall_lab::tap::{Position, TapEntry};
 use squall_server::faults::taps::Stage;
 
 use super::plan::{self, Plan};
@@ -46,6 +46,33 @@ impl Baseline {
         let duplicate = rules::second_child(rules::peaks(trace, &self.state_diff), &self.peaks);
         duplicate.or_else(|| rules::destroys(rules::deletions(trace, &self.state_diff), &self.deletions))
     }
+
+    /// Explains why a run of `plan` without violations is not a pass, if its fault reached a field that is not
+    /// compared.
+    pub fn unverified(&self, plan: &Plan, trace: &Trace) -> Option<String> {
+        let written =
+            self.traces.iter().filter_map(|it| Some(self.state_diff.changed_fields(it, revision_of(plan, it)?)));
+        let field = self.state_diff.unverified(trace, plan.phase, &written.flatten().collect::<Vec<_>>())?;
+        Some(format!(
+            "the fault may have changed {}, which is not compared; if any value is right, pass --ignore {}",
+            field.name(),
+            field.ignore_entry()
+        ))
+    }
+
+    /// Returns whether the controller wrote anything after its startup.
+    pub fn reacts_to_steps(&self) -> bool {
+        self.traces.iter().any(|trace| trace.after_start().iter().any(|change| change.user == trace.user))
+    }
+}
+
+/// Returns the revision that the write at the plan's fault point produced in a baseline run.
+fn revision_of(plan: &Plan, trace: &Trace) -> Option<u64> {
+    let fault_point = plan.fault_point.as_ref()?;
+    let phase = trace.phases.iter().find(|phase| phase.number == plan.phase)?;
+    let responses = trace::requests_at(trace.entries_of(phase), Stage::Done).map(|(entry, _)| &entry.step);
+    let mut matching = responses.filter(|step| Position::of(step).is_some_and(|it| fault_point.matches(&it)));
+    Some(matching.nth(fault_point.number.unwrap_or(1).saturating_sub(1))?.objects.first()?.revision)
 }
 
 /// Returns the maximum for each key.

@@ -14,7 +14,7 @@
 //!    which is a write or a watch event.
 //! 3. It runs each plan on a new cluster. It compares the settled states with the baseline, and checks rules such as
 //!    "no duplicate children".
-//! 4. It repeats each failing plan with fewer steps, and returns the [`Finding`]s in a [`Report`].
+//! 4. It confirms each failure, repeats it with fewer steps, and returns the [`Finding`]s in a [`Report`].
 //!
 //! # Modules
 //!
@@ -22,15 +22,19 @@
 //! | --- | --- |
 //! | `project`, `manifests` | Read `explore.yaml`, or build a project from a directory of manifests |
 //! | `run`, `program`, `trace` | Perform one run, start and kill the controller, and record its requests |
-//! | `baseline`, `plan` | Summarize the baseline runs and derive the plans |
+//! | `webhooks` | Connect the apiserver to the controller's webhooks |
+//! | `baseline`, `plan`, `order` | Summarize the baseline runs, derive the plans and order them |
 //! | `state_diff`, `rules` | Compare settled states and check the rules |
 //! | `search` | Run all plans, and find the fewest steps that reproduce each failure |
+//! | `activity` | Describe what a controller did when it did not start working |
 //! | `report` | Format the result as text, JSON or JUnit XML |
 //!
 //! The apiserver injects the faults, through [`squall_lab::tap`]. The command line is in `ctl`.
 
+mod activity;
 mod baseline;
 mod manifests;
+mod order;
 mod plan;
 mod program;
 mod project;
@@ -42,6 +46,7 @@ mod schema;
 mod search;
 mod state_diff;
 mod trace;
+mod webhooks;
 
 pub use manifests::{Document, MANIFEST_DIRS, ManifestSource};
 pub use plan::Plan;

@@ -4,11 +4,13 @@
 use serde_json::Value;
 
 use super::project::{Project, UserAction};
+use super::webhooks::{self, CRD_KIND};
 
 /// The directories that are searched for CRDs and sample objects.
 pub const MANIFEST_DIRS: [&str; 9] =
     [".", "config/crd/bases", "config/samples", "crds", "deploy", "deploy/crds", "manifests", "examples", "samples"];
-const CRD_KIND: &str = "CustomResourceDefinition";
+/// Larger objects are applied server-side. Client-side apply needs an annotation, and those are limited to 256 KiB.
+const MAX_CLIENT_SIDE_BYTES: usize = 200 << 10;
 /// The kinds that give a controller its namespace and its RBAC permissions.
 const RBAC_KINDS: [&str; 6] =
     ["Namespace", "ServiceAccount", "Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding"];
@@ -27,7 +29,8 @@ pub struct Document {
 pub enum ManifestSource {
     /// The user named the files. All their objects are used.
     Named,
-    /// The files were found in the project. Only CRDs, their custom resources and any required RBAC objects are used.
+    /// The files were found in the project. Only CRDs, their custom resources, webhooks and required RBAC objects are
+    /// used.
     Discovered,
 }
 
@@ -36,8 +39,8 @@ fn kind(object: &Value) -> &str {
 }
 
 impl Project {
-    /// Adds the objects in `documents` to the project. CRDs and RBAC objects become setup actions. The other objects of
-    /// each file become one step.
+    /// Adds the objects in `documents` to the project. CRDs, RBAC objects and webhook configurations become setup
+    /// actions. The other objects of each file become one step.
     pub fn add_manifests(&mut self, documents: &[Document], source: ManifestSource) {
         let all = documents.iter().flat_map(|document| &document.objects);
         let definitions: Vec<&Value> = all.filter(|object| kind(object) == CRD_KIND).collect();
@@ -48,9 +51,20 @@ impl Project {
                 .any(|it| it["spec"]["names"]["kind"] == kind(object) && it["spec"]["group"].as_str() == group)
         };
         let uses_rbac = source == ManifestSource::Named || self.service_account.is_some();
+        let is_webhook = |object: &Value| source == ManifestSource::Named && webhooks::calls_service(object);
         let is_needed = |object: &Value| kind(object) == CRD_KIND || uses_rbac && RBAC_KINDS.contains(&kind(object));
-        let is_created = |object: &Value| !is_needed(object) && (source == ManifestSource::Named || is_defined(object));
+        let is_created = |object: &Value| {
+            !is_needed(object) && !is_webhook(object) && (source == ManifestSource::Named || is_defined(object))
+        };
         self.before.extend(documents.iter().filter_map(|document| document.apply_action(is_needed)));
+        // The webhooks come last, because nothing serves them during the setup.
+        self.before.extend(documents.iter().filter_map(|it| it.apply_action(|it| is_webhook(it) && !is_needed(it))));
+        if source == ManifestSource::Discovered && !webhooks::is_kubebuilder_project(&self.dir) {
+            let is_configuration = |object: &Value| kind(object) != CRD_KIND && webhooks::calls_service(object);
+            let found = documents.iter().filter(|document| document.objects.iter().any(is_configuration));
+            let files: Vec<String> = found.map(|document| document.file.clone()).collect();
+            self.webhooks = (!files.is_empty()).then_some(files);
+        }
         self.steps.extend(documents.iter().filter_map(|document| document.apply_action(is_created)));
     }
 }
@@ -63,7 +77,9 @@ impl Document {
         match selected.len() {
             0 => None,
             all if all == self.objects.len() => {
-                Some(UserAction::Command(["apply", "-f", &self.file].map(str::to_owned).to_vec()))
+                let is_large = self.objects.iter().any(|object| object.to_string().len() > MAX_CLIENT_SIDE_BYTES);
+                let words = ["apply", "-f", &self.file].into_iter().chain(is_large.then_some("--server-side"));
+                Some(UserAction::Command(words.map(str::to_owned).collect()))
             }
             _ => Some(UserAction::Objects(selected)),
         }
@@ -75,6 +91,20 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn webhook_configuration_is_never_a_step() {
+        let object = json!({"kind": "ValidatingWebhookConfiguration", "webhooks": [{"clientConfig": {"service": {}}}]});
+        let documents = [Document { file: "hook.yaml".to_owned(), objects: vec![object] }];
+        for (source, expected) in [(ManifestSource::Named, [1, 0, 0]), (ManifestSource::Discovered, [0, 0, 1])] {
+            let mut project = Project::default();
+            project.add_manifests(&documents, source);
+            assert_eq!(
+                [project.before.len(), project.steps.len(), project.webhooks.unwrap_or_default().len()],
+                expected
+            );
+        }
+    }
 
     #[test]
     fn crds_are_applied_before_controller_and_custom_resources_after() {

@@ -135,7 +135,7 @@ impl Plan {
     }
 }
 
-/// Returns the plans for the fault points that all `traces` share, in the order in which they are run.
+/// Returns the plans for the fault points that all `traces` share.
 pub fn all(traces: &[Trace], state_diff: &StateDiff) -> Vec<Plan> {
     let Some(first) = traces.first() else { return Vec::new() };
     let aliases = state_diff.aliases(&first.changes);
@@ -147,6 +147,8 @@ pub fn all(traces: &[Trace], state_diff: &StateDiff) -> Vec<Plan> {
     };
     let accepts_stale_lists = trace::requests_at(&first.entries, Stage::Asked).any(|(_, call)| call.version == "0");
     let uses_leader_election = trace::leases(&first.entries).any(|(_, call)| !trace::instance(call).is_empty());
+    // A controller that writes in no step would pass every `miss` plan, although nothing was tested.
+    let writes_in_steps = first.phases.iter().skip(1).any(|it| trace::writes(first.entries_of(it)).next().is_some());
     let mut plans = BTreeSet::new();
     for (phase_index, phase) in first.phases.iter().enumerate() {
         let mut add = |fault, fault_point| plans.insert(Plan { fault, phase: phase.number, fault_point });
@@ -169,8 +171,9 @@ pub fn all(traces: &[Trace], state_diff: &StateDiff) -> Vec<Plan> {
                 }
             }
         }
-        let is_overwritten =
-            |entry: &&TapEntry| entry.step.objects.iter().any(|it| overwritten_revisions.contains(&it.revision));
+        let is_overwritten = |entry: &&TapEntry| {
+            writes_in_steps && entry.step.objects.iter().any(|it| overwritten_revisions.contains(&it.revision))
+        };
         for fault_point in trace::requests_at(entries, Stage::Event)
             .map(|(entry, _)| entry)
             .filter(is_overwritten)

@@ -2,6 +2,7 @@
 //!
 //! Each start creates a new numbered instance of the controller.
 
+use std::fmt::{self, Display};
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
@@ -12,6 +13,7 @@ use squall_platform::time::Instant;
 
 use super::project::Project;
 use super::trace::INSTANCE_GROUP_PREFIX;
+use super::webhooks::Endpoint;
 
 /// The cluster process that runs Squall's built-in controllers.
 const BUILT_IN_CONTROLLERS: MemberName = MemberName { role: Role::ControllerManager, index: 0 };
@@ -20,12 +22,26 @@ const RESTART_BACKOFF: Duration = Duration::from_millis(200);
 /// The limits for the log excerpt before and after a fault: the bytes to read, and the lines to show.
 const LOG_CONTEXT_BYTES: u64 = 4_096;
 const LOG_CONTEXT_LINES: usize = 8;
+/// The number of lines to show if there was no fault. An error is often followed by a stack trace.
+const LOG_TAIL_LINES: usize = 20;
 /// The maximum number of characters shown of a log line.
 const MAX_LINE_CHARS: usize = 300;
+
+/// The error of a controller that exited because one of its ports was in use.
+#[derive(Debug)]
+pub struct PortConflict;
+
+impl Display for PortConflict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("one of the controller's ports is in use")
+    }
+}
 
 /// The controller under test during one run.
 pub struct Program<'a> {
     project: &'a Project,
+    /// The address and certificate of the controller's webhooks, if it needs them.
+    pub endpoint: Option<Endpoint>,
     /// The processes, newest last. Dropping a process kills it.
     processes: Vec<ClientProcess>,
     /// The log file of each instance.
@@ -39,13 +55,28 @@ pub struct Program<'a> {
 
 impl<'a> Program<'a> {
     /// Creates a controller that has not been started.
-    pub const fn new(project: &'a Project) -> Self {
-        Self { project, processes: Vec::new(), logs: Vec::new(), exits: 0, restart_at: None, mark: None }
+    pub const fn new(project: &'a Project, endpoint: Option<Endpoint>) -> Self {
+        Self { project, endpoint, processes: Vec::new(), logs: Vec::new(), exits: 0, restart_at: None, mark: None }
     }
 
     /// Returns the number of the newest instance, counting from 0.
     pub fn instance(&self) -> usize {
         self.logs.len().saturating_sub(1)
+    }
+
+    /// Returns whether the controller has been started.
+    pub const fn was_started(&self) -> bool {
+        !self.logs.is_empty()
+    }
+
+    /// Returns the process groups of the running instances.
+    pub fn process_groups(&self) -> impl Iterator<Item = i32> {
+        self.processes.iter().filter_map(ClientProcess::process_group)
+    }
+
+    /// Returns the number of calls to the controller's webhooks so far.
+    pub fn webhook_calls(&self) -> usize {
+        self.endpoint.as_ref().map_or(0, Endpoint::calls)
     }
 
     /// Starts a new instance without stopping those that are running.
@@ -58,16 +89,23 @@ impl<'a> Program<'a> {
         let dir = self.project.dir.clone();
         let program = Some(if program.contains('/') { dir.join(program) } else { program.into() });
         let log = format!("program-{instance}.log");
-        self.logs.push(cluster.dir().join("logs").join(&log));
-        let command = ClientCommand { program, words: args.to_vec(), slot: 0, account: None, folder: dir, log };
+        let mut words = args.to_vec();
+        let mut environment = self.project.env.clone();
+        if let Some(endpoint) = &self.endpoint {
+            endpoint.assign_port()?;
+            words.iter_mut().chain(environment.values_mut()).for_each(|text| *text = endpoint.expand(text));
+            environment.entry("TMPDIR".to_owned()).or_insert_with(|| endpoint.temp_dir.display().to_string());
+        }
+        let command = ClientCommand { program, words, slot: 0, account: None, folder: dir, log };
         let group = if self.project.account().is_some() { "system:serviceaccounts" } else { "system:masters" };
         let guest = Guest {
             user: self.project.user(),
             groups: [group.to_owned(), format!("{INSTANCE_GROUP_PREFIX}{instance}")],
             namespace: self.project.namespace.clone(),
-            environment: self.project.env.clone().into_iter().collect(),
+            environment: environment.into_iter().collect(),
         };
         self.processes.push(cluster.start_guest(&command, &guest)?);
+        self.logs.push(cluster.dir().join("logs").join(&command.log));
         self.restart_at = None;
         Ok(())
     }
@@ -87,18 +125,10 @@ impl<'a> Program<'a> {
         Ok(Some(if code == -1 { "was killed by a signal".to_owned() } else { format!("exited with code {code}") }))
     }
 
-    /// Returns the error message for a controller that exited without any fault.
-    pub fn exit_error(&mut self, exit_reason: &str) -> String {
-        let log: String = self.log().iter().map(|line| format!("\n  {line}")).collect();
-        let tail =
-            self.processes.last().and_then(|process| process.tail(LOG_CONTEXT_BYTES * 16).ok()).unwrap_or_default();
-        let is_port_in_use = tail.to_lowercase().contains("address already in use");
-        let hint = if is_port_in_use {
-            "\nhint: several instances run at once; disable the controller's listening ports or use --clusters 1"
-        } else {
-            ""
-        };
-        format!("{} {exit_reason}; last log lines:{log}{hint}", self.project.name())
+    /// Returns whether the controller has exited, and its log shows the operating system's error for a port in use.
+    pub fn has_port_conflict(&self) -> bool {
+        let tail = self.processes.last().and_then(|process| process.tail(LOG_CONTEXT_BYTES * 16).ok());
+        self.exits > 0 && tail.is_some_and(|tail| tail.to_lowercase().contains("address already in use"))
     }
 
     /// Returns whether the controller has exited and its restart delay has elapsed.
@@ -121,7 +151,7 @@ impl<'a> Program<'a> {
             return Vec::new();
         };
         let mut before = lines(first, offset.saturating_sub(LOG_CONTEXT_BYTES), offset.min(LOG_CONTEXT_BYTES));
-        before.drain(..before.len().saturating_sub(LOG_CONTEXT_LINES));
+        before.drain(..before.len().saturating_sub(if has_fault { LOG_CONTEXT_LINES } else { LOG_TAIL_LINES }));
         let restart_lines = |log: &PathBuf| {
             ["--- controller restarted ---".to_owned()].into_iter().chain(lines(log, 0, LOG_CONTEXT_BYTES))
         };

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
+use std::num::NonZeroU16;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -15,6 +16,13 @@ use squall_lab::scenario::{Expression, command_line};
 #[cfg(test)]
 use crate::schema;
 
+/// Placeholders in the controller's arguments and environment: a free port, and the directory of its certificate.
+pub const PORT_VARIABLE: &str = "$WEBHOOK_PORT";
+pub const CERT_DIR_VARIABLE: &str = "$WEBHOOK_CERT_DIR";
+/// The port on which controller-runtime serves webhooks.
+const DEFAULT_WEBHOOK_PORT: u16 = 9443;
+/// Program names that a step's command may start with. They are stripped from the command line.
+pub const COMMAND_PREFIXES: [&str; 2] = ["squall", "kubectl"];
 /// The maximum numbers of steps and nodes.
 const MAX_STEPS: usize = 100;
 const MAX_NODES: usize = 100;
@@ -67,6 +75,16 @@ pub struct Project {
     /// User-defined rules.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rules: Vec<Rule>,
+    /// The files with the controller's webhook configurations and CRD conversion patches. The default is Kubebuilder's
+    /// files. An empty list disables the webhooks.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub webhooks: Option<Vec<String>>,
+    /// The port on which the controller serves webhooks, unless it is given `$WEBHOOK_PORT`. The default is 9443.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub webhook_port: Option<NonZeroU16>,
+    /// The objects in the webhook files, or `None` unless the controller is known to serve webhooks.
+    #[serde(skip)]
+    pub served_webhooks: Option<Vec<Value>>,
     /// The working directory of the controller and the commands.
     #[serde(skip)]
     pub dir: PathBuf,
@@ -134,6 +152,9 @@ impl Default for Project {
             idle_timeout: Duration::from_secs(10),
             ignore: Vec::new(),
             rules: Vec::new(),
+            webhooks: None,
+            webhook_port: None,
+            served_webhooks: None,
             dir: PathBuf::from("."),
             only: None,
         }
@@ -214,9 +235,28 @@ impl Project {
         }
     }
 
+    /// Returns whether the controller's arguments or environment contain the placeholder `variable`.
+    pub(super) fn uses(&self, variable: &str) -> bool {
+        self.run.iter().chain(self.env.values()).any(|text| text.contains(variable))
+    }
+
+    /// Returns the controller's webhook port, or `None` if each instance is given its own port.
+    pub(super) fn fixed_webhook_port(&self) -> Option<u16> {
+        (!self.uses(PORT_VARIABLE)).then(|| self.webhook_port.map_or(DEFAULT_WEBHOOK_PORT, NonZeroU16::get))
+    }
+
     /// Returns the controller's name for messages.
     pub(super) fn name(&self) -> String {
         if self.run.is_empty() { "Squall's built-in controllers".to_owned() } else { command_line::join(&self.run) }
+    }
+}
+
+impl UserAction {
+    /// Returns whether the action is a client-side `apply`.
+    pub(super) fn is_apply(&self) -> bool {
+        let Self::Command(line) = self else { return true };
+        line.iter().find(|word| !COMMAND_PREFIXES.contains(&word.as_str())).is_some_and(|word| word == "apply")
+            && !line.iter().any(|word| word.starts_with("--server-side"))
     }
 }
 

@@ -27,6 +27,9 @@ pub struct Report {
     pub unplanned: bool,
     /// The fields that differ even between runs without faults.
     pub not_compared: Vec<String>,
+    /// Remarks on how the controller was run, for example without its webhooks.
+    #[serde(default)]
+    pub notes: Vec<String>,
     /// The duration in seconds.
     pub seconds: f64,
 }
@@ -54,11 +57,15 @@ pub struct Finding {
 /// The result of running one plan.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
 pub struct PlanResult {
     /// The plan, such as `1 crash-after POST pods #2`.
     pub plan: String,
     /// The outcome.
     pub outcome: Outcome,
+    /// Whether the fault took effect.
+    #[serde(default)]
+    pub fault_injected: bool,
     /// The reason why the plan did not pass. Empty if it passed.
     pub text: String,
     /// The duration in seconds.
@@ -74,7 +81,7 @@ pub enum Outcome {
     Pass,
     /// A rule was violated.
     Fail,
-    /// The fault never took effect, so the run proves nothing about the controller.
+    /// The run proves nothing about the controller: the fault never took effect, or its effect could not be judged.
     Missed,
 }
 
@@ -92,6 +99,9 @@ impl Report {
         self.not_compared.extend(other.not_compared);
         self.not_compared.sort();
         self.not_compared.dedup();
+        self.notes.extend(other.notes);
+        self.notes.sort();
+        self.notes.dedup();
         self.untried = self.untried.saturating_add(other.untried);
         self.seconds = self.seconds.max(other.seconds);
     }
@@ -112,14 +122,20 @@ impl Report {
         let mut lines: Vec<String> =
             self.findings.iter().map(|finding| format!("FAIL  {}\n", finding.describe())).collect();
         let [passed, failed, missed] = [Outcome::Pass, Outcome::Fail, Outcome::Missed].map(|it| self.with_outcome(it));
-        lines.extend(
-            truncated(missed.iter().map(|it| format!("{}: {}", it.plan, it.text))).map(|it| format!("MISSED  {it}")),
-        );
+        let (unjudged, missed): (Vec<_>, Vec<_>) = missed.into_iter().partition(|it| it.fault_injected);
+        for (label, plans) in [("MISSED", &missed), ("NOT JUDGED", &unjudged)] {
+            let reasons = truncated(plans.iter().map(|it| format!("{}: {}", it.plan, it.text)));
+            lines.extend(reasons.map(|reason| format!("{label}  {reason}")));
+        }
         lines.extend(truncated(self.not_compared.iter().cloned()).map(|it| format!("NOT COMPARED  {it}")));
+        lines.extend(self.notes.iter().map(|note| format!("NOTE  {}", note.replace('\n', "\n  "))));
         let mut counts = vec![format!("{} of {} plans pass", passed.len(), self.tried.len())];
-        for (count, label) in
-            [(failed.len(), "fail"), (missed.len(), "missed their fault points"), (self.untried, "more were not run")]
-        {
+        for (count, label) in [
+            (failed.len(), "fail"),
+            (missed.len(), "missed their fault points"),
+            (unjudged.len(), "could not be judged"),
+            (self.untried, "more were not run"),
+        ] {
             counts.extend((count > 0).then(|| format!("{count} {label}")));
         }
         let counts = format!("{} ({:.0} s)", counts.join(", "), self.seconds);
@@ -153,7 +169,7 @@ impl Report {
             let status = junit::non_success(NonSuccessKind::Failure, &finding.text, &finding.describe());
             suite.add_test_case(case(&format!("{} {}", finding.rule, finding.about), 0.0, status));
         }
-        for PlanResult { plan, outcome, text, seconds } in &self.tried {
+        for PlanResult { plan, outcome, text, seconds, .. } in &self.tried {
             let status = match outcome {
                 Outcome::Pass => TestCaseStatus::success(),
                 Outcome::Fail => junit::non_success(NonSuccessKind::Failure, text, text),
@@ -197,7 +213,13 @@ mod tests {
     fn shard(plan: &str, outcome: Outcome) -> Report {
         let [rule, about, text, when, repeat] = ["same-end", "Pod a", "a <b>", "then", "again"].map(str::to_owned);
         let finding = Finding { rule, about, text, when, also: Vec::new(), log: vec!["hello".to_owned()], repeat };
-        let tried = vec![PlanResult { plan: plan.to_owned(), outcome, text: "why".to_owned(), seconds: 1.0 }];
+        let tried = vec![PlanResult {
+            plan: plan.to_owned(),
+            outcome,
+            fault_injected: outcome != Outcome::Missed,
+            text: "why".to_owned(),
+            seconds: 1.0,
+        }];
         Report {
             findings: (outcome == Outcome::Fail).then_some(finding).into_iter().collect(),
             tried,

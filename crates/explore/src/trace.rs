@@ -24,6 +24,12 @@ pub struct Trace {
     pub changes: Vec<Change>,
     /// The tap entries for the controller's requests.
     pub entries: Vec<TapEntry>,
+    /// The controller's requests for paths that the apiserver does not serve.
+    pub unserved: Vec<TapEntry>,
+    /// The number of calls to the controller's webhooks.
+    pub webhook_calls: usize,
+    /// The controller's log around the fault, or the end of the log if there was no fault.
+    pub log: Vec<String>,
     /// The completed phases.
     pub phases: Vec<PhaseRecord>,
 }
@@ -71,6 +77,11 @@ impl Trace {
             entries: entries..self.entries.len(),
             settled,
         });
+    }
+
+    /// Returns whether the controller was started more than once.
+    pub fn has_restart(&self) -> bool {
+        requests_at(&self.entries, Stage::Asked).any(|(_, call)| !["", "0"].contains(&instance(call)))
     }
 
     /// Returns all changes after the startup phase.

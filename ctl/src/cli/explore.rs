@@ -69,12 +69,15 @@ pub struct ExploreArgs {
     pub repeat: u16,
     /// Maximum number of fault plans to run
     ///
-    /// The plans that are most likely to find a bug run first.
+    /// The first plans cover every kind of fault and every step.
     #[arg(long, value_name = "NUMBER")]
     pub plans: Option<usize>,
     /// Stop starting new fault plans after this long
     #[arg(long, value_name = "DURATION", value_parser = duration::parse)]
     pub time: Option<Duration>,
+    /// Report each finding without looking for fewer steps that reproduce it
+    #[arg(long)]
+    pub no_shrink: bool,
     /// Run only one shard of the fault plans, like 2/4
     #[arg(long, value_name = "INDEX/TOTAL")]
     pub shard: Option<Shard>,

@@ -23,7 +23,7 @@ const MAX_CLUSTERS: usize = 16;
 const CONFIG_FILE: &str = "explore.yaml";
 /// Progress is printed each time this many fault plans have run.
 const PROGRESS_INTERVAL: usize = 25;
-/// The exit code when no fault was triggered.
+/// The exit code when no plan could be judged.
 const EXIT_INCONCLUSIVE: u8 = 4;
 
 /// Runs the command.
@@ -44,6 +44,7 @@ pub async fn run(global: &Global, args: ExploreArgs) -> Result<(), Failure> {
         dir: dir.path().to_owned(),
         plans: args.plan.clone(),
         repeats: args.repeat.into(),
+        shrinks: !args.no_shrink && args.plan.is_empty(),
         shard: args.shard,
         max_plans: args.plans,
         time_budget: args.time,

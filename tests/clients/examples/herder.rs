@@ -1,5 +1,5 @@
-//! An example operator, built with `kube`, that can be started with one of several classic bugs. Its argument names the
-//! bug; without an argument, the operator is correct. `squall explore` must find each bug (see `tests/explore.rs`).
+//! An example operator, built with `kube`, that can be started with several classic bugs. Its arguments name the
+//! bugs; without arguments, the operator is correct. `squall explore` must find each bug (see `tests/explore.rs`).
 //!
 //! The operator manages the custom resource Herd. A Herd owns three sorts of ConfigMaps: one "key", `size` "members",
 //! and one "migration" for each version that the Herd has had.
@@ -35,13 +35,17 @@ struct HerdStatus {
 }
 
 struct Herder {
-    bug: String,
+    bugs: Vec<String>,
     herds: Api<Herd>,
     maps: Api<ConfigMap>,
     cache: Store<ConfigMap>,
 }
 
 impl Herder {
+    fn has_bug(&self, name: &str) -> bool {
+        self.bugs.iter().any(|bug| bug == name)
+    }
+
     /// Creates a child object and returns its name. With a `number`, the name is deterministic, so creation is
     /// idempotent. Without one, the apiserver generates the name.
     async fn create_child(&self, herd: &Herd, part: &str, number: Option<usize>) -> kube::Result<String> {
@@ -51,7 +55,7 @@ impl Herder {
             generate_name: name.is_none().then_some(prefix),
             name: name.clone(),
             labels: Some([("part".to_owned(), part.to_owned())].into()),
-            owner_references: herd.controller_owner_ref(&()).filter(|_| self.bug != "no-owner").map(|it| vec![it]),
+            owner_references: herd.controller_owner_ref(&()).filter(|_| !self.has_bug("no-owner")).map(|it| vec![it]),
             ..ObjectMeta::default()
         };
         match self.maps.create(&PostParams::default(), &ConfigMap { metadata, ..ConfigMap::default() }).await {
@@ -71,26 +75,26 @@ impl Herder {
         // The bug `records-late` uses a generated name. A crash between creating the key and recording it then leads to
         // a second key.
         if status.key.is_empty() {
-            let key = self.create_child(&herd, "key", (self.bug != "records-late").then_some(0)).await?;
+            let key = self.create_child(&herd, "key", (!self.has_bug("records-late")).then_some(0)).await?;
             self.patch_status(&herd, json!({"key": key})).await?;
         }
         // The cache may not yet contain recently created objects. The bug `trusts-cache` uses generated names, so it
         // creates those objects again.
         let is_member = |map: &&Arc<ConfigMap>| map.labels().get("part").is_some_and(|part| part == "member");
         for number in self.cache.state().iter().filter(is_member).count()..herd.spec.size {
-            self.create_child(&herd, "member", (self.bug != "trusts-cache").then_some(number)).await?;
+            self.create_child(&herd, "member", (!self.has_bug("trusts-cache")).then_some(number)).await?;
         }
         // A controller can miss intermediate versions. The bug `sees-all` creates the migration of the latest version
         // only.
         if herd.spec.version > status.version {
-            let first = if self.bug == "sees-all" { herd.spec.version } else { status.version + 1 };
+            let first = if self.has_bug("sees-all") { herd.spec.version } else { status.version + 1 };
             for version in first..=herd.spec.version {
                 self.create_child(&herd, "migration", Some(version)).await?;
             }
             self.patch_status(&herd, json!({"version": herd.spec.version})).await?;
         }
         // The bug `notes-the-time` changes the status on every reconcile, and each change triggers another reconcile.
-        if self.bug == "notes-the-time" {
+        if self.has_bug("notes-the-time") {
             self.patch_status(&herd, json!({"at": format!("{:?}", SystemTime::now())})).await?;
         }
         Ok(Action::await_change())
@@ -106,11 +110,11 @@ async fn main() -> kube::Result<()> {
     let changes = watcher(maps.clone(), watcher::Config::default()).default_backoff().reflect(writer);
     tokio::spawn(changes.for_each(|_| std::future::ready(())));
     cache.wait_until_ready().await.ok();
-    let herder = Herder { bug: std::env::args().nth(1).unwrap_or_default(), herds: herds.clone(), maps, cache };
+    let herder = Herder { bugs: std::env::args().skip(1).collect(), herds: herds.clone(), maps, cache };
     let reconcile = |herd: Arc<Herd>, herder: Arc<Herder>| async move {
         // Simulates calls to external systems. The delay lets the cache catch up, so the bug shows only when a fault is
         // injected.
-        tokio::time::sleep(Duration::from_millis(if herder.bug == "trusts-cache" { 200 } else { 0 })).await;
+        tokio::time::sleep(Duration::from_millis(if herder.has_bug("trusts-cache") { 200 } else { 0 })).await;
         herder.reconcile(&herd.name_any()).await
     };
     Controller::new(herds, watcher::Config::default())

@@ -5,9 +5,9 @@
 
 use std::path::PathBuf;
 
+use futures_util::future::join_all;
 use serde_json::Value;
 use squall_tests::Ctl;
-use tokio::sync::Mutex;
 
 const DEFINITION: &str = "
 apiVersion: apiextensions.k8s.io/v1
@@ -32,19 +32,15 @@ steps:
 - patch herd one --type=merge -p '{"spec":{"version":1}}'
 - patch herd one --type=merge -p '{"spec":{"version":2}}'
 quiet: 600ms
-patience: 5s
+patience: 3s
 "#;
-/// The bugs that only a fault exposes. Each entry has the bug, the fault plan (`--plan`) that exposes it, and the rule
+/// The bugs that only a fault exposes. Each entry has the bug, a fault plan (`--plan`) that exposes it, and the rule
 /// that the operator then violates.
-const PLANS: [(&str, &str, &str); 4] = [
+const PLANS: [(&str, &str, &str); 3] = [
     ("records-late", "1 crash-after POST configmaps one-key-* #1", "second-child"),
-    ("records-late", "1 lose-answer POST configmaps one-key-* #1", "second-child"),
     ("trusts-cache", "1 hold EVENT configmaps one-member-* #1", "same-end"),
     ("sees-all", "2 miss EVENT herds one #1", "same-end"),
 ];
-
-/// Runs the tests one at a time, because each exploration starts several clusters.
-static SERIAL: Mutex<()> = Mutex::const_new(());
 
 /// A project directory with the operator, its CRD and a sample object.
 struct Project {
@@ -79,16 +75,24 @@ impl Project {
 }
 
 #[tokio::test]
-async fn each_bug_is_found_by_its_plan_and_fixed_operator_passes() {
-    let _serial = SERIAL.lock().await;
-    let project = Project::new("plans");
+async fn first_thirty_plans_find_all_three_bugs() {
+    let project = Project::new("order");
+    project.write("explore.yaml", &format!("run: ./herder {}{STEPS}", PLANS.map(|(bug, ..)| bug).join(" ")));
+    let (code, report) = project.explore(&["--plans", "30", "--no-shrink"]).await;
+    assert!(code == 1 && report["untried"].as_u64() > Some(30), "{report:#}");
     for (bug, plan, rule) in PLANS {
-        project.write("explore.yaml", &format!("run: ./herder {bug}{STEPS}"));
-        let (code, report) = project.explore(&["--plan", plan]).await;
-        let found = &report["findings"][0];
-        assert!(code == 1 && found["rule"] == rule, "{bug}: {report:#}");
-        assert!(found["repeat"].as_str().unwrap().ends_with(&format!(" explore --plan '{plan}'")), "{found:#}");
+        let tried = report["tried"].as_array().unwrap().iter().find(|tried| tried["plan"] == plan);
+        let is_found =
+            tried.is_some_and(|it| it["outcome"] == "fail" && it["text"].as_str().unwrap().starts_with(rule));
+        assert!(is_found, "{bug}: {report:#}");
     }
+}
+
+#[tokio::test]
+async fn fixed_operator_passes_with_a_crd_too_large_for_client_side_apply() {
+    let project = Project::new("fixed");
+    let description = format!("description: {}, type: object", "x".repeat(300_000));
+    project.write("crd.yaml", &DEFINITION.replace("type: object", &description));
     project.write("explore.yaml", &format!("run: ./herder{STEPS}"));
     let plans = PLANS.iter().flat_map(|(_, plan, _)| ["--plan", plan]);
     let (code, report) = project.explore(&plans.collect::<Vec<_>>()).await;
@@ -98,9 +102,8 @@ async fn each_bug_is_found_by_its_plan_and_fixed_operator_passes() {
 
 #[tokio::test]
 async fn explore_works_without_config_and_shrinks_failures() {
-    let _serial = SERIAL.lock().await;
     let project = Project::new("found");
-    let (code, report) = project.explore(&["./herder", "no-owner", "--plans", "2"]).await;
+    let (code, report) = project.explore(&["./herder", "no-owner", "--settle-time", "600ms", "--plans", "2"]).await;
     assert!(code == 1 && report["findings"][0]["rule"] == "left-over", "{report:#}");
     assert!(report["tried"].as_array().unwrap().len() == 2 && report["untried"].as_u64() > Some(20), "{report:#}");
 
@@ -109,14 +112,13 @@ async fn explore_works_without_config_and_shrinks_failures() {
         "explore.yaml",
         &format!("run: ./herder records-late\nbefore: [apply -f crd.yaml]\n{steps}\npatience: 2s"),
     );
-    let (code, report) = project.explore(&["--plans", "4"]).await;
+    let (code, report) = project.explore(&["--plans", "1", "--settle-time", "600ms"]).await;
     let repeat = report["findings"][0]["repeat"].as_str().unwrap_or_default();
     assert!(code == 1 && repeat.ends_with("one-key-* #1' --steps 2"), "{report:#}");
 }
 
 #[tokio::test]
 async fn shard_reports_merge_into_one_report() {
-    let _serial = SERIAL.lock().await;
     let project = Project::new("shards");
     project.ctl.succeed("explore ./herder records-late --quiet 600ms --patience 2s --new").await.unwrap();
     let mut plans = Vec::new();
@@ -134,22 +136,40 @@ async fn shard_reports_merge_into_one_report() {
 
 #[tokio::test]
 async fn controller_that_fails_lacks_permission_or_never_settles_gets_clear_error() {
-    let _serial = SERIAL.lock().await;
     let project = Project::new("lines");
-    for (args, expected) in [
+    let cases = [
         (&["./missing"][..], "starting \""),
-        (&["--", "sh", "-c", "echo no luck; exit 3"], "exited with code 3; last log lines:\\n  no luck"),
+        (
+            &["--", "sh", "-c", "echo no luck; exit 3"],
+            "exited with code 3\\nrequests for objects: none\\nlast log lines:\\n  no luck",
+        ),
         (&["sleep", "60", "--patience", "2s"], "made no API request"),
         (&["./herder", "--then", "apply -f none.yaml"], "\\\"apply -f none.yaml\\\" failed"),
         (&["./herder", "--service-account", "nobody"], "not allowed to list resource"),
         (&["./herder", "notes-the-time"], "never settles"),
-    ] {
+    ];
+    let project = &project;
+    join_all(cases.map(|(args, expected)| async move {
         let (code, report) = project.explore(args).await;
         let text = report.to_string();
         assert!(
             code == 1 && (text.contains(expected) || text.contains(&expected.replace('"', "\\\""))),
             "{args:?}: {text}"
         );
+    }))
+    .await;
+}
+
+#[tokio::test]
+async fn controller_that_does_not_start_working_is_shown_with_its_requests() {
+    let project = Project::new("idle");
+    project.write("explore.yaml", "run: ./herder\nsteps: [create configmap other]\nsettleTime: 600ms");
+    let (code, report) = project.explore(&[]).await;
+    let note = report["notes"][0].as_str().unwrap_or_default();
+    for expected in
+        ["GET /apis/example.com/v1/namespaces/default/herds -> 404", "LIST configmaps in namespace default -> 200"]
+    {
+        assert!(code == 4 && note.contains(expected), "{expected}: {report:#}");
     }
 }
 
@@ -178,7 +198,6 @@ arms:
 
 #[tokio::test]
 async fn scenario_injects_faults_into_single_requests_of_any_client() {
-    let _serial = SERIAL.lock().await;
     let project = Project::new("scenario");
     project.write("api.yaml", SCENARIO);
     let output = project.ctl.succeed("chaos run api.yaml").await.unwrap();

@@ -15,6 +15,17 @@ use squall_tests::{Ctl, Lab, Rest, require_some, wait_for};
 
 const SITES: &str = "/apis/go.example.com/v1/namespaces/default/websites";
 const DEPLOYMENT: &str = "/apis/apps/v1/namespaces/default/deployments/shop";
+const WEBHOOK: &str = "
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata: {name: websites}
+webhooks:
+- name: default.go.example.com
+  admissionReviewVersions: [v1]
+  sideEffects: None
+  clientConfig: {service: {name: webhook-service, namespace: system, path: /default}}
+  rules: [{apiGroups: [go.example.com], apiVersions: [v1], operations: [CREATE], resources: [websites]}]
+";
 
 /// The path of the operator binary, or `None` if Go is not installed.
 static OPERATOR_BINARY: LazyLock<Option<PathBuf>> = LazyLock::new(build_operator);
@@ -139,18 +150,21 @@ async fn go_operator_reconciles_with_own_rbac_across_leader_crash() {
 async fn explore_detects_go_operator_that_drops_errors_or_outlives_its_lease() {
     let Some(program) = require_some("Go", OPERATOR_BINARY.as_ref()) else { return };
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("explore-go");
-    std::fs::create_dir_all(&dir).unwrap();
+    std::fs::create_dir_all(dir.join("config/webhook")).unwrap();
+    std::fs::write(dir.join("config/webhook/manifests.yaml"), WEBHOOK).unwrap();
     let install = Path::new(env!("CARGO_MANIFEST_DIR")).join("../go/operator/install.yaml");
     std::fs::copy(install, dir.join("install.yaml")).unwrap();
-    let site = "{apiVersion: go.example.com/v1, kind: Website, metadata: {name: shop}, spec: {replicas: 1}}";
+    // The Website is valid only after the webhook has set its replicas.
+    let site = "{apiVersion: go.example.com/v1, kind: Website, metadata: {name: shop}, spec: {}}";
     std::fs::write(dir.join("site.yaml"), site).unwrap();
     let ctl = Ctl::in_dir(&dir).unwrap();
     let rules = async |bugs: &[&str]| {
         let mut command = tokio::process::Command::new(ctl.binary());
-        command.arg("explore").arg(program).args(bugs).current_dir(&dir);
+        command.arg("explore").arg(program).arg("webhook-port=$WEBHOOK_PORT").args(bugs).current_dir(&dir);
         command.args([
             "--service-account=go-operator",
             "-ojson",
+            "--idle-timeout=5s",
             "--plan=1 rival",
             "--plan=2 500 PUT websites shop #1",
         ]);

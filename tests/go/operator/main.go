@@ -2,13 +2,16 @@
 // reports the observed generation. `tests/clients/tests/go_operator.rs` runs it.
 //
 // Arguments enable classic bugs that `squall explore` must find: `drops-errors` never retries a failed reconcile, and
-// `outlives-its-lease` keeps reconciling after losing leadership.
+// `outlives-its-lease` keeps reconciling after losing leadership. The argument `webhook-port=PORT` enables a webhook
+// that gives a new Website one replica.
 package main
 
 import (
 	"context"
 	"os"
 	"slices"
+	"strconv"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -20,6 +23,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 	"sigs.k8s.io/controller-runtime/pkg/log/zap"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
+	"sigs.k8s.io/controller-runtime/pkg/webhook"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 )
 
 const finalizer = "go.example.com/website"
@@ -98,6 +103,25 @@ func newManager(isElected bool) (ctrl.Manager, error) {
 	})
 }
 
+func setReplicas(context.Context, admission.Request) admission.Response {
+	return admission.Patched("", webhook.JSONPatchOp{Operation: "add", Path: "/spec/replicas", Value: 1})
+}
+
+func addWebhook(manager ctrl.Manager) error {
+	for _, argument := range os.Args[1:] {
+		if text, found := strings.CutPrefix(argument, "webhook-port="); found {
+			port, err := strconv.Atoi(text)
+			if err != nil {
+				return err
+			}
+			hooks := webhook.NewServer(webhook.Options{Host: "127.0.0.1", Port: port})
+			hooks.Register("/default", &webhook.Admission{Handler: admission.HandlerFunc(setReplicas)})
+			return manager.Add(hooks)
+		}
+	}
+	return nil
+}
+
 func run() error {
 	ctrl.SetLogger(zap.New())
 	manager, err := newManager(true)
@@ -114,6 +138,9 @@ func run() error {
 	site.SetGroupVersionKind(website)
 	builder := ctrl.NewControllerManagedBy(manager).Named("website").For(site).Owns(&appsv1.Deployment{})
 	if err := builder.Complete(&reconciler{manager.GetClient()}); err != nil {
+		return err
+	}
+	if err := addWebhook(manager); err != nil {
 		return err
 	}
 	return manager.Start(ctrl.SetupSignalHandler())

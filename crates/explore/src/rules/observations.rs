@@ -24,15 +24,15 @@ struct Observed<'a> {
 }
 
 /// Rule `shown`: no write contradicts what the controller's process had observed. For example, it must not create a
-/// child for an owner whose deletion it has seen.
-pub fn shown(entries: &[TapEntry]) -> Option<Violation> {
+/// child for an owner whose deletion it has seen. `slowdown` is the time that the run lost to a busy machine.
+pub fn shown(entries: &[TapEntry], slowdown: Duration) -> Option<Violation> {
     let mut instances: HashMap<&str, Observed<'_>> = HashMap::new();
     for entry in entries {
         let Some(call) = entry.step.call.as_ref().filter(|call| !is_bookkeeping(call)) else { continue };
         let observed = instances.entry(trace::instance(call)).or_default();
         if entry.step.stage() == Stage::Done
             && is_write(call)
-            && let Some(text) = observed.contradiction(entry, call)
+            && let Some(text) = observed.contradiction(entry, call, GRACE_PERIOD.saturating_add(slowdown))
         {
             return Some(Violation::new("shown", &format!("{} {}", call.verb, call.plural), text));
         }
@@ -49,7 +49,7 @@ pub fn shown(entries: &[TapEntry]) -> Option<Violation> {
 }
 
 impl Observed<'_> {
-    fn contradiction(&self, entry: &TapEntry, call: &Call) -> Option<String> {
+    fn contradiction(&self, entry: &TapEntry, call: &Call, grace_period: Duration) -> Option<String> {
         let object = entry.step.objects.first()?;
         let request = Position::of(&entry.step)?;
         match call.verb.as_str() {
@@ -57,7 +57,7 @@ impl Observed<'_> {
                 let created: Value = serde_json::from_slice(&object.json).ok()?;
                 let is_long_gone = |owner: &&Value| {
                     let gone = owner["uid"].as_str().and_then(|uid| self.gone.get(uid));
-                    gone.is_some_and(|since| entry.at.duration_since(*since) > GRACE_PERIOD)
+                    gone.is_some_and(|since| entry.at.duration_since(*since) > grace_period)
                 };
                 let owner = created["metadata"]["ownerReferences"].as_array()?.iter().find(is_long_gone)?;
                 Some(format!(

@@ -82,7 +82,7 @@ fn shown_rule_uses_observations_of_same_instance() {
         (seen.at, seen.step.objects[0].gone) = (seen.at - GRACE_PERIOD * ago, true);
         let then = seen.at + GRACE_PERIOD * ago;
         trace.push_request(instance, Stage::Done, verb, object).at = then;
-        assert_eq!(rule(shown(&trace.entries)), expected, "{instance} {verb} {ago}");
+        assert_eq!(rule(shown(&trace.entries, Duration::ZERO)), expected, "{instance} {verb} {ago}");
     }
 }
 

@@ -6,39 +6,45 @@
 //! *baseline* run has no fault, and defines the expected states. The *tap* intercepts the controller's requests in the
 //! apiserver.
 
+mod pace;
 mod settle;
+mod setup;
 
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow};
 use serde_json::json;
 use squall_api::Kind;
 use squall_client::{Client, DeleteRequest, ResourceRef, WAIT_TIMEOUT};
 use squall_cluster::{ClientCommand, ClientProcess, Cluster, Lifetime, Options, wait_until_ready};
-use squall_lab::objects::{Change, Objects, State};
+use squall_lab::objects::{Objects, State};
 use squall_lab::tap::{Action, FaultRule, Tap, Target};
 use squall_server::faults::taps::Askers;
 
+use self::pace::Pace;
+use super::activity;
 use super::baseline::Baseline;
 use super::plan::{FaultType, Plan};
-use super::program::Program;
-use super::project::{Phase, Project, UserAction};
+use super::program::{PortConflict, Program};
+use super::project::{CERT_DIR_VARIABLE, COMMAND_PREFIXES, PORT_VARIABLE, Phase, Project, UserAction};
 use super::rules::{self, Violation};
 use super::trace::{self, INSTANCE_GROUP_PREFIX, STEP_USER, Trace};
+use super::webhooks::Endpoint;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(15);
 /// The settle time for a phase that has no fault and has reached the expected state.
 const SHORT_SETTLE_TIME: Duration = Duration::from_millis(90);
 /// The maximum duration of a phase, as a multiple of the idle timeout.
 const MAX_PHASE_IDLE_TIMEOUTS: u32 = 6;
-/// Program names that a step's command may start with. They are stripped from the command line.
-const COMMAND_PREFIXES: [&str; 2] = ["squall", "kubectl"];
+/// The timeout of the run's own requests. It allows for a large CRD on a busy machine.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
 /// The maximum time to wait for a second instance to acquire the Lease.
 const LEASE_TAKEOVER_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The result of a run.
+#[derive(Default)]
 pub struct RunResult {
     /// The recorded changes and requests.
     pub trace: Trace,
@@ -46,8 +52,35 @@ pub struct RunResult {
     pub violation: Option<(usize, Violation)>,
     /// Whether the fault took effect.
     pub took_effect: bool,
-    /// The controller's log around the fault.
-    pub log: Vec<String>,
+    /// The result of [`Purpose::ProbeWebhooks`].
+    pub webhooks: WebhookStatus,
+}
+
+/// Whether the controller serves the project's webhooks.
+#[derive(Default)]
+pub enum WebhookStatus {
+    /// The project has no webhooks.
+    #[default]
+    Absent,
+    /// Another process listens on the controller's webhook port.
+    PortTaken,
+    /// The controller started, but does not listen on its webhook port.
+    NotServed,
+    /// The controller listens on its webhook port.
+    Served,
+}
+
+/// Why a run is performed.
+#[derive(Clone, Copy)]
+pub enum Purpose<'a> {
+    /// To find out whether the controller serves webhooks. No step runs.
+    ProbeWebhooks,
+    /// To record the behavior without faults.
+    Baseline,
+    /// To test a plan.
+    Fault(FaultRun<'a>),
+    /// To find out whether the state after `phase` departs from the baseline without a fault, within the idle timeout.
+    Control { baseline: &'a Baseline, phase: usize },
 }
 
 /// A plan to run, and the baseline to compare the run with.
@@ -57,10 +90,10 @@ pub struct FaultRun<'a> {
     pub baseline: &'a Baseline,
 }
 
-/// Performs a run in a new directory. Without `fault_run`, it is a baseline run.
+/// Performs a run in a new directory.
 ///
 /// An error is not a finding: it means that the controller cannot start or that a step cannot run.
-pub async fn run(project: &Project, fault_run: Option<FaultRun<'_>>, dir: &Path) -> anyhow::Result<RunResult> {
+pub async fn run(project: &Project, purpose: Purpose<'_>, dir: &Path) -> anyhow::Result<RunResult> {
     let nodes = project.nodes;
     let without = project.without.clone();
     let options = Options { apiservers: 1, controller_managers: 1, nodes, crowd: true, without, ..Options::default() };
@@ -68,14 +101,27 @@ pub async fn run(project: &Project, fault_run: Option<FaultRun<'_>>, dir: &Path)
     cluster.start_all()?;
     let client = cluster.client()?;
     wait_until_ready(&mut cluster, &client, WAIT_TIMEOUT).await.context("waiting for the cluster")?;
+    let client = client.with_deadline(REQUEST_TIMEOUT);
     squall_lab::argo::disable_controller(&client).await.context("disabling the built-in Rollout controller")?;
     let trace = Trace { user: project.user(), ..Trace::default() };
     let tap = Tap::open(&cluster, &Askers { user: trace.user.clone(), ..Askers::default() }).await?.recording();
     let objects = Objects::follow(&client);
+    let endpoint =
+        match project.served_webhooks.is_some() || project.uses(PORT_VARIABLE) || project.uses(CERT_DIR_VARIABLE) {
+            true => Some(
+                Endpoint::open(cluster.dir(), project.fixed_webhook_port()).await.context("preparing the webhooks")?,
+            ),
+            false => None,
+        };
     let mut runner = Run {
         project,
-        baseline: fault_run.map(|fault_run| fault_run.baseline),
-        program: Program::new(project),
+        baseline: match purpose {
+            Purpose::ProbeWebhooks | Purpose::Baseline => None,
+            Purpose::Fault(FaultRun { baseline, .. }) | Purpose::Control { baseline, .. } => Some(baseline),
+        },
+        pace: Pace::new(),
+        calls_before_command: 0,
+        program: Program::new(project, endpoint),
         command: None,
         tap,
         objects,
@@ -86,16 +132,16 @@ pub async fn run(project: &Project, fault_run: Option<FaultRun<'_>>, dir: &Path)
         clock: Clock::default(),
         instance_start: 0,
     };
-    let result = runner.run_phases(fault_run.map(|fault_run| fault_run.plan)).await;
-    let log = runner.program.log();
+    let result = runner.perform(purpose).await;
+    runner.trace.log = runner.program.log();
+    runner.trace.webhook_calls = runner.program.webhook_calls();
     // The cluster's data is not needed, so skip the graceful shutdown.
     runner.cluster.power_cut()?;
-    let (violation, took_effect) = result?;
-    Ok(RunResult { trace: runner.trace, violation, took_effect, log })
+    let result = result.map_err(|error| runner.explain(error))?;
+    Ok(RunResult { trace: runner.trace, ..result })
 }
 
-/// Timers that advance only while the run polls. If the whole machine stalls, that time does not count as the
-/// controller being idle.
+/// Timers that advance only while the run polls, at the [`Pace`] of its processes.
 #[derive(Default)]
 struct Clock {
     /// The time since the last change.
@@ -110,6 +156,9 @@ struct Run<'a> {
     program: Program<'a>,
     /// The running user command and its command line.
     command: Option<(ClientProcess, String)>,
+    /// The number of webhook calls before the user command started.
+    calls_before_command: usize,
+    pace: Pace,
     tap: Tap,
     objects: Objects,
     client: Client,
@@ -122,12 +171,39 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    /// Runs the phases until the first violation. Returns the violation and whether the fault took effect.
-    async fn run_phases(&mut self, plan: Option<&Plan>) -> anyhow::Result<(Option<(usize, Violation)>, bool)> {
+    /// Returns the result of the run, without its trace.
+    async fn perform(&mut self, purpose: Purpose<'_>) -> anyhow::Result<RunResult> {
+        self.pace.follow(&self.cluster);
         self.prepare().await?;
+        if matches!(purpose, Purpose::ProbeWebhooks) {
+            return Ok(RunResult { webhooks: self.probe_webhooks().await?, ..RunResult::default() });
+        }
+        self.register_webhooks().await?;
+        let (violation, took_effect) = self.run_phases(purpose).await?;
+        Ok(RunResult { violation, took_effect, ..RunResult::default() })
+    }
+
+    /// Adds the controller's requests and log to the error of a run without faults.
+    fn explain(&self, error: anyhow::Error) -> anyhow::Error {
+        if self.baseline.is_some() || !self.program.was_started() {
+            // As text, the error keeps its context when the command line prints it.
+            return anyhow!("{error:#}");
+        }
+        let error = anyhow!("{error:#}{}", activity::describe(&self.trace));
+        if self.program.has_port_conflict() { error.context(PortConflict) } else { error }
+    }
+
+    /// Runs the phases until the first violation. Returns the violation and whether the fault took effect.
+    async fn run_phases(&mut self, purpose: Purpose<'_>) -> anyhow::Result<(Option<(usize, Violation)>, bool)> {
+        let plan = if let Purpose::Fault(FaultRun { plan, .. }) = purpose { Some(plan) } else { None };
         let mut took_effect = false;
         let mut is_spanning = false;
-        for (number, phase) in self.project.phases() {
+        let phases = self.project.phases();
+        // A reconcile that is left over from the previous step could read the change that the controller should miss.
+        let before_miss = plan
+            .filter(|plan| plan.fault == FaultType::Miss)
+            .and_then(|plan| phases.iter().map(|(number, _)| *number).rfind(|number| *number < plan.phase));
+        for (number, phase) in phases {
             let before = self.revision();
             let plan = plan.filter(|plan| plan.phase == number);
             match plan {
@@ -176,12 +252,19 @@ impl Run<'_> {
             if plan.is_none_or(|plan| plan.fault != FaultType::Rival) {
                 self.tap.heal().await;
             }
-            let unsettled = self
-                .settle(number, if is_after_fault { self.project.settle_time / 2 } else { SHORT_SETTLE_TIME })
-                .await?;
+            let settle_time = match is_after_fault {
+                true => self.project.settle_time / 2,
+                false if before_miss == Some(number) => self.project.settle_time,
+                false => SHORT_SETTLE_TIME,
+            };
+            let unsettled = self.settle(number, settle_time).await?;
             self.trace.end_phase(number, Some(self.state.clone()));
             if let Some(violation) = self.check_rules().or(unsettled) {
                 return Ok((Some((number, violation)), took_effect));
+            }
+            if matches!(purpose, Purpose::Control { phase, .. } if phase == number) {
+                let violation = self.settle(number, self.project.idle_timeout).await?;
+                return Ok((violation.map(|violation| (number, violation)), false));
             }
         }
         Ok((None, took_effect))
@@ -189,52 +272,35 @@ impl Run<'_> {
 
     fn check_rules(&self) -> Option<Violation> {
         let entries = &self.trace.entries;
-        let general =
-            rules::lease(entries).or_else(|| rules::shown(entries)).or_else(|| self.baseline?.check(&self.trace));
+        let general = rules::lease(entries)
+            .or_else(|| rules::shown(entries, self.pace.lost))
+            .or_else(|| self.baseline?.check(&self.trace));
         general.or_else(|| rules::custom_rules(&self.trace, self.project))
-    }
-
-    /// Runs the setup actions that precede the controller's start.
-    async fn prepare(&mut self) -> anyhow::Result<()> {
-        let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": self.project.namespace}});
-        let namespace = UserAction::Objects(namespace.as_object().into_iter().cloned().collect());
-        for action in
-            (self.project.namespace != "default").then_some(&namespace).into_iter().chain(&self.project.before)
-        {
-            self.start_action(action)?;
-            if let Some(violation) = self.poll_until(self.project.idle_timeout, |run| run.command.is_none()).await? {
-                bail!("setup failed before the controller started: {}", violation.text);
-            }
-        }
-        let is_served = |change: &Change| {
-            let mut conditions = change.object["status"]["conditions"].as_array().into_iter().flatten();
-            change.kind != Kind::CustomResourceDefinition
-                || conditions.any(|condition| condition["type"] == "Established" && condition["status"] == "True")
-        };
-        // Changes are recorded slightly after the responses, so wait for the records of the setup actions.
-        self.pause(SHORT_SETTLE_TIME).await?;
-        self.poll_until(self.project.idle_timeout, |run| run.state.values().all(is_served)).await?;
-        self.program.kill(&mut self.cluster)?;
-        drop(self.tap.take_entries());
-        self.trace.entries.clear();
-        Ok(())
     }
 
     async fn start_phase(&mut self, phase: Phase<'_>) -> anyhow::Result<()> {
         self.clock = Clock::default();
         match phase {
             Phase::Start => self.start(),
-            Phase::Step(action) => self.start_action(action),
+            Phase::Step(action) => self.start_action(action, &[]),
             Phase::End => {
                 let created = self.trace.after_start().iter().rev().filter(|it| it.is_new && it.user == STEP_USER);
                 let objects = created.map(|it| ResourceRef::object(it.kind, it.meta("namespace"), it.meta("name")));
-                self.delete(objects.collect()).await
+                let objects: Vec<ResourceRef> = objects.collect();
+                for object in objects {
+                    // A webhook may reject the deletion until the controller has handled the previous one.
+                    if self.delete(vec![object.clone()]).await.is_err() {
+                        self.pause(self.project.settle_time).await?;
+                        self.delete(vec![object]).await?;
+                    }
+                }
+                Ok(())
             }
         }
     }
 
-    /// Starts a user action.
-    fn start_action(&mut self, action: &UserAction) -> anyhow::Result<()> {
+    /// Starts a user action, with additional `flags`.
+    fn start_action(&mut self, action: &UserAction, flags: &[&str]) -> anyhow::Result<()> {
         let mut args = Vec::new();
         match action {
             UserAction::Command(line) => {
@@ -246,6 +312,10 @@ impl Run<'_> {
                 args.extend(["apply".to_owned(), "-f".to_owned(), file.display().to_string()]);
             }
         }
+        args.extend(flags.iter().map(|flag| (*flag).to_owned()));
+        if !args.iter().any(|it| it.starts_with("--request-timeout")) {
+            args.insert(0, format!("--request-timeout={}", REQUEST_TIMEOUT.as_secs()));
+        }
         // Omit the flag for the default namespace, so that objects can specify any namespace.
         if self.project.namespace != "default" && !args.iter().any(|it| it == "-n" || it.starts_with("--namespace")) {
             args.insert(0, format!("--namespace={}", self.project.namespace));
@@ -253,6 +323,7 @@ impl Run<'_> {
         let dir = self.project.dir.clone();
         let log = "steps.log".to_owned();
         let command = ClientCommand { program: None, words: args, slot: 0, account: None, folder: dir, log };
+        self.calls_before_command = self.program.webhook_calls();
         self.command = Some((self.cluster.start_client(&command)?, action.to_string()));
         Ok(())
     }
@@ -335,7 +406,9 @@ impl Run<'_> {
         self.read_updates()?;
         self.instance_start = self.trace.entries.len();
         self.clock.idle = Duration::ZERO;
-        self.program.start(&mut self.cluster)
+        self.program.start(&mut self.cluster)?;
+        self.pace.follow(&self.cluster);
+        Ok(())
     }
 
     /// Kills the controller and deletes its Leases, as if they had expired.

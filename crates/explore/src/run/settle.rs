@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use anyhow::bail;
+use anyhow::{bail, ensure};
 use squall_api::Kind;
 use squall_lab::objects::Change;
 use squall_platform::time::Instant;
@@ -37,8 +37,11 @@ impl Run<'_> {
             return Ok(immediate);
         }
         if self.baseline.is_none() && !self.has_started() {
-            let hint = "check that it reads KUBECONFIG, or pass '$KUBECONFIG' to its kubeconfig flag";
-            bail!("{} made no API request within {idle_timeout:?}: {hint}", self.project.name());
+            let name = self.project.name();
+            ensure!(self.trace.unserved.is_empty(), "{name} requested only unknown resources: pass their CRDs with -f");
+            let hint = "check that its CRDs are installed and that it reads KUBECONFIG, or pass '$KUBECONFIG' to \
+                        its kubeconfig flag";
+            bail!("{name} made no API request for an object within {idle_timeout:?}: {hint}");
         }
         if self.clock.idle < idle_timeout {
             return Ok(rules::not_settled(self.trace.current_changes(), limit));
@@ -99,7 +102,9 @@ impl Run<'_> {
         while self.clock.waited < limit {
             let started = Instant::now();
             tokio::time::sleep(POLL_INTERVAL).await;
-            let passed = started.elapsed().min(POLL_INTERVAL.saturating_mul(2));
+            let command = self.command.as_ref().and_then(|(process, _)| process.process_group());
+            let groups: Vec<i32> = self.program.process_groups().chain(command).collect();
+            let passed = self.pace.usable(started.elapsed(), &groups);
             self.clock = Clock { idle: self.clock.idle + passed, waited: self.clock.waited + passed };
             if let Some(violation) = self.poll().await? {
                 return Ok(Some(violation));
@@ -123,7 +128,8 @@ impl Run<'_> {
         let rejected = rules::rights(self.trace.current_entries());
         match self.program.poll_exit()? {
             Some(exit_reason) if self.baseline.is_none() && rejected.is_none() => {
-                bail!(self.program.exit_error(&exit_reason))
+                self.read_updates()?;
+                bail!("{} {exit_reason}", self.project.name())
             }
             None if self.program.is_restart_due() => self.kill().await.and_then(|()| self.start())?,
             _ => {}
@@ -139,7 +145,9 @@ impl Run<'_> {
             bail!("{failure}");
         }
         let changes = object_log.changes.get(self.trace.changes.len()..).unwrap_or_default();
-        let entries = self.tap.take_entries();
+        let (entries, unserved): (Vec<_>, Vec<_>) =
+            self.tap.take_entries().into_iter().partition(|it| it.step.call.iter().any(|call| !call.verb.is_empty()));
+        self.trace.unserved.extend(unserved);
         // Node heartbeats do not count as changes.
         let has_changes = changes.iter().any(|change| change.kind != Kind::Node || change.user == self.trace.user);
         let instance_entries = self.trace.entries.get(self.instance_start..).unwrap_or_default();
@@ -164,7 +172,10 @@ impl Run<'_> {
                 (self.command, self.clock.idle) = (None, Duration::ZERO);
                 Ok(None)
             }
-            Some(_) if self.baseline.is_none() => bail!("\"{line}\" failed: {}", process.last_line()),
+            // A webhook may rightly reject a step while the controller is down or its cache is stale.
+            Some(_) if self.baseline.is_none() || self.program.webhook_calls() > self.calls_before_command => {
+                bail!("\"{line}\" failed: {}", process.last_line())
+            }
             Some(_) => {
                 Ok(Some(Violation::new("same-end", line, format!("\"{line}\" failed: {}", process.last_line()))))
             }

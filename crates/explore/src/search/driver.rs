@@ -4,15 +4,17 @@ use futures_util::future::{self, LocalBoxFuture};
 use futures_util::stream::{self, StreamExt};
 use squall_platform::time::Instant;
 
-use super::attempts::{attempt, record_baseline};
+use super::attempts::attempt;
+use super::confirmation::confirm;
 use super::failure::Failure;
 use super::findings::findings;
 use super::options::{Options, Progress, ProgressCallback};
+use super::startup::Startup;
 use crate::baseline::Baseline;
 use crate::plan::Plan;
 use crate::project::Project;
 use crate::report::Report;
-use crate::{rules, trace};
+use crate::{order, rules, trace};
 
 /// Explores a project.
 ///
@@ -37,7 +39,11 @@ async fn search(project: &Project, options: &Options, on_progress: ProgressCallb
     let started = Instant::now();
     let mut report = Report { program: project.name(), ..Report::default() };
     let mut failures = Vec::new();
-    match record_baseline(project, options).await? {
+    let mut startup = Startup::new(project, options);
+    let baseline = startup.record_baseline().await?;
+    let (project, options) = (&startup.project, &startup.options);
+    report.notes = startup.notes;
+    match baseline {
         Err(failure) => failures.push(failure),
         Ok(baseline) => {
             let left_over = baseline.traces.iter().find_map(|trace| rules::left_over(trace, &baseline.state_diff));
@@ -57,8 +63,13 @@ async fn search(project: &Project, options: &Options, on_progress: ProgressCallb
             let tried = stream::iter(plans.iter().take(total)).take_while(in_time);
             let mut tried =
                 tried.map(|plan| attempt(project, plan, &baseline, options)).buffer_unordered(options.parallelism);
+            let mut attempts = Vec::new();
             while let Some(Some((tried, failure))) = options.cancel.run_until_cancelled(tried.next()).await {
-                on_progress(Progress::PlanFinished { result: &tried, done: report.tried.len() + 1, total });
+                on_progress(Progress::PlanFinished { result: &tried, done: attempts.len() + 1, total });
+                attempts.push((tried, failure));
+            }
+            confirm(project, &baseline, options, &mut attempts).await;
+            for (tried, failure) in attempts {
                 report.tried.push(tried);
                 failures.extend(failure);
             }
@@ -75,5 +86,7 @@ async fn search(project: &Project, options: &Options, on_progress: ProgressCallb
 fn select_plans(baseline: &Baseline, options: &Options) -> Vec<Plan> {
     let plans = if options.plans.is_empty() { &baseline.plans } else { &options.plans };
     let in_shard = plans.iter().filter(|plan| options.shard.is_none_or(|shard| shard.contains(plan)));
-    in_shard.flat_map(|plan| std::iter::repeat_n(plan.clone(), options.repeats)).collect()
+    let in_shard: Vec<Plan> = in_shard.cloned().collect();
+    let ordered = if options.plans.is_empty() { order::by_priority(&in_shard) } else { in_shard };
+    ordered.into_iter().flat_map(|plan| std::iter::repeat_n(plan, options.repeats)).collect()
 }

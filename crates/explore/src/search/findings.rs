@@ -9,7 +9,7 @@ use super::options::{Options, Progress, ProgressCallback};
 use crate::plan::Plan;
 use crate::project::Project;
 use crate::report::Finding;
-use crate::run::{FaultRun, RunResult};
+use crate::run::{FaultRun, Purpose, RunResult};
 
 /// The maximum number of findings to shrink, and the maximum number of steps to try dropping from each finding.
 const MAX_SHRUNK_FINDINGS: usize = 5;
@@ -32,16 +32,13 @@ pub async fn findings(
     }
     // A plan may have been run more than once.
     groups.iter_mut().for_each(|(_, others)| others.dedup());
-    let shrunk = groups
-        .iter()
-        .filter(|(failure, _)| failure.plan.is_some() && options.plans.is_empty())
-        .count()
-        .min(MAX_SHRUNK_FINDINGS);
+    let shrunk =
+        groups.iter().filter(|(failure, _)| failure.plan.is_some() && options.shrinks).count().min(MAX_SHRUNK_FINDINGS);
     if shrunk > 0 {
         on_progress(Progress::Shrinking(shrunk));
     }
     let findings = groups.into_iter().enumerate().map(|(index, (failure, also))| async move {
-        let is_shrunk = index < MAX_SHRUNK_FINDINGS && options.plans.is_empty();
+        let is_shrunk = index < MAX_SHRUNK_FINDINGS && options.shrinks;
         let steps = if is_shrunk { shrink(project, &failure, options).await } else { project.only.clone() };
         Ok(failure.into_finding(project, options, steps, also))
     });
@@ -61,7 +58,7 @@ async fn shrink(project: &Project, failure: &Failure, options: &Options) -> Opti
         // Dropping a step that another step depends on causes an error. Keep such a step.
         let Ok(Ok(baseline)) = record_baseline(&fewer, options).await else { continue };
         if let Ok(RunResult { violation: Some((_, violation)), took_effect: true, .. }) =
-            run_once(&fewer, Some(FaultRun { plan, baseline: &baseline }), options).await
+            run_once(&fewer, Purpose::Fault(FaultRun { plan, baseline: &baseline }), options).await
             && failure.is_same_finding(&violation)
         {
             kept = fewer.only.unwrap_or_default();

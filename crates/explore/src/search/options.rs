@@ -23,6 +23,8 @@ pub struct Options {
     pub plans: Vec<Plan>,
     /// The number of times to run each plan.
     pub repeats: usize,
+    /// Whether to look for the fewest steps that reproduce each finding.
+    pub shrinks: bool,
     /// The shard of the plans that this machine runs.
     pub shard: Option<Shard>,
     /// The maximum number of plans to run.

@@ -6,8 +6,8 @@ use futures_util::future::LocalBoxFuture;
 use squall_api::manifest;
 use squall_lab::tap::Position;
 
-use super::attempts::record_baseline;
 use super::options::Options;
+use super::startup::Startup;
 use crate::project::Project;
 use crate::trace;
 
@@ -15,8 +15,8 @@ use crate::trace;
 /// number of plans.
 pub fn describe<'a>(project: &'a Project, options: &'a Options) -> LocalBoxFuture<'a, anyhow::Result<String>> {
     Box::pin(async move {
-        let baseline =
-            record_baseline(project, options).await?.map_err(|failure| anyhow::anyhow!(failure.violation.text))?;
+        let mut startup = Startup::new(project, options);
+        let baseline = startup.record_baseline().await?.map_err(|failure| anyhow::anyhow!(failure.violation.text))?;
         let watched: Vec<&str> = baseline.watched.iter().map(String::as_str).collect();
         let mut comments = vec![format!(
             "The controller watches {}.",
@@ -37,6 +37,7 @@ pub fn describe<'a>(project: &'a Project, options: &'a Options) -> LocalBoxFutur
             "This gives {} fault plans. To test more, add steps that change the objects that users created.",
             baseline.plans.len()
         ));
+        comments.extend(startup.notes.iter().flat_map(|note| note.lines()).map(str::to_owned));
         let comments: String = comments.iter().map(|comment| format!("# {comment}\n")).collect();
         Ok(comments + &manifest::to_yaml(&serde_json::to_value(project)?))
     })
