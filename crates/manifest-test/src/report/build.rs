@@ -24,8 +24,8 @@ use crate::repository::Repository;
 use crate::rule::Rule;
 use crate::target::{Document, Skipped, TargetKind};
 
-/// The kinds that affect admission on a real cluster, but have no effect on the test cluster.
-const UNENFORCED_KINDS: [&str; 2] = ["MutatingAdmissionPolicy", "ValidatingAdmissionPolicy"];
+/// The kinds that affect API requests on a real cluster, but have no effect on the test cluster.
+const UNENFORCED_KINDS: [&str; 3] = ["APIService", "MutatingAdmissionPolicy", "ValidatingAdmissionPolicy"];
 /// The custom kinds that describe the edge, which the test cluster follows.
 const EDGE_KINDS: [&str; 7] =
     ["BackendConfig", "GRPCRoute", "Gateway", "GatewayClass", "HTTPRoute", "ReferenceGrant", "TargetGroupBinding"];
