@@ -36,9 +36,14 @@ def compare(episode: Episode, kubernetes: list[Response], squall: list[Response]
                 found.append(Difference(f"new resourceVersion: {changed[0]} -> {changed[1]}", "", ""))
         yield list({one.signature: one for one in found if one.signature not in seen}.values())
         seen.update(one.signature for one in found if theirs.ok and ours.ok)
-        has_other_fields = any(one.signature.startswith("field") and OWNERS not in one.signature for one in found)
+        has_other_fields = any(_affects_later_steps(one.signature) for one in found)
         if _is_write(step) and (theirs.ok != ours.ok or has_other_fields):
             return
+
+
+def _affects_later_steps(signature: str) -> bool:
+    # Every CertificateSigningRequest differs in `spec.extra`, which only records the requester's credential.
+    return signature.startswith("field") and OWNERS not in signature and not signature.endswith(": spec.extra")
 
 
 def _is_write(step: Step) -> bool:

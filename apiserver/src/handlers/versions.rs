@@ -189,6 +189,7 @@ impl Handlers {
 fn based_on(mut new: Decoded, old: &Object) -> Result<Decoded, Error> {
     let version = &mut new.object.meta_mut().resource_version;
     if !version.is_empty() && *version != old.meta().resource_version {
+        squall_api::meta::parse_resource_version(version)?;
         return Err(Error::modified(old.kind(), &old.meta().name));
     }
     version.clone_from(&old.meta().resource_version);

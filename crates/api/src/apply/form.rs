@@ -136,8 +136,8 @@ fn default_of(key: &str, schema: Schema<'_>) -> Option<Value> {
             let field = message.field(key).filter(|field| field.required && !field.pointer)?;
             Some(if matches!(field.kind, Type::String) { "".into() } else { 0.into() })
         }
-        // Of the atomic items, only an owner reference has a required key.
-        Schema::None => (key == "uid").then(|| "".into()),
+        // The keys of atomic items, such as the name of an image pull secret, are strings.
+        Schema::None => Some("".into()),
     }
 }
 
