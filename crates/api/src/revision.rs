@@ -5,6 +5,7 @@ use std::borrow::Borrow;
 use squall_proto::apps::v1::{Deployment, ReplicaSet};
 use squall_proto::core::v1::PodTemplateSpec;
 
+use crate::kinds::pod_spec::set_spec_defaults;
 use crate::meta;
 
 /// The annotation with the revision number, on a Deployment and on its ReplicaSets.
@@ -31,7 +32,11 @@ pub const OWN_ANNOTATIONS: [&str; 6] = [
 /// Returns whether two templates are equal apart from the hash label. Like Kubernetes, this never compares hashes.
 #[must_use]
 pub fn same_template(one: &PodTemplateSpec, other: &PodTemplateSpec) -> bool {
-    without_hash(one) == without_hash(other)
+    let [mut one, mut other] = [one, other].map(without_hash);
+    // A template that an earlier release stored may lack a default that the other template has.
+    set_spec_defaults(&mut one.spec);
+    set_spec_defaults(&mut other.spec);
+    one == other
 }
 
 /// Returns the template without the hash label, as its Deployment has it.

@@ -53,6 +53,8 @@ impl Simulation {
             "spec": {"selector": {"matchLabels": labels}, "template": template, "updateStrategy": strategy}});
         let mut object = Object::from_json(DaemonSet::kind(), manifest).unwrap();
         object.set_defaults();
+        // No apiserver counts the template generations here, so pods are compared by their revision hash.
+        object.meta_mut().annotations.clear();
         let names = ["a", "b", "c"].into_iter().take(nodes);
         Self {
             set: DaemonSet::try_from(object).unwrap(),

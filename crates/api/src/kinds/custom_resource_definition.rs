@@ -141,6 +141,9 @@ impl Resource for CustomResourceDefinition {
 
     fn prepare_status_update(&mut self, old: &Self) -> StatusUpdate {
         self.spec = old.spec.clone();
+        if self.status.stored_versions.is_empty() {
+            record_storage_version(self);
+        }
         StatusUpdate::Taken
     }
 

@@ -90,7 +90,6 @@ pub(super) fn validate_update(
 /// Validates an update of the status subresource.
 pub(super) fn validate_status(definition: &CustomResourceDefinition, errors: &mut Errors) {
     validate_names(&definition.status.accepted_names, &Path::new("status.acceptedNames"), errors);
-    validate_stored(definition, &Path::new("status.storedVersions"), errors);
 }
 
 fn validate_group(group: &str, path: &Path, errors: &mut Errors) {

@@ -103,7 +103,8 @@ pub(super) fn validate(pod: &Pod, old: &Pod, errors: &mut Errors) {
     if let Some(claim) = &status.extended_resource_claim_status {
         validate_extended_claim(claim, &pod.spec, errors);
     }
-    if status.pod_ips != old.status.pod_ips {
+    // The kubelets of earlier releases report a missing address as one empty entry.
+    if status.pod_ips != old.status.pod_ips && status.pod_ips != [PodIp::default()] {
         validate_addresses(status.pod_ips.iter().map(|entry| &entry.ip), &Path::new("status.podIPs"), errors);
     }
     if let Some(first) = status.host_ips.first().filter(|first| first.ip != status.host_ip) {
@@ -116,10 +117,6 @@ pub(super) fn validate(pod: &Pod, old: &Pod, errors: &mut Errors) {
 
 fn validate_addresses<'a>(list: impl Iterator<Item = &'a String>, path: &Path, errors: &mut Errors) {
     let list: Vec<&String> = list.collect();
-    // The kubelets of earlier releases report a missing address as one empty entry.
-    if matches!(list.as_slice(), [only] if only.is_empty()) {
-        return;
-    }
     let parsed = list.iter().enumerate().map(|(index, ip)| addresses::validate(ip, &path.index(index), errors));
     let is_ipv6: Vec<Option<bool>> = parsed.map(|address| Some(address?.is_ipv6())).collect();
     addresses::validate_dual_stack(&is_ipv6, &list, "IP", path, errors);

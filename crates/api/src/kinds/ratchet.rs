@@ -46,6 +46,16 @@ mod tests {
     }
 
     #[test]
+    fn missing_divisor_survives_a_round_trip_through_json() {
+        let variable = json!({"name": "A", "valueFrom": {"resourceFieldRef": {"resource": "limits.cpu"}}});
+        let pod = json!({"spec": {"containers": [{"name": "a", "image": "a", "env": [variable]}]}});
+        let read = Object::from_json(Kind::Pod, pod.clone()).unwrap().to_json();
+        let [one, other] = [&pod, &read].map(|json| serde_json::from_value(json!({"spec": json["spec"]})).unwrap());
+        assert!(crate::revision::same_template(&one, &other));
+        assert!(rejected_fields(Kind::Pod, pod, read).is_empty());
+    }
+
+    #[test]
     fn new_default_is_not_a_change() {
         let pod = json!({"spec": {"containers": [{"name": "a", "image": "a"}], "overhead": {"cpu": "1u"}}});
         assert!(rejected_fields(Kind::Pod, pod.clone(), pod).is_empty());

@@ -2,7 +2,8 @@
 
 use prost::Message;
 use squall_proto::core::v1::{
-    Container, DownwardApiVolumeFile, EnvVar, EphemeralContainer, HttpGetAction, PodSpec, Probe, Volume, VolumeSource,
+    Container, DownwardApiVolumeFile, EnvVar, EphemeralContainer, HttpGetAction, PodSpec, Probe, ResourceFieldSelector,
+    Volume, VolumeSource,
 };
 
 use super::{image_name, resources};
@@ -104,6 +105,7 @@ fn set_variable_defaults(variable: &mut EnvVar) {
     if let Some(field) = &mut source.field_ref {
         default(&mut field.api_version, "v1");
     }
+    source.resource_field_ref.as_mut().map(set_divisor_default);
     if let Some(file) = &mut source.file_key_ref {
         file.optional.get_or_insert(false);
     }
@@ -178,7 +180,13 @@ fn set_volume_defaults(volume: &mut Volume) {
     set_disk_defaults(source);
 }
 
+/// Stores a missing divisor in the form that JSON shows, so that reading and writing an object does not change it.
+fn set_divisor_default(field: &mut ResourceFieldSelector) {
+    default(&mut field.divisor.string, "0");
+}
+
 fn set_file_defaults(file: &mut DownwardApiVolumeFile) {
+    file.resource_field_ref.as_mut().map(set_divisor_default);
     if let Some(field) = &mut file.field_ref {
         default(&mut field.api_version, "v1");
     }
