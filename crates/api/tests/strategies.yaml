@@ -43,6 +43,12 @@ cases:
   - spec.ephemeralContainers[0].volumeMounts[0].name NotFound
   - spec.ephemeralContainers[0].volumeMounts[0].name Required
   - spec.ephemeralContainers[0].volumeMounts[0].subPath Forbidden
+- case: omitted priority
+  steps:
+  - update: {spec: {priority: null, preemptionPolicy: null}}
+  result:
+    /spec/priority: 0
+    /spec/preemptionPolicy: "PreemptLowerPriority"
 - case: another node
   steps:
   - create: {spec: {nodeName: a}}
@@ -474,7 +480,7 @@ cases:
 apiVersion: certificates.k8s.io/v1
 kind: CertificateSigningRequest
 base: {spec: {signerName: a.b/c, usages: [any], request:
-  LS0tLS1CRUdJTiBDRVJUSUZJQ0FURSBSRVFVRVNULS0tLS0KTUlHTE1EOENBUUF3RERFS01BZ0dBMVVFQXd3QllUQXFNQVVHQXl0bGNBTWhBSEFUYlgvSU52ZVRwN2g2WWwwVgozTTQ0cE9ub0NDelk4ZG43Qk9nbTBCN05vQUF3QlFZREsyVndBMEVBMTUwUGVMSlBib0ZQaEkxaDJyUE1DRk96CnM3S0pnMmZhL3orUG9SYzJLaUxIVlJSTDhSY00zTFo5WWphVWkwUzRORS94VThHdDBVczU0RXZMak9wWEFnPT0KLS0tLS1FTkQgQ0VSVElGSUNBVEUgUkVRVUVTVC0tLS0tCg==}}
+  LS0tLS1CRUdJTiBDRVJUSUZJQ0FURSBSRVFVRVNULS0tLS0KTUlHTE1EOENBUUF3RERFS01BZ0dBMVVFQXd3QllUQXFNQVVHQXl0bGNBTWhBTVdIT0YwVVF2TG1QZnJ4dHNWZgpnT2FaUHE4QVJQQTFlT0dhdUwzS0ZEMXdvQUF3QlFZREsyVndBMEVBOXBnS2xDR28rKzRpMERpZDBpeXlyaS93CnZiMDNFR1BKZHJNa1hlbW95N0hta0dtRG0zOFJrZXVTd2VtOTdIZVhXVVlMRHFEeE50Tnh4QjFWcjFvbUJBPT0KLS0tLS1FTkQgQ0VSVElGSUNBVEUgUkVRVUVTVC0tLS0tCg==}}
 cases:
 - case: approved
   steps:

@@ -96,6 +96,11 @@ impl Resource for Pod {
     fn prepare_update(&mut self, old: &Self) {
         self.status = old.status.clone();
         add_default_tolerations(&mut self.spec.tolerations);
+        // Admission set these fields, so a client that sends its original manifest again lacks them.
+        self.spec.priority = self.spec.priority.or(old.spec.priority);
+        if self.spec.preemption_policy.is_none() {
+            self.spec.preemption_policy.clone_from(&old.spec.preemption_policy);
+        }
         if self.spec != old.spec {
             self.metadata.generation = old.metadata.generation.saturating_add(1);
         }
@@ -272,6 +277,16 @@ pub fn is_pod_active(pod: &Pod) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn app_armor_annotation_causes_a_warning_after_it_is_copied() {
+        let annotations = serde_json::json!({"container.apparmor.security.beta.kubernetes.io/a": "unconfined"});
+        let json =
+            serde_json::json!({"metadata": {"annotations": annotations}, "spec": {"containers": [{"name": "a"}]}});
+        let mut pod = crate::Object::from_json(Kind::Pod, json).unwrap();
+        pod.prepare_create();
+        assert!(pod.warnings(None).iter().any(|warning| warning.contains("deprecated since v1.30")));
+    }
 
     #[test]
     fn update_restores_default_tolerations() {

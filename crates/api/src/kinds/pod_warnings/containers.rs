@@ -12,6 +12,8 @@ use crate::warnings::Warnings;
 pub(super) fn warn(annotations: &BTreeMap<String, String>, spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
     let spec_path = path.child("spec");
     let annotations_path = path.child("metadata").child("annotations");
+    // In a pod, unlike in a template, the AppArmor annotation has already been copied to the field.
+    let is_pod = *path == Path::default();
     for (container, path) in containers_of(spec, &spec_path) {
         let key = format!("{SECCOMP_CONTAINER}{}", container.name);
         let context = container.security_context.as_ref();
@@ -20,7 +22,7 @@ pub(super) fn warn(annotations: &BTreeMap<String, String>, spec: &PodSpec, path:
         }
         let key = format!("{APP_ARMOR}{}", container.name);
         if let Some(text) = annotations.get(&key)
-            && context.is_none_or(|context| context.app_armor_profile.is_none())
+            && (is_pod || context.is_none_or(|context| context.app_armor_profile.is_none()))
             && !matches_pod_profile(text, spec)
         {
             warnings
