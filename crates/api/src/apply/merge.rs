@@ -59,8 +59,11 @@ fn merge_list(
     let elements = |list: &[Value]| list.iter().map(&element_for).collect::<Vec<PathElement>>();
     let before = elements(old);
     let after = elements(new);
-    let indexes: BTreeMap<&PathElement, usize> =
-        before.iter().enumerate().rev().map(|(indexes, element_for)| (element_for, indexes)).collect();
+    let mut indexes: BTreeMap<&PathElement, usize> = before.iter().zip(0..).collect();
+    // An applied item replaces several items with its key, because it cannot be merged with just one of them.
+    for repeated in order::duplicates(before.iter().cloned()) {
+        indexes.remove(&repeated);
+    }
     let value = |item| match item {
         Item::Old(at) => old[at].clone(),
         Item::New(at) => {

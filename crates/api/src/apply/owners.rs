@@ -460,4 +460,12 @@ mod tests {
         let live = apply(&live, "two", config(None, Value::Null, json!([])), OnConflict::Refuse).unwrap();
         assert_eq!(live.meta().labels["a"], "1");
     }
+
+    #[test]
+    fn applied_item_replaces_items_with_a_repeated_key() {
+        let with_env = |env: Value| config(None, json!({}), json!([{"name": "c", "env": env}]));
+        let live = object(with_env(json!([{"name": "A", "value": "1"}, {"name": "A", "value": "2"}])));
+        let live = apply(&live, "one", with_env(json!([{"name": "A"}])), OnConflict::TakeOver).unwrap();
+        assert_eq!(containers(&live)[0]["env"], json!([{"name": "A"}]));
+    }
 }
