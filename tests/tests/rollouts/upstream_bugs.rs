@@ -6,7 +6,7 @@
 //! - kubernetes 129795 and cluster-api 13649: `runtime/controller.rs`
 //! - 28145, 29357 and 98457: `deployment/traces.rs`, `proportional.rs`
 //! - 29229 and 108266: `availability.rs`, `replicas/plan.rs`
-//! - 42649, 45825, 57853, 63371 and 118724: `cron_job/traces.rs`, and `schedule/times.rs` in the API crate
+//! - 42649, 45825 and 118724: `cron_job/traces.rs`, and `schedule/times.rs` in the API crate
 //! - 118587, 118823, 123232 and 124388: `daemon_set/traces.rs`
 //! - 57865, 67250, 75498, 78853, 123918 and 137409: `stateful_set` (67250 also in `stateful_set.rs` in this directory)
 //! - 61998: `revisions.rs`

@@ -1,7 +1,7 @@
 //! The CronJob controller, which creates a Job at each scheduled time.
 //!
-//! `plan` decides which Job to start and which finished Jobs to delete. `status` computes the status, `jobs` builds and
-//! names the Jobs, and `schedules` tracks when a schedule changed.
+//! `plan` decides which Job to start and which finished Jobs to delete. `status` computes the status, and `jobs` builds
+//! and names the Jobs.
 //!
 //! A Job's scheduled time is read from the Job itself, never from memory. If the controller crashes between creating a
 //! Job and updating the status, its successor still finds the Job.
@@ -10,7 +10,6 @@
 mod exhaustive_tests;
 mod jobs;
 mod plan;
-mod schedules;
 #[cfg(test)]
 mod simulation;
 mod status;
@@ -24,8 +23,6 @@ use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, meta};
 use squall_server::Timing;
 
-use schedules::ScheduleTracker;
-
 use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
 pub use jobs::{finished_condition, scheduled_time};
@@ -33,13 +30,12 @@ pub use jobs::{finished_condition, scheduled_time};
 /// Starts the Jobs of CronJobs.
 pub struct CronJobController {
     timing: Timing,
-    schedules: ScheduleTracker,
 }
 
 impl CronJobController {
-    /// Creates a controller that has not observed any schedule.
+    /// Creates the controller.
     pub fn new(timing: Timing) -> Self {
-        Self { timing, schedules: ScheduleTracker::default() }
+        Self { timing }
     }
 }
 
@@ -51,8 +47,6 @@ pub struct Observed {
     pub jobs: Vec<Job>,
     /// The names of Jobs in the namespace that start with this CronJob's name, but that this CronJob does not control.
     pub taken_names: Vec<String>,
-    /// When the schedule changed, if the controller observed the change.
-    pub schedule_changed_at: Option<Timestamp>,
 }
 
 impl Controller for CronJobController {
@@ -84,10 +78,7 @@ impl Controller for CronJobController {
     }
 
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Observed> {
-        let Some(cron_job) = caches.get_as::<CronJob>(&key.namespace, &key.name) else {
-            self.schedules.forget(key);
-            return None;
-        };
+        let cron_job = caches.get_as::<CronJob>(&key.namespace, &key.name)?;
         // Nothing can be created in a terminating namespace, and its contents are being deleted anyway.
         let namespace = caches.namespaces.get("", &key.namespace);
         if namespace.is_some_and(|namespace| namespace.metadata.deletion_timestamp.is_some()) {
@@ -95,12 +86,7 @@ impl Controller for CronJobController {
         }
         let mut jobs: Vec<Job> = caches.controlled_by_as(&cron_job.metadata.uid);
         jobs.sort_by(|one, other| one.metadata.name.cmp(&other.metadata.name));
-        Some(Observed {
-            taken_names: taken_names(caches, &cron_job),
-            schedule_changed_at: self.schedules.observe(key, &cron_job, squall_server::faults::now()),
-            jobs,
-            cron_job,
-        })
+        Some(Observed { taken_names: taken_names(caches, &cron_job), jobs, cron_job })
     }
 
     fn plan(&self, observed: Observed, now: Timestamp) -> Plan {

@@ -130,12 +130,11 @@ impl Evaluation<'_> {
     }
 
     /// Returns the time at or before which missed runs are skipped. A run starts only if its scheduled time is within
-    /// the starting deadline and after the last schedule change.
+    /// the starting deadline.
     fn missed_run_cutoff(&self) -> Timestamp {
         let deadline = self.observed.cron_job.spec.starting_deadline_seconds;
         let deadline = deadline.map(|seconds| self.now.checked_sub(self.timing.seconds(seconds)));
-        let missed_run_cutoff = deadline.and_then(Result::ok).unwrap_or(Timestamp::MIN);
-        missed_run_cutoff.max(self.observed.schedule_changed_at.unwrap_or(Timestamp::MIN))
+        deadline.and_then(Result::ok).unwrap_or(Timestamp::MIN)
     }
 
     /// Returns whether a Job with the name for this scheduled time exists or has existed. Times within the same minute

@@ -16,8 +16,6 @@ pub struct Simulation {
     pub jobs: Vec<Job>,
     /// The names of all Jobs created so far, including deleted Jobs.
     pub created: Vec<String>,
-    /// When the schedule was changed.
-    pub schedule_changed_at: Option<Timestamp>,
 }
 
 pub fn at(second: i64) -> Timestamp {
@@ -34,7 +32,7 @@ impl Simulation {
         cron_job.spec.concurrency_policy = policy.to_owned();
         cron_job.spec.successful_jobs_history_limit = Some(3);
         cron_job.spec.failed_jobs_history_limit = Some(1);
-        Self { cron_job, jobs: Vec::new(), created: Vec::new(), schedule_changed_at: None }
+        Self { cron_job, jobs: Vec::new(), created: Vec::new() }
     }
 
     /// Reconciles until nothing changes. Returns a trace of what happened: `+3` means that Job `tick-3` was created,
@@ -55,8 +53,7 @@ impl Simulation {
     pub fn reconcile(&mut self, second: i64, max_writes: usize) -> Vec<String> {
         let cron_job = self.cron_job.clone();
         let jobs = self.jobs.clone();
-        let observed =
-            Observed { cron_job, jobs, taken_names: Vec::new(), schedule_changed_at: self.schedule_changed_at };
+        let observed = Observed { cron_job, jobs, taken_names: Vec::new() };
         let actions = plan::plan(&observed, &Timing::KUBERNETES, at(second)).actions;
         let mut done = Vec::new();
         let mut written = 0;

@@ -106,14 +106,13 @@ fn too_many_missed_starts_warns_and_runs_latest() {
     assert_eq!(sim.settle(900 * 60), "+900", "most missed runs are past the deadline");
 }
 
-/// Kubernetes issues 57853 and 63371: editing the schedule started a Job for a time before the edit.
+/// Kubernetes counts missed runs from the last start, even if the schedule was edited since then.
 #[test]
-fn changed_schedule_has_no_missed_starts() {
+fn changed_schedule_starts_a_job_for_a_time_before_the_change() {
     let mut sim = Simulation::new("0 1 * * *", "Allow");
     assert_eq!(sim.settle(90 * 60), "+60");
     sim.cron_job.spec.schedule = "10 * * * *".to_owned();
-    sim.schedule_changed_at = Some(at(100 * 60));
-    assert_eq!(sim.settle(101 * 60), "");
+    assert_eq!(sim.settle(101 * 60), "+70");
     assert_eq!(sim.settle(130 * 60), "+130");
 }
 
