@@ -69,7 +69,11 @@ impl Body {
                 let (json, duplicates) = json_with_duplicates(&bytes, info.kind)?;
                 decode_typed(json, &duplicates, expected, validation)
             }
-            Self::Yaml(bytes) => decode_typed(yaml(&bytes, info.kind)?, &[], expected, validation),
+            Self::Yaml(bytes) => {
+                let mut decoded = decode_typed(yaml(&bytes, info.kind)?, &[], expected, validation)?;
+                decoded.warnings.extend(check_yaml_keys(&bytes, validation)?);
+                Ok(decoded)
+            }
         }
     }
 
@@ -172,6 +176,19 @@ fn yaml(bytes: &[u8], expected: &str) -> Result<Value, Error> {
     manifest::parse(text).map_err(|error| unrecognized(expected, &error, bytes))
 }
 
+/// Returns a warning for each duplicate key of a YAML body, or fails if the validation is strict.
+pub(super) fn check_yaml_keys(bytes: &[u8], validation: FieldValidation) -> Result<Vec<String>, Error> {
+    if validation == FieldValidation::Ignore {
+        return Ok(Vec::new());
+    }
+    let duplicates = manifest::duplicate_keys(&String::from_utf8_lossy(bytes));
+    if validation == FieldValidation::Strict && !duplicates.is_empty() {
+        let list = duplicates.join("\n  ");
+        return Err(Error::bad_request(format!("error strict decoding YAML: yaml: unmarshal errors:\n  {list}")));
+    }
+    Ok(duplicates)
+}
+
 fn unwrap_envelope(bytes: &[u8], expected: &str) -> Result<Unknown, Error> {
     let inner = bytes.strip_prefix(PROTOBUF_MAGIC).ok_or_else(|| {
         unrecognized(
@@ -254,6 +271,15 @@ mod tests {
             Body::Json(Bytes::from_static(br#"{"spec":{"replicas":4}}"#)).message("autoscaling.v1.Scale").unwrap();
         assert_eq!(scale.spec.replicas, 4);
         assert_eq!(Body::Json(Bytes::new()).message::<Scale>("autoscaling.v1.Scale").unwrap(), Scale::default());
+    }
+
+    #[test]
+    fn duplicate_yaml_key_follows_field_validation() {
+        const DUPLICATE: &str = "line 3: key \"a\" already set in map";
+        let read = |validation| Body::Yaml("data:\n  a: b\n  a: c\n".into()).object(Kind::ConfigMap, validation);
+        assert!(read(FieldValidation::Strict).unwrap_err().to_string().ends_with(DUPLICATE));
+        assert_eq!(read(FieldValidation::Warn).unwrap().warnings, [DUPLICATE]);
+        assert!(read(FieldValidation::Ignore).unwrap().warnings.is_empty());
     }
 
     #[test]

@@ -16,6 +16,7 @@ use squall_api::policy::v1::Eviction;
 use squall_api::{Error, Kind, Object, metav1};
 use squall_proto::TYPE_PREFIX;
 
+use super::body::check_yaml_keys;
 use super::slow_path::ResourcePair;
 use super::tapped::{DryRun, RequestPayload};
 use super::traced::start_write_span;
@@ -314,15 +315,19 @@ impl Handlers {
                 return self.registry.apply_scale(&resource, &scale, body.on_conflict, &options).await;
             }
             let options = self.upsert_options(&resource, options);
+            let duplicates = check_yaml_keys(&body.bytes, options.validation)?;
             let config = Body::Yaml(body.bytes).document(resource.kind)?;
             if options.protocol == Protocol::Rest && !(config["apiVersion"].is_string() && config["kind"].is_string()) {
                 return Err(Error::bad_request("invalid object type: an applied object needs apiVersion and kind"));
             }
-            if let Some(stored) = &stored {
+            let mut reply = if let Some(stored) = &stored {
                 let change = Change::Apply { config: &config, on_conflict: body.on_conflict };
-                return Box::pin(self.change_slow(ResourcePair::new(&resource, stored), &change, &options)).await;
-            }
-            return self.registry.apply(&resource, &config, body.on_conflict, &options).await;
+                Box::pin(self.change_slow(ResourcePair::new(&resource, stored), &change, &options)).await?
+            } else {
+                self.registry.apply(&resource, &config, body.on_conflict, &options).await?
+            };
+            reply.warnings.extend(duplicates);
+            return Ok(reply);
         }
         check_patch_type(resource.kind, &body.content_type)?;
         let patch = admission::read_patch(&body.content_type, &body.bytes)?;

@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
 use crate::location::SourceLocation;
-use crate::yaml;
+use crate::{duplicates, yaml};
 
 #[doc(hidden)]
 pub use crate::compat::manifest::*;
@@ -83,9 +83,11 @@ impl Section<'_> {
     /// Finds the line of the error that [`Self::parse`] returned.
     fn locate(&self, message: String) -> SyntaxError {
         let Err(error) = yaml::to_json(self.text) else { return SyntaxError { line: self.first_line, message } };
-        let ParseError { position, text } = ParseError::of(&error);
-        let offset = position.map_or(0, |(line, _)| line.saturating_sub(1));
-        SyntaxError { line: self.first_line.saturating_add(offset), message: format!("invalid YAML: {text}") }
+        let offset = error.line.saturating_sub(1) as u64;
+        SyntaxError {
+            line: self.first_line.saturating_add(offset),
+            message: format!("invalid YAML: {}", error.message),
+        }
     }
 }
 
@@ -95,10 +97,19 @@ pub fn parse(text: &str) -> Result<Value, String> {
         whole_numbers(&mut value);
         return Ok(value);
     }
-    yaml::to_json(text).map_err(|error| {
-        let text = error.to_string();
-        format!("error converting YAML to JSON: yaml: {}", first_line(&text))
-    })
+    yaml::to_json(text).map_err(|error| format!("error converting YAML to JSON: yaml: {error}"))
+}
+
+/// Lists the duplicate keys of a YAML or JSON document, for example `line 9: key "foo" already set in map`. The list is
+/// empty if the document cannot be parsed.
+#[must_use]
+pub fn duplicate_keys(text: &str) -> Vec<String> {
+    // Most clients send JSON, which is much faster to check.
+    if duplicates::from_slice(text.as_bytes()).is_ok_and(|(_, found)| found.is_empty()) {
+        return Vec::new();
+    }
+    let found = yaml::to_json_with_duplicates(text).map(|(_, found)| found).unwrap_or_default();
+    found.iter().map(ToString::to_string).collect()
 }
 
 /// An error from deserializing a file, with its position.
@@ -219,18 +230,6 @@ fn whole_numbers(value: &mut Value) {
     }
 }
 
-/// Shortens a YAML error to its line number and message, for example `line 2: mapping values are not allowed in this
-/// context`.
-fn first_line(problem: &str) -> String {
-    let first = problem.lines().next().unwrap_or_default();
-    let first = first.strip_prefix("error: ").unwrap_or(first);
-    match first.split_once(" column ").map(|(line, rest)| (line, rest.trim_start_matches(|c: char| c.is_ascii_digit())))
-    {
-        Some((line, rest)) if line.starts_with("line ") => format!("{line}{rest}"),
-        _ => first.to_owned(),
-    }
-}
-
 /// Formats a document as YAML like kubectl.
 #[must_use]
 pub fn to_yaml(value: &Value) -> String {
@@ -307,6 +306,19 @@ pub fn meta<'a>(manifest: &'a Value, field: &str) -> &'a str {
 pub fn annotations_mut(manifest: &mut Value) -> Option<&mut Map<String, Value>> {
     let metadata = object_if_null(manifest.as_object_mut()?.entry("metadata").or_insert(Value::Null));
     object_if_null(metadata.as_object_mut()?.entry("annotations").or_insert(Value::Null)).as_object_mut()
+}
+
+/// Removes the null fields of all objects in a value, as `kubectl apply` does before it creates an object. A server
+/// would read `limits: {cpu: null}` as a limit of zero.
+pub fn remove_nulls(value: &mut Value) {
+    match value {
+        Value::Object(fields) => {
+            fields.retain(|_, field| !field.is_null());
+            fields.values_mut().for_each(remove_nulls);
+        }
+        Value::Array(items) => items.iter_mut().for_each(remove_nulls),
+        _ => {}
+    }
 }
 
 /// Replaces null with an empty object, because a YAML key without a value, such as `annotations:`, is null.

@@ -101,7 +101,7 @@ async fn oversized_and_malformed_bodies_are_rejected() {
         (json, nested(r#"{"a":"#, "}").into_bytes(), 400, "recursion limit"),
         (json, b"{\"kind\":\"ConfigMap\",\"apiVersion\":\"v1\",\"data\":{\"a\":\"\xff\xfe\"}}".to_vec(), 400, ""),
         (json, labelled.to_string().into_bytes(), 422, "name part must consist of"),
-        ("application/yaml", laughs.into_bytes(), 400, "budget breached"),
+        ("application/yaml", laughs.into_bytes(), 400, "aliases expand to more than"),
         ("application/yaml", "[".repeat(200_000).into_bytes(), 400, ""),
         (protobuf, vec![0xff; 100_000], 400, ""),
         (protobuf, [b"k8s\0".to_vec(), vec![0x12; 50_000]].concat(), 400, ""),

@@ -62,3 +62,15 @@ async fn apply_keeps_fields_added_by_others() {
     let managers: Vec<&str> = kubia.metadata.managed_fields.iter().map(|entry| entry.manager.as_str()).collect();
     assert!(managers.contains(&"ctl-client-side-apply"), "{managers:?}");
 }
+
+#[tokio::test]
+async fn apply_omits_null_fields_like_kubectl() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
+    let manifest =
+        "{apiVersion: v1, kind: ConfigMap, metadata: {name: a, annotations: {a: ~}}, data: {a: ~, b: c}, unknown: ~}";
+    let output = lab.ctl().unwrap().run_with_input("apply -f - -o json", manifest).await.unwrap();
+    assert_eq!(output.code, 0, "{output:?}");
+    let created: serde_json::Value = serde_json::from_str(&output.stdout).unwrap();
+    assert_eq!(created["data"], serde_json::json!({"b": "c"}));
+    assert_eq!(created["metadata"]["annotations"]["a"], "");
+}

@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 
 use serde::Deserialize;
-use serde_json::Value;
 use squall_api::Object;
 use squall_api::intstr::IntOrString;
 use squall_api::kinds::CustomObject;
 use squall_api::labels::Selector;
+use squall_api::manifest::remove_nulls;
 
 use super::observed::Observed;
 use super::spec::{Canary, HASH_LABEL, MANAGED_BY, Spec, Step};
@@ -16,6 +16,7 @@ use super::spec::{Canary, HASH_LABEL, MANAGED_BY, Spec, Step};
 /// Returns the valid spec of a Rollout, with the template and the selector of the workload that it refers to.
 pub fn read_spec(rollout: &CustomObject, observed: &Observed) -> Result<Spec, String> {
     let mut json = rollout.field("spec").cloned().unwrap_or_default();
+    // An empty `steps:` is null. The apiserver removes nulls only where the definition has a schema.
     remove_nulls(&mut json);
     let mut spec = Spec::deserialize(&json).map_err(|error| format!("spec: {error}"))?;
     resolve_workload(&mut spec, observed.workload.as_ref())?;
@@ -50,18 +51,6 @@ pub fn selector(spec: &Spec) -> Result<Selector, String> {
 
 fn has_ping_pong(spec: &Spec) -> bool {
     spec.strategy.canary.as_ref().is_some_and(|canary| canary.ping_pong.is_some())
-}
-
-/// Removes fields such as an empty `steps:`. The apiserver does so only where the definition has a schema.
-fn remove_nulls(value: &mut Value) {
-    match value {
-        Value::Object(fields) => {
-            fields.retain(|_, field| !field.is_null());
-            fields.values_mut().for_each(remove_nulls);
-        }
-        Value::Array(items) => items.iter_mut().for_each(remove_nulls),
-        _ => {}
-    }
 }
 
 fn resolve_workload(spec: &mut Spec, workload: Option<&Object>) -> Result<(), String> {

@@ -16,8 +16,9 @@ use super::strategic::{
 /// Returns the patch to apply to `current`, the live object. `original` is the last applied configuration, and
 /// `modified` is the new configuration.
 ///
-/// The patch deletes the fields that are in `original` but not in `modified`. It sets the fields of `modified` that are
-/// missing or different in `current`. It is an empty object if there is nothing to do.
+/// The patch deletes the fields that are in `original` but not in `modified`, and those that are null in `modified`. It
+/// sets the fields of `modified` that are missing or different in `current`. It is an empty object if there is nothing to
+/// do.
 #[must_use]
 pub fn three_way(kind: Kind, original: &Value, modified: &Value, current: &Value) -> Value {
     let schema = Message::find(kind.info().message);
@@ -28,7 +29,8 @@ pub fn three_way(kind: Kind, original: &Value, modified: &Value, current: &Value
 
 fn objects(original: &Object, modified: &Object, current: &Object, schema: Schema) -> Object {
     let mut patch = Map::new();
-    for key in original.keys().filter(|key| !is_set(modified, key) && current.contains_key(*key)) {
+    for key in original.keys().chain(modified.keys()).filter(|key| !is_set(modified, key) && current.contains_key(*key))
+    {
         patch.insert(key.clone(), Value::Null);
     }
     for (key, value) in modified.iter().filter(|(_, value)| !value.is_null()) {
@@ -257,6 +259,13 @@ mod tests {
         let (patch, result) = applied(&original, &modified, &current);
         assert_eq!(patch, json!({"metadata": {"labels": {"b": null}}}));
         assert_eq!(result, json!({"metadata": {"labels": {"a": "1"}}}));
+    }
+
+    #[test]
+    fn null_deletes_a_field_that_another_client_set() {
+        let modified = json!({"metadata": {"labels": {"a": null, "absent": null}}});
+        let (patch, _) = applied(&json!({}), &modified, &json!({"metadata": {"labels": {"a": "1", "b": "1"}}}));
+        assert_eq!(patch, json!({"metadata": {"labels": {"a": null}}}));
     }
 
     fn containers() -> impl Strategy<Value = Value> {

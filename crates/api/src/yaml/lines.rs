@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
+use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
+use serde_json::Value;
 use serde_saphyr::{DuplicateKeyPolicy, Spanned};
 
-use super::{Key, options};
+use super::{options, scalars};
 
 /// Returns the 1-based line of each field and item by its JSON pointer, such as `/spec/containers/0`. Returns an empty
 /// map if the text cannot be parsed.
@@ -77,8 +78,9 @@ impl<'de> Visitor<'de> for TreeVisitor {
 
     fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Tree, A::Error> {
         let mut parts = Vec::new();
-        while let Some(key) = entries.next_key::<Spanned<Key>>()? {
-            parts.push((key.value.0, key.referenced.line(), entries.next_value()?));
+        while let Some(key) = entries.next_key::<Spanned<Value>>()? {
+            let name = scalars::key(key.value).map_err(A::Error::custom)?;
+            parts.push((name, key.referenced.line(), entries.next_value()?));
         }
         Ok(Tree(parts))
     }

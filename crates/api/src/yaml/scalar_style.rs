@@ -4,7 +4,7 @@
 
 use jiff::civil::Date;
 
-/// The YAML 1.1 keywords for null, booleans, NaN and infinity. Squall parses them case-insensitively.
+/// The YAML 1.1 keywords for null, booleans, NaN and infinity. Some parsers ignore their case.
 const KEYWORDS: &[&str] = &[
     "", "~", "null", "y", "yes", "true", "on", "n", "no", "false", "off", ".nan", "+.nan", "-.nan", ".inf", "+.inf",
     "-.inf",

@@ -1,6 +1,7 @@
 //! Writes a scenario in the YAML format that [`Scenario::read`] accepts.
 
 use serde_json::{Value, json};
+use squall_api::manifest::remove_nulls;
 use squall_api::{duration, manifest};
 
 use super::{Arm, Scenario};
@@ -35,15 +36,4 @@ fn arm(arm: &Arm) -> Value {
         "clientsMayFail": arm.clients_may_fail.then_some(true),
         "neverFewer": (!arm.never_fewer.is_empty()).then_some(&arm.never_fewer),
     })
-}
-
-fn remove_nulls(value: &mut Value) {
-    match value {
-        Value::Object(fields) => {
-            fields.retain(|_, field| !field.is_null());
-            fields.values_mut().for_each(remove_nulls);
-        }
-        Value::Array(items) => items.iter_mut().for_each(remove_nulls),
-        _ => {}
-    }
 }

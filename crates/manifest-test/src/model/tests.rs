@@ -160,3 +160,14 @@ fn every_workload_that_is_not_tested_is_listed() {
     let model = model(&many.join("---\n"));
     assert_eq!((model.workloads.len(), model.skipped.len()), (0, MAX_WORKLOADS + 1));
 }
+
+#[test]
+fn null_limit_is_no_limit() {
+    let pod = |limit| {
+        format!(
+            "{{apiVersion: v1, kind: Pod, metadata: {{name: a}}, spec: {{containers: \
+              [{{name: a, image: b, resources: {{requests: {{cpu: 1}}, limits: {{cpu: {limit}}}}}}}]}}}}"
+        )
+    };
+    assert_eq!([problems(&pod("null")).len(), problems(&pod("0")).len()], [0, 1]);
+}

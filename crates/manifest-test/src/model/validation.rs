@@ -177,14 +177,19 @@ fn accept(model: &mut Model, index: usize, kind: Kind) -> Result<(), Rejection> 
     let document = model.document(index);
     // The output of `kubectl get` may have fields that are newer than Squall.
     let is_from_cluster = !manifest::meta(&document.json, "uid").is_empty();
-    let json = without_server_fields(&document.json);
+    let is_chart = matches!(model.target.kind, TargetKind::Chart { .. });
+    let mut json = without_server_fields(&document.json);
+    // Helm sends null fields to the server, but `kubectl apply` does not.
+    if !is_chart {
+        manifest::remove_nulls(&mut json);
+    }
     let namespace = if kind.info().is_namespaced() { document.namespace_or(&model.target.namespace) } else { "" };
     let namespace = namespace.to_owned();
     if let Some(field) = decode::unknown_fields(kind, &json).into_iter().next() {
         let message =
             decode::from_json(kind, json.clone(), FieldValidation::Strict).err().map(|error| error.to_string());
         let rejection = Rejection { field, message: message.unwrap_or_default() };
-        if !is_from_cluster && !matches!(model.target.kind, TargetKind::Chart { .. }) {
+        if !is_from_cluster && !is_chart {
             return Err(rejection);
         }
         let message = format!("unknown field {:?} has no effect, and strict validation rejects it", rejection.field);

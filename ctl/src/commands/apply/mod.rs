@@ -96,6 +96,7 @@ impl Applier<'_> {
         let live = match selection::get(&context.client, document.kind, &document.namespace, document.name()).await {
             Ok(live) => live,
             Err(error) if error.is_not_found() => {
+                manifest::remove_nulls(&mut document.json);
                 record_change_in_manifest(document.kind, &mut document.json, self.cause);
                 if self.changes.dry_run == DryRun::Client {
                     return Ok((manifests::decode_locally(document.kind, document.json.clone())?, "created"));
@@ -226,7 +227,10 @@ pub fn normalize(document: &mut Document) {
     {
         metadata.insert("namespace".to_owned(), Value::String(namespace));
     }
-    manifest::annotations_mut(&mut document.json);
+    if let Some(annotations) = manifest::annotations_mut(&mut document.json) {
+        // kubectl reads a null annotation as an empty one.
+        annotations.values_mut().filter(|value| value.is_null()).for_each(|value| *value = "".into());
+    }
 }
 
 /// Stores the manifest in its own last-applied annotation. The next apply compares its manifest with the stored one.
