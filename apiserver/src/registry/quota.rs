@@ -3,6 +3,8 @@
 //! The transaction only succeeds if the quotas are unchanged, so two writes cannot consume the same remaining quota.
 //! This does not cover an object that is written while the first quota of its namespace is being created. The leader
 //! therefore recounts periodically.
+//!
+//! In Kubernetes, a controller does the counting. A bare registry therefore leaves a quota's status to its clients.
 
 use std::sync::Arc;
 
@@ -76,6 +78,9 @@ impl Registry {
     /// Computes a ResourceQuota's status immediately if its spec is new or changed.
     pub(super) fn count_quota(&self, new: &mut Object, old: Option<&Object>) -> Result<(), Error> {
         let Object::ResourceQuota(quota) = new else { return Ok(()) };
+        if self.is_bare {
+            return Ok(());
+        }
         let itself = match old {
             Some(Object::ResourceQuota(old)) if old.spec == quota.spec => return Ok(()),
             Some(_) => None,
@@ -88,7 +93,7 @@ impl Registry {
     /// Recounts every quota if this member is the leader.
     pub async fn recount_quotas(&self) -> Result<(), Error> {
         let status = self.member().status();
-        if status.leader != Some(status.id) {
+        if self.is_bare || status.leader != Some(status.id) {
             return Ok(());
         }
         let state = self.member().view().state();

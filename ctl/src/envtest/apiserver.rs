@@ -11,6 +11,7 @@ use squall_server::flags::Cidr;
 use super::Shutdown;
 use super::flags::Flags;
 use crate::failure::Failure;
+use crate::output::line_error;
 
 /// The environment variable that selects the [`Mode`].
 const MODE_ENV: &str = "SQUALL_ENVTEST";
@@ -70,6 +71,9 @@ impl Mode {
 /// Runs a new cluster until shutdown, and then deletes it.
 pub async fn serve(flags: &Flags, mut shutdown: Shutdown) -> Result<(), Failure> {
     let mode = Mode::of(&std::env::var(MODE_ENV).unwrap_or_default())?;
+    for (name, value) in flags.iter().filter(|(name, value)| !is_supported(name, value)) {
+        line_error(&format!("Warning: Squall's kube-apiserver ignores --{name}={value}"));
+    }
     let cert_dir = Path::new(required(flags, "cert-dir")?);
     let suite = Suite {
         listen: address(flags)?,
@@ -107,6 +111,29 @@ async fn supervise(cluster: &mut Cluster, shutdown: &mut Shutdown) -> Result<(),
                 }
             }
         }
+    }
+}
+
+/// Returns whether a flag takes effect, asks for what Squall does anyway, or is one that envtest always sets.
+fn is_supported(name: &str, value: &str) -> bool {
+    match name {
+        "advertise-address"
+        | "bind-address"
+        | "cert-dir"
+        | "client-ca-file"
+        | "etcd-servers"
+        | "secure-port"
+        | "service-account-issuer"
+        | "service-account-key-file"
+        | "service-account-signing-key-file"
+        | "tls-cert-file"
+        | "tls-private-key-file"
+        | "v" => true,
+        "allow-privileged" => value != "false",
+        "authorization-mode" => value.split(',').all(|mode| matches!(mode, "Node" | "RBAC")),
+        "disable-admission-plugins" => value == "ServiceAccount",
+        "service-cluster-ip-range" => is_usable_range(value),
+        _ => false,
     }
 }
 
@@ -155,6 +182,18 @@ mod tests {
         assert_eq!(address(&["--secure-port=40001"]).unwrap(), "127.0.0.1:40001".parse().unwrap());
         assert_eq!(address(&["--bind-address=0.0.0.0", "--secure-port=1"]).unwrap(), "0.0.0.0:1".parse().unwrap());
         assert!(address(&[]).is_err() && address(&["--secure-port=many"]).is_err());
+    }
+
+    #[test]
+    fn flags_that_would_change_behavior_are_unsupported() {
+        for (name, supported, unsupported) in [
+            ("authorization-mode", "Node,RBAC", "AlwaysAllow"),
+            ("disable-admission-plugins", "ServiceAccount", "NamespaceLifecycle"),
+            ("service-cluster-ip-range", "10.0.0.0/24", "fd00::/108"),
+        ] {
+            assert!(is_supported(name, supported) && !is_supported(name, unsupported), "{name}");
+        }
+        assert!(!is_supported("feature-gates", "A=true"));
     }
 
     #[test]

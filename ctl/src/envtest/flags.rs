@@ -1,30 +1,38 @@
-//! Parses the flags of Kubernetes binaries: `--name=value`, or `--name` alone. Unknown flags are accepted, because
-//! suites add their own.
+//! Parses the flags of Kubernetes binaries: `--name=value`, `--name value`, or `--name` alone. Unknown flags are
+//! accepted, because suites add their own.
 
-use std::collections::BTreeMap;
-
-/// The flags of a command line.
+/// The names and values of the flags of a command line.
 #[derive(Debug, Default)]
-pub struct Flags(BTreeMap<String, String>);
+pub struct Flags(Vec<(String, String)>);
 
 impl Flags {
-    /// Parses a command line. If a flag is repeated, the last value wins.
+    /// Parses a command line.
     pub fn parse(args: impl Iterator<Item = String>) -> Self {
-        let flag = |arg: String| {
-            let (name, value) = arg.split_once('=').unwrap_or((&arg, ""));
-            (name.trim_start_matches('-').to_owned(), value.to_owned())
-        };
-        Self(args.map(flag).collect())
+        let mut args = args.peekable();
+        let mut flags = Vec::new();
+        while let Some(arg) = args.next() {
+            let arg = arg.trim_start_matches('-');
+            flags.push(match arg.split_once('=') {
+                Some((name, value)) => (name.to_owned(), value.to_owned()),
+                None => (arg.to_owned(), args.next_if(|next| !next.starts_with('-')).unwrap_or_default()),
+            });
+        }
+        Self(flags)
     }
 
-    /// Returns the value of a flag, unless it is empty.
+    /// Returns the name and value of each flag, including repeated ones.
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&str, &str)> {
+        self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
+    }
+
+    /// Returns the last value of a flag, unless it is empty.
     pub fn get(&self, name: &str) -> Option<&str> {
-        self.0.get(name).map(String::as_str).filter(|value| !value.is_empty())
+        self.iter().rfind(|(flag, _)| *flag == name).map(|(_, value)| value).filter(|value| !value.is_empty())
     }
 
     /// Returns whether a flag is present.
     pub fn has(&self, name: &str) -> bool {
-        self.0.contains_key(name)
+        self.iter().any(|(flag, _)| flag == name)
     }
 }
 
@@ -34,7 +42,7 @@ mod tests {
 
     #[test]
     fn parses_flags_with_and_without_values() {
-        let flags = Flags::parse(["--a=b=c", "-d", "--a=e"].map(str::to_owned).into_iter());
+        let flags = Flags::parse(["--a=b=c", "-d", "--a", "e"].map(str::to_owned).into_iter());
         assert_eq!((flags.get("a"), flags.get("d"), flags.has("d"), flags.has("x")), (Some("e"), None, true, false));
     }
 }

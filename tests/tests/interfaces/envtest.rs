@@ -116,6 +116,9 @@ async fn envtest_serves_the_api_without_controllers() {
     assert!(suite.succeed("get service kubernetes -o jsonpath={.spec.clusterIP}").await.starts_with("10.0.0."));
     suite.succeed("create namespace mine").await;
     suite.succeed("create deployment web --image=web -n mine").await;
+    // A quota has no effect until its status is written.
+    let quota = "{apiVersion: v1, kind: ResourceQuota, metadata: {name: none}, spec: {hard: {pods: 0}}}";
+    assert_eq!(suite.kubectl.run_with_input("create -n mine -f -", quota).await.unwrap().code, 0);
     suite.succeed("run alone --image=web -n mine").await;
     let all: Value =
         serde_json::from_str(&suite.succeed("get pods,configmaps,serviceaccounts -n mine -o json").await).unwrap();
