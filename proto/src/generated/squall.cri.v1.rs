@@ -899,7 +899,10 @@ pub mod runtime_server {
         ) -> std::result::Result<
             tonic::Response<super::ResizeContainerReply>,
             tonic::Status,
-        >;
+        > {
+            drop(request);
+            Err(tonic::Status::unimplemented("the server does not implement this method"))
+        }
         /// Server streaming response type for the Exec method.
         type ExecStream: tonic::codegen::tokio_stream::Stream<
                 Item = std::result::Result<super::ExecOutput, tonic::Status>,

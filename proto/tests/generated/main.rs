@@ -96,7 +96,26 @@ fn generate(out: &Path) -> Result<(), Error> {
         .compile_well_known_types(false)
         .out_dir(out)
         .compile_fds_with_config(files, config)?;
+    for (file, method) in OPTIONAL_METHODS {
+        let code = std::fs::read_to_string(out.join(file))?;
+        let code = with_default_body(&code, method).ok_or_else(|| format!("{file} has no method {method}"))?;
+        std::fs::write(out.join(file), code)?;
+    }
     Ok(())
+}
+
+/// The RPCs that are newer than their service. Their methods have a default body, so that existing implementations of
+/// the service still compile. tonic's option for default bodies would also change the types of the streaming methods.
+const OPTIONAL_METHODS: [(&str, &str); 1] = [("squall.cri.v1.rs", "resize_container")];
+
+/// Gives a method of a generated server trait a body that responds with `UNIMPLEMENTED`.
+fn with_default_body(code: &str, method: &str) -> Option<String> {
+    const BODY: &str = r#" {
+            drop(request);
+            Err(tonic::Status::unimplemented("the server does not implement this method"))
+        }"#;
+    let (before, rest) = code.split_at(code.find(&format!("  async fn {method}("))?);
+    Some(before.to_owned() + &rest.replacen(';', BODY, 1))
 }
 
 /// Returns the files of a directory with their contents.

@@ -94,22 +94,20 @@ impl Kind {
 
     /// Returns whether a delete responds with the object instead of a `Status` (Kubernetes: `ReturnDeletedObject`).
     #[must_use]
-    pub fn is_returned_when_deleted(self) -> bool {
-        let KindInfo { group, kind, .. } = *self.info();
-        match group {
-            "" => matches!(
-                kind,
-                "Namespace"
-                    | "PersistentVolume"
-                    | "PersistentVolumeClaim"
-                    | "Pod"
-                    | "PodTemplate"
-                    | "ResourceQuota"
-                    | "Service"
-                    | "ServiceAccount"
-            ),
-            "storage.k8s.io" => kind != "CSIStorageCapacity",
-            group => group == "resource.k8s.io",
+    pub const fn is_returned_when_deleted(self) -> bool {
+        let Self::Kept(kind) = self else {
+            return matches!(
+                self,
+                Self::Pod | Self::Service | Self::ServiceAccount | Self::ResourceQuota | Self::Namespace
+            );
+        };
+        // A `const fn` can match bytes, but not strings.
+        let name = kind.description().kind.as_bytes();
+        match kind.description().group.as_bytes() {
+            b"" => matches!(name, b"PersistentVolume" | b"PersistentVolumeClaim" | b"PodTemplate"),
+            b"storage.k8s.io" => !matches!(name, b"CSIStorageCapacity"),
+            b"resource.k8s.io" => true,
+            _ => false,
         }
     }
 }

@@ -31,7 +31,7 @@ impl SchemaDefinedKind {
 
     /// Returns the description of the kind.
     #[must_use]
-    pub fn description(self) -> &'static Kept {
+    pub const fn description(self) -> &'static Kept {
         &KEPT[self.0]
     }
 
