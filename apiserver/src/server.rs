@@ -81,7 +81,9 @@ async fn serve_locally(flags: ApiserverFlags, stopping: CancellationToken) -> an
     let listener = listen(flags.listen)?;
     squall_server::faults::init(&flags.faults)?;
     let origin = if flags.join || !flags.founder.is_empty() { Origin::New } else { Origin::Existing };
-    let dir = DataDirectory::open(Arc::new(FaultyDisk::default()), &flags.data_dir, flags.id, origin)?;
+    // envtest runs etcd with `--unsafe-no-fsync`, and some suites depend on writes being that fast.
+    let disk = FaultyDisk { is_temporary: flags.suite_listen.is_some() };
+    let dir = DataDirectory::open(Arc::new(disk), &flags.data_dir, flags.id, origin)?;
     let heartbeat = flags.heartbeat_ms.map_or(DEFAULT_HEARTBEAT, Duration::from_millis);
     let election = flags.election_ms.map_or(DEFAULT_ELECTION_TIMEOUT, Duration::from_millis);
     let member = raft::Config {

@@ -20,14 +20,18 @@ use super::local_disk::LocalDisk;
 const NO_SYNC_DELAY: Duration = Duration::from_secs(1);
 
 /// A [`LocalDisk`] that injects faults.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct FaultyDisk(LocalDisk);
+#[derive(Debug, Clone, Copy)]
+pub struct FaultyDisk {
+    /// Whether the data need not survive a power loss, so that files are not synced.
+    pub is_temporary: bool,
+}
 
 struct FaultyFile {
     file: Box<dyn WritableFile>,
     /// Bytes that the mutant `no-sync` has not written yet.
     unwritten: Vec<u8>,
     last_sync: Instant,
+    is_temporary: bool,
 }
 
 /// Returns the active disk-full fault, if any.
@@ -43,9 +47,9 @@ fn sync_delay() -> Option<FaultMatch<Duration>> {
     })
 }
 
-impl FaultyFile {
-    fn wrap(file: Box<dyn WritableFile>) -> Box<dyn WritableFile> {
-        Box::new(Self { file, unwritten: Vec::new(), last_sync: Instant::now() })
+impl FaultyDisk {
+    fn wrap(self, file: Box<dyn WritableFile>) -> Box<dyn WritableFile> {
+        Box::new(FaultyFile { file, unwritten: Vec::new(), last_sync: Instant::now(), is_temporary: self.is_temporary })
     }
 }
 
@@ -81,7 +85,7 @@ impl WritableFile for FaultyFile {
             let delayed = std::mem::take(&mut self.unwritten);
             self.file.write_all(&delayed)?;
         }
-        self.file.sync()
+        if self.is_temporary { Ok(()) } else { self.file.sync() }
     }
 
     fn reserve(&mut self, len: usize) -> io::Result<()> {
@@ -112,58 +116,58 @@ impl InPlaceFile for FaultyInPlaceFile {
 
 impl Disk for FaultyDisk {
     fn create_dir(&self, path: &Path) -> io::Result<()> {
-        self.0.create_dir(path)
+        LocalDisk.create_dir(path)
     }
 
     fn files(&self, dir: &Path) -> io::Result<Vec<PathBuf>> {
-        self.0.files(dir)
+        LocalDisk.files(dir)
     }
 
     fn size(&self, path: &Path) -> io::Result<u64> {
-        self.0.size(path)
+        LocalDisk.size(path)
     }
 
     fn read(&self, path: &Path) -> io::Result<Box<dyn Read + Send>> {
-        self.0.read(path)
+        LocalDisk.read(path)
     }
 
     fn read_at(&self, path: &Path, offset: u64, len: usize) -> io::Result<Vec<u8>> {
-        self.0.read_at(path, offset, len)
+        LocalDisk.read_at(path, offset, len)
     }
 
     fn create(&self, path: &Path) -> io::Result<Box<dyn WritableFile>> {
-        self.0.create(path).map(FaultyFile::wrap)
+        LocalDisk.create(path).map(|file| self.wrap(file))
     }
 
     fn append(&self, path: &Path) -> io::Result<Box<dyn WritableFile>> {
-        self.0.append(path).map(FaultyFile::wrap)
+        LocalDisk.append(path).map(|file| self.wrap(file))
     }
 
     fn open_in_place(&self, path: &Path) -> io::Result<Box<dyn InPlaceFile>> {
-        Ok(Box::new(FaultyInPlaceFile(self.0.open_in_place(path)?)))
+        Ok(Box::new(FaultyInPlaceFile(LocalDisk.open_in_place(path)?)))
     }
 
     fn truncate(&self, path: &Path, len: u64) -> io::Result<()> {
-        self.0.truncate(path, len)
+        LocalDisk.truncate(path, len)
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        self.0.rename(from, to)
+        LocalDisk.rename(from, to)
     }
 
     fn remove(&self, path: &Path) -> io::Result<()> {
-        self.0.remove(path)
+        LocalDisk.remove(path)
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        self.0.sync_dir(path)
+        LocalDisk.sync_dir(path)
     }
 
     fn lock(&self, dir: &Path) -> io::Result<Option<Box<dyn Send + Sync>>> {
-        self.0.lock(dir)
+        LocalDisk.lock(dir)
     }
 
     fn run(&self, work: Work) -> io::Result<()> {
-        self.0.run(work)
+        LocalDisk.run(work)
     }
 }
