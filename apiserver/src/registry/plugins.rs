@@ -27,7 +27,7 @@ impl Registry {
     ) -> Result<Vec<String>, Error> {
         match (old, new) {
             (Some(Object::Kept(old)), Object::Kept(new)) => {
-                self.check_schema_defined(subresource, caller, Some(old), new)?
+                self.check_schema_defined(subresource, caller, Some(old), new)?;
             }
             (None, Object::Kept(new)) => self.check_schema_defined(subresource, caller, None, new)?,
             _ => {}

@@ -66,7 +66,7 @@ impl Planner<'_> {
         let resources = container_resources(self.pod, container);
         match &view.resize_failure {
             Some(failure) if failure.resources == resources && self.now < failure.retry_at => {
-                self.wake(failure.retry_at)
+                self.wake(failure.retry_at);
             }
             Some(_) | None => self.actions.push(Action::Resize(index, resources)),
         }

@@ -49,6 +49,7 @@ impl Planner<'_> {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use squall_api::core::v1::{Pod, PodSpec};
 
     use super::*;
     use crate::lifecycle::tests::{
@@ -89,10 +90,8 @@ mod tests {
             ("Always", Some("Never"), &["In 1: Wait", "In 1: Restart"], [false, false, false]),
             ("Always", Some("Never"), &["Near 1: Restart"], [false, false, false]),
         ] {
-            let pod = Pod {
-                spec: squall_api::core::v1::PodSpec { restart_policy: pod_policy.to_owned(), ..Default::default() },
-                ..Pod::default()
-            };
+            let pod =
+                Pod { spec: PodSpec { restart_policy: pod_policy.to_owned(), ..Default::default() }, ..Pod::default() };
             let found = [0, 1, 42].map(|code| should_restart(&pod, &container(own, rules), code));
             assert_eq!(found, restarting, "{pod_policy} {own:?} {rules:?}");
         }

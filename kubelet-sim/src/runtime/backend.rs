@@ -46,7 +46,7 @@ impl Backend {
         match self {
             Self::Simulated(simulated) => simulated.resize(resources),
             Self::Real(process) => {
-                task::spawn_blocking(move || process.resize(&name, resources)).await.map_err(io::Error::other)??
+                task::spawn_blocking(move || process.resize(&name, resources)).await.map_err(io::Error::other)??;
             }
             Self::Gone(_) => {}
         }

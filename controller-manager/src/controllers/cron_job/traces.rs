@@ -1,6 +1,6 @@
 //! Golden traces of the Jobs that a CronJob creates and deletes, and regression tests for Kubernetes bugs.
 
-use super::simulation::{Simulation, at};
+use super::simulation::Simulation;
 
 /// Runs a CronJob for `minutes`, reconciling every 30 seconds. Each Job runs for `job_seconds`. Each trace entry is a
 /// minute and the Jobs created or deleted at that time.

@@ -208,7 +208,9 @@ fn normalize_data_source(claim: &mut SchemaDefinedObject, old: Option<&SchemaDef
 
 /// Drops the statuses of the devices that an update removes from the allocation of a ResourceClaim.
 fn drop_deallocated_devices(claim: &mut SchemaDefinedObject, old: &SchemaDefinedObject) {
-    let deallocated = &device_id::allocated(old) - &device_id::allocated(claim);
+    let allocated = device_id::allocated(claim);
+    let mut deallocated = device_id::allocated(old);
+    deallocated.retain(|device| !allocated.contains(device));
     let Some(status) = map_at(&mut claim.fields, &[STATUS]) else { return };
     let Some(devices) = status.get_mut("devices").and_then(Value::as_array_mut) else { return };
     devices.retain(|device| !deallocated.contains(&device_id::of(device)));
