@@ -40,5 +40,5 @@ pub use quota::{charge, may_count, recount};
 pub use resize::{check_resize_fits, resize};
 pub use review::check_access_review;
 pub use scale::{check_scale, missing_replicas, scale_of, set_scale};
-pub use services::{Claim, Range, allocate_addresses, claims};
+pub use services::{Claim, Range, allocate_addresses, check_health_port, claims};
 pub use update::{add_ephemeral, approve, finalize, update, update_status};

@@ -114,6 +114,22 @@ impl Claim {
     }
 }
 
+/// Rejects a new health check port that is outside the range, or is also a node port of the service. The port of `old`
+/// stays valid, because earlier releases accepted any port and an update cannot change it.
+pub fn check_health_port(service: &Service, old: Option<&Service>) -> Result<(), Error> {
+    let port = service.spec.health_check_node_port;
+    let is_shared = |service: &Service| service.spec.ports.iter().any(|other| other.node_port == port);
+    let old = old.filter(|old| old.spec.health_check_node_port == port);
+    if port != 0 && old.is_none() && !NODE_PORTS.contains(&port) {
+        let cause = "provided port is not in the valid range. The range of valid ports is 30000-32767";
+        return Err(health_port_error(port, cause));
+    }
+    if port != 0 && is_shared(service) && !old.is_some_and(is_shared) {
+        return Err(health_port_error(port, "provided port is already allocated"));
+    }
+    Ok(())
+}
+
 /// Kubernetes reports an unavailable health check port as an internal error.
 fn health_port_error(port: i32, cause: &str) -> Error {
     Error::internal(format!("failed to allocate requested HealthCheck NodePort {port}: {cause}"))
@@ -134,7 +150,8 @@ pub fn claims(service: &Service) -> Vec<Claim> {
         key: keys::node_port(port.node_port),
         value: ClaimedValue::NodePort(index, port.node_port),
     });
-    let health = Some(spec.health_check_node_port).filter(|port| *port != 0);
+    let health = Some(spec.health_check_node_port)
+        .filter(|port| *port != 0 && spec.ports.iter().all(|other| other.node_port != *port));
     let health = health.map(|port| Claim { key: keys::node_port(port), value: ClaimedValue::HealthCheckPort(port) });
     address.into_iter().chain(ports).chain(health).collect()
 }
@@ -197,13 +214,7 @@ fn allocate_node_ports(
     };
     let mut chosen: HashSet<i32> = spec.ports.iter().map(|port| port.node_port).collect();
     let health_port = spec.health_check_node_port;
-    if health_port != 0 && !NODE_PORTS.contains(&health_port) {
-        let cause = "provided port is not in the valid range. The range of valid ports is 30000-32767";
-        return Err(health_port_error(health_port, cause));
-    }
-    if health_port != 0 && !chosen.insert(health_port) {
-        return Err(health_port_error(health_port, "provided port is already allocated"));
-    }
+    chosen.insert(health_port);
     let mut allocate = || {
         let free = |number: &i32| !chosen.contains(number) && !taken(&keys::node_port(*number));
         let found = (0..RANDOM_ATTEMPTS)
@@ -287,6 +298,18 @@ mod tests {
         assert!(NODE_PORTS.contains(&spec.health_check_node_port));
         assert_ne!(spec.health_check_node_port, spec.ports[0].node_port);
         assert_eq!(claims(&service).len(), 3);
+    }
+
+    #[test]
+    fn stored_health_check_port_stays_valid() {
+        for port in [8_099, 30_001] {
+            let mut stored = service("LoadBalancer");
+            stored.spec.ports[0].node_port = 30_001;
+            stored.spec.health_check_node_port = port;
+            assert!(check_health_port(&stored, None).is_err(), "{port}");
+            check_health_port(&stored, Some(&stored)).unwrap();
+            allocate_addresses(&mut stored, Range::parse("127.64.0.0/20").unwrap(), 0, |_| false).unwrap();
+        }
     }
 
     #[test]

@@ -6,7 +6,7 @@ use squall_api::{Error, Object};
 
 use super::Registry;
 use super::transaction::TransactionDraft;
-use crate::admission::{Claim, allocate_addresses, claims};
+use crate::admission::{Claim, allocate_addresses, check_health_port, claims};
 use crate::store::{Compare, Target, Write};
 
 /// The claims that a change of a service acquires and releases.
@@ -45,10 +45,12 @@ impl Registry {
     /// Allocates the addresses that a service lacks, and returns the claims to acquire and release.
     pub(super) fn claim_addresses(&self, new: &mut Object, old: Option<&Object>) -> Result<Claims, Error> {
         let Object::Service(service) = new else { return Ok(Claims::default()) };
-        let before = match old {
-            Some(Object::Service(old)) => claims(old),
-            _ => Vec::new(),
+        let old = match old {
+            Some(Object::Service(old)) => Some(&**old),
+            _ => None,
         };
+        check_health_port(service, old)?;
+        let before = old.map(claims).unwrap_or_default();
         let state = self.member().view().state();
         let explicit = claims(service);
         // Compare claims by key only, because a claim also holds the index of its port, which changes when ports are
