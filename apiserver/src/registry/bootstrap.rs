@@ -76,12 +76,11 @@ impl Registry {
             }
         }
         defaults.extend(storage);
-        let authentication = authentication_map(self.inner.ca.as_deref(), self.front_proxy());
         tokio::try_join!(
             self.populate_namespaces(),
             self.ensure_kubernetes_service(),
             self.ensure_service_cidr(),
-            self.ensure(authentication.into()),
+            self.ensure_authentication_map(),
             self.create_absent(defaults)
         )?;
         self.inner.has_storage.store(true, Ordering::Relaxed);
@@ -105,6 +104,17 @@ impl Registry {
     /// Concurrently creates the objects that do not exist yet.
     pub(super) async fn create_absent(&self, objects: impl IntoIterator<Item = Object>) -> Result<(), Error> {
         try_join_all(objects.into_iter().map(|object| self.create_if_absent(object))).await.map(drop)
+    }
+
+    /// Creates the ConfigMap for extension apiservers. A full quota in `kube-system` must not block the other objects.
+    async fn ensure_authentication_map(&self) -> Result<(), Error> {
+        match self.ensure(authentication_map(self.inner.ca.as_deref(), self.front_proxy()).into()).await {
+            Err(error) if error.is(Reason::Forbidden) => {
+                tracing::warn!(%error, "could not create the ConfigMap for extension apiservers");
+                Ok(())
+            }
+            other => other,
+        }
     }
 
     /// Creates the `kubernetes` service, whose endpoints are the apiservers.

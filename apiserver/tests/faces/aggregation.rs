@@ -134,3 +134,13 @@ async fn reader_role_allows_a_list_only_of_its_config_map() {
         assert_eq!(server.get(&path, &[("impersonate-user", "eve")]).await.status(), code, "{selector}");
     }
 }
+
+#[tokio::test]
+async fn quota_on_config_maps_does_not_fail_the_bootstrap() {
+    let server = Server::start().await;
+    let quota = json!({"metadata": {"name": "a"}, "spec": {"hard": {"configmaps": "0"}}});
+    server.create("/api/v1/namespaces/kube-system/resourcequotas", quota).await;
+    let map = "/api/v1/namespaces/kube-system/configmaps/extension-apiserver-authentication";
+    assert_eq!(server.send("DELETE", map, "application/json", "").await.status(), 200);
+    server.registry.bootstrap().await.unwrap();
+}
