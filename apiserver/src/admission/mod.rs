@@ -32,8 +32,8 @@ pub use delete::{
 pub use limits::{Limits, claim_violations, pod_violations, set_default_resources};
 pub use metadata::{clean_metadata, is_unconditional, require_version};
 pub use node::{
-    claim_of, is_volume, no_relationship, pod_references, requires_pod_reference, restrict_node, restrict_node_change,
-    restrict_node_get, restrict_node_list,
+    MIRROR_ANNOTATION, claim_of, is_volume, no_relationship, pod_references, requires_pod_reference, restrict_node,
+    restrict_node_change, restrict_node_get, restrict_node_list,
 };
 pub use patch::{patch, patch_scale, read_patch};
 pub use quota::{charge, may_count, recount};

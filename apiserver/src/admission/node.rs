@@ -85,7 +85,7 @@ pub fn restrict_node_change(
 }
 
 /// The annotation of a mirror pod. Squall has no static pods, and therefore no mirror pods.
-const MIRROR_ANNOTATION: &str = "kubernetes.io/config.mirror";
+pub const MIRROR_ANNOTATION: &str = "kubernetes.io/config.mirror";
 
 /// Returns whether two versions of a pod are equal, ignoring the fields that a delete request changes.
 fn equal_except_deletion(new: &Pod, old: &Pod) -> bool {

@@ -7,6 +7,7 @@ use squall_api::{Error, Kind, Object, token_volume};
 use squall_server::identity::Caller;
 
 use super::{Freshness, Registry, decode_stored};
+use crate::admission::MIRROR_ANNOTATION;
 use crate::keys;
 use crate::store::Entry;
 
@@ -14,8 +15,6 @@ use crate::store::Entry;
 const LOOKUP_ATTEMPTS: usize = 10;
 const LOOKUP_DELAY: Duration = Duration::from_millis(100);
 const DEFAULT_ACCOUNT: &str = "default";
-/// The annotation of a mirror pod, which must stay as its kubelet has defined it.
-const MIRROR_ANNOTATION: &str = "kubernetes.io/config.mirror";
 
 impl Registry {
     /// Applies the cluster's classes and LimitRanges to a new object, and rejects the object if they forbid it. Also
@@ -29,8 +28,16 @@ impl Registry {
     /// the volume in containers that a webhook has added since the first.
     pub(crate) async fn apply_account(&self, object: &mut Object) -> Result<(), Error> {
         let Object::Pod(pod) = object else { return Ok(()) };
-        if self.is_bare || pod.metadata.annotations.contains_key(MIRROR_ANNOTATION) {
+        if self.is_bare {
             return Ok(());
+        }
+        // A mirror pod must stay as its kubelet has defined it.
+        if pod.metadata.annotations.contains_key(MIRROR_ANNOTATION) {
+            if pod.spec.service_account_name.is_empty() && pod.spec.service_account.is_empty() {
+                return Ok(());
+            }
+            let detail = "a mirror pod may not reference service accounts";
+            return Err(Error::forbidden(Kind::Pod, &pod.metadata.name, detail));
         }
         let stored = decode_stored(Kind::ServiceAccount, &self.find_account(pod).await?)?;
         let account = ServiceAccount::try_from(stored).map_err(|_| Error::internal("expected a service account"))?;

@@ -71,3 +71,15 @@ async fn pod_token_names_its_node_and_verifies_with_the_published_key() {
     validation.set_audience(&[issuer]);
     assert_eq!(jsonwebtoken::decode::<Value>(token, &key, &validation).unwrap().claims["iss"], issuer);
 }
+
+#[tokio::test]
+async fn mirror_pod_cannot_name_an_account() {
+    let server = Server::start().await;
+    for (account, expected) in [("missing", 403), ("", 201)] {
+        let pod = json!({"metadata": {"name": "a", "annotations": {"kubernetes.io/config.mirror": "a"}},
+            "spec": {"nodeName": "a", "serviceAccountName": account, "containers": [{"name": "a", "image": "a"}]}});
+        let (code, body) =
+            server.http("POST", "/api/v1/namespaces/rest/pods", "application/json", pod.to_string()).await;
+        assert_eq!(code, expected, "{body}");
+    }
+}
