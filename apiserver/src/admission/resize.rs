@@ -11,9 +11,7 @@ use squall_api::{Error, Kind, meta, quantity};
 pub fn resize(new: Pod, old: &Pod) -> Result<Pod, Error> {
     meta::validate_update(Kind::Pod, &new.metadata, &old.metadata)?;
     let mut errors = Errors::default();
-    let mut pod = resize_pod(old, new.spec, &mut errors);
-    // Server-side apply has already recorded the new owners.
-    pod.metadata.managed_fields = new.metadata.managed_fields;
+    let pod = resize_pod(old, new.spec, &mut errors);
     if errors.is_empty() { Ok(pod) } else { Err(Error::invalid(Kind::Pod, &old.metadata.name, &errors)) }
 }
 
