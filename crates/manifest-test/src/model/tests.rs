@@ -171,3 +171,10 @@ fn null_limit_is_no_limit() {
     };
     assert_eq!([problems(&pod("null")).len(), problems(&pod("0")).len()], [0, 1]);
 }
+
+#[test]
+fn string_data_of_a_secret_names_a_dependency() {
+    let secret = "{apiVersion: v1, kind: Secret, metadata: {name: login}, stringData: {URL: 'postgres://db:5432'}}";
+    let reads = ["ports: [{containerPort: 8080}]", "envFrom: [{secretRef: {name: login}}]"];
+    assert_eq!(model(&edited(&[reads, ["+", DATABASE], ["+", secret]])).workloads[0].dependencies, [1]);
+}

@@ -228,9 +228,16 @@ fn with_defaults(
     if metadata.name.is_empty() && !metadata.generate_name.is_empty() {
         metadata.name = format!("{}{index}", metadata.generate_name);
     }
+    // Defaulting encodes the `stringData` of a Secret into `data`, but the rules read its text.
+    let plain_secret = (kind == Kind::Secret).then(|| object.to_json());
     object.set_defaults();
     // Take the JSON before `prepare_create` adds generated fields, which a server would reject in a request.
-    let json = without_server_fields(&object.to_json());
+    let mut json = object.to_json();
+    if let Some(mut secret) = plain_secret {
+        secret["type"] = json["type"].take();
+        json = secret;
+    }
+    let json = without_server_fields(&json);
     object.prepare_create();
     let mut errors = Errors::default();
     meta::validate(kind, object.meta(), &mut errors);
