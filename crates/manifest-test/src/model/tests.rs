@@ -178,3 +178,10 @@ fn string_data_of_a_secret_names_a_dependency() {
     let reads = ["ports: [{containerPort: 8080}]", "envFrom: [{secretRef: {name: login}}]"];
     assert_eq!(model(&edited(&[reads, ["+", DATABASE], ["+", secret]])).workloads[0].dependencies, [1]);
 }
+
+#[test]
+fn pod_may_project_a_token_of_the_default_account() {
+    let pod = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: b}], \
+               volumes: [{name: token, projected: {sources: [{serviceAccountToken: {path: token}}]}}]}}";
+    assert!(problems(pod).is_empty());
+}

@@ -238,6 +238,12 @@ fn with_defaults(
         json = secret;
     }
     let json = without_server_fields(&json);
+    // Admission sets the account before validation, which requires one for a projected token.
+    if let squall_api::Object::Pod(pod) = &mut object
+        && pod.spec.service_account_name.is_empty()
+    {
+        "default".clone_into(&mut pod.spec.service_account_name);
+    }
     object.prepare_create();
     let mut errors = Errors::default();
     meta::validate(kind, object.meta(), &mut errors);
