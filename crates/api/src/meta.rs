@@ -59,7 +59,13 @@ pub fn validate_prefix(prefix: &str, rule: names::Rule, errors: &mut Errors) {
     if prefix.is_empty() {
         return;
     }
-    let name = prefix.strip_suffix('-').map_or_else(|| prefix.to_owned(), |start| format!("{start}a"));
+    let mut name = prefix.to_owned();
+    // As in Kubernetes, one letter replaces the last two characters, so that the longest name can still take a dash.
+    if name.len() > 1 && name.ends_with('-') {
+        name.pop();
+        name.pop();
+        name.push('a');
+    }
     for problem in rule(&name) {
         errors.invalid(&Path::new("metadata").child("generateName"), &prefix, &problem);
     }
@@ -152,6 +158,15 @@ pub fn parse_resource_version(text: &str) -> Result<u64, Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn longest_name_with_a_dash_is_a_valid_prefix() {
+        for (length, is_valid) in [(0, false), (253, true), (254, false)] {
+            let mut errors = Errors::default();
+            validate_prefix(&format!("{}-", "x".repeat(length)), names::dns1123_subdomain, &mut errors);
+            assert_eq!(errors.is_empty(), is_valid, "{length}");
+        }
+    }
 
     #[test]
     fn generated_names_fit_into_a_dns_label() {
