@@ -51,12 +51,14 @@ impl<'a> Snapshot<'a> {
         let recorded: HashSet<&str> = recorded.map(String::as_str).collect();
         let new_pods =
             || self.pods.iter().filter(|pod| pod.is_tracked && pod.is_countable && !recorded.contains(pod.uid()));
-        let succeeded = new_pods().filter(|pod| pod.stage == Stage::Succeeded).filter_map(|pod| pod.index).collect();
+        // Two pods of one index may end differently, but the apiserver rejects an index that is in both sets.
+        let failed_before = Indexes::parse(status.failed_indexes.as_deref().unwrap_or_default(), rules.index_count());
+        let succeeded = new_pods().filter(|pod| pod.stage == Stage::Succeeded).filter_map(|pod| pod.index);
+        let succeeded = succeeded.filter(|index| !failed_before.contains(*index)).collect();
         let succeeded = Indexes::parse(&status.completed_indexes, rules.index_count()).union(&succeeded);
         if let Some(limit) = rules.backoff_limit_per_index {
-            let failed = new_pods().filter(|pod| fails_index(pod, limit, rules)).filter_map(|pod| pod.index).collect();
-            let before = status.failed_indexes.as_deref().unwrap_or_default();
-            let failed = Indexes::parse(before, rules.index_count()).union(&failed);
+            let failed = new_pods().filter(|pod| fails_index(pod, limit, rules)).filter_map(|pod| pod.index);
+            let failed = failed_before.union(&failed.filter(|index| !succeeded.contains(*index)).collect());
             let active = self.in_stage(Stage::Active).filter_map(|pod| pod.index).collect();
             let settled = succeeded.union(&failed).union(&active);
             let to_replace = pods_to_replace(&self.pods, &settled, rules);

@@ -193,3 +193,15 @@ fn pod_creation_failure_does_not_block_other_actions() {
     let status = Job::try_from(job.as_ref().clone()).unwrap().status;
     assert_eq!((status.active, new.len()), (0, 1));
 }
+
+#[test]
+fn index_with_a_succeeded_and_a_failed_pod_succeeds() {
+    let (mut sim, _) = run(&json!({"completions": 1, "completionMode": "Indexed", "backoffLimitPerIndex": 0}), &[]);
+    let mut duplicate = sim.pods[0].clone();
+    duplicate.metadata.uid = "duplicate".to_owned();
+    sim.pods.push(duplicate);
+    sim.exit_pod("0", 0);
+    sim.exit_pod("duplicate", 1);
+    sim.settle();
+    assert!(sim.counts().ends_with(",Complete"), "{}", sim.counts());
+}
