@@ -236,7 +236,13 @@ fn ignore_race(result: Result<Pod, Error>) -> anyhow::Result<()> {
 /// Returns the pod in a phase, with all its containers in one state. A running pod is ready.
 fn with_state(pod: &Pod, phase: &str, state: &Value) -> anyhow::Result<Pod> {
     let is_ready = phase == "Running";
-    let status = |container: &Container| json!({"name": container.name, "image": container.image, "ready": is_ready, "state": state});
+    let stored = &pod.status.container_statuses;
+    let status = |container: &Container| {
+        // The apiserver lets a finished container run again only if the status keeps its exit.
+        let exit = stored.iter().find(|old| old.name == container.name).and_then(|old| old.state.terminated.as_ref());
+        json!({"name": container.name, "image": container.image, "ready": is_ready, "state": state,
+            "lastState": {"terminated": exit}})
+    };
     let mut pod = pod.clone();
     phase.clone_into(&mut pod.status.phase);
     pod.status.init_container_statuses.clear();
@@ -246,4 +252,24 @@ fn with_state(pod: &Pod, phase: &str, state: &Value) -> anyhow::Result<Pod> {
         set_pod_condition(&mut pod, PodCondition { r#type: name.to_owned(), status, ..PodCondition::default() }, now());
     }
     Ok(pod)
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_api::field::Errors;
+
+    use super::*;
+
+    #[test]
+    fn pod_with_a_finished_container_gets_a_valid_status() {
+        let pod: Pod = serde_json::from_value(json!({
+            "spec": {"restartPolicy": "Never", "containers": [{"name": "done"}, {"name": "waiting"}]},
+            "status": {"containerStatuses": [{"name": "done", "state": {"terminated": {"exitCode": 0}}}]},
+        }))
+        .unwrap();
+        let running = with_state(&pod, "Running", &json!({"running": {}})).unwrap();
+        let mut errors = Errors::default();
+        Object::from(running).validate_subresource_update(&pod.into(), &mut errors);
+        assert!(errors.is_empty(), "{errors:?}");
+    }
 }
