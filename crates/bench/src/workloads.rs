@@ -120,7 +120,9 @@ async fn sample(bench_cluster: &BenchCluster, workload: Workload, pods: i32) -> 
         cpu_seconds: bench_cluster.cpu_since(&before),
         writes_per_pod: f64::from(written) / f64::from(pods),
     };
-    bench_cluster.client.delete(&ResourceRef::object(kind, "default", NAME), DeleteRequest::default()).await?;
+    // Without a policy, a Job orphans its pods.
+    let request = DeleteRequest { propagation_policy: "Background".to_owned(), ..DeleteRequest::default() };
+    bench_cluster.client.delete(&ResourceRef::object(kind, "default", NAME), request).await?;
     bench_cluster.wait_for_no_pods().await?;
     Ok(sample)
 }
