@@ -195,6 +195,12 @@ pub fn adapted_workload(model: &Model, workload: &Workload, check: Check) -> Val
         }
         spec["volumeClaimTemplates"] = templates.into();
     }
+    // By default, Kubernetes drops this field of a StatefulSet. The test cluster would follow it.
+    if workload.kind == WorkloadKind::StatefulSet
+        && let Some(Value::Object(rolling)) = spec.pointer_mut("/updateStrategy/rollingUpdate")
+    {
+        rolling.remove("maxUnavailable");
+    }
     spec["template"] = json!(template);
     spec["minReadySeconds"] = timing::capped_delay(workload, workload.min_ready_seconds).into();
     let tested = tested_replicas(workload);

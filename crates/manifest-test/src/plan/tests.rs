@@ -148,3 +148,11 @@ fn stated_nodes_keep_selectors_and_requests() {
     assert_eq!(node["labels"]["pool"], "web");
     assert_eq!(node["annotations"]["squall.dev/background-requests"], "cpu=3");
 }
+
+#[test]
+fn stateful_set_is_tested_without_max_unavailable() {
+    let strategy = "spec: {updateStrategy: {rollingUpdate: {maxUnavailable: 3}}, ";
+    let model = model(&DATABASE.replacen("spec: {", strategy, 1));
+    let adapted = objects::adapted_workload(&model, &model.workloads[0], Check::Drain);
+    assert_eq!(adapted["spec"]["updateStrategy"]["rollingUpdate"].get("maxUnavailable"), None);
+}
