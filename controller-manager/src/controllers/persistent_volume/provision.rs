@@ -49,6 +49,11 @@ pub fn provision(observed: &claims::Observed) -> Plan {
         let message = format!("failed to get target node: node {node:?} not found");
         return Plan::of(vec![Action::Update(Box::new(changed.into())), warn(object, "ProvisioningFailed", message)]);
     }
+    if claim.spec.volume_attributes_class_name.as_ref().is_some_and(|name| !name.is_empty()) && !is_csi(class) {
+        let message =
+            format!("volumeAttributesClassName needs a CSI driver, but the provisioner is {}", class.provisioner);
+        return Plan::of(vec![warn(object, "ProvisioningFailed", message)]);
+    }
     let Some(volume) = volume(claim, class, node_affinity_terms(claim, class, &observed.nodes)) else {
         return Plan::default();
     };
@@ -107,9 +112,8 @@ fn volume(
         "volumeAttributesClassName": claim.spec.volume_attributes_class_name.as_ref().filter(|name| !name.is_empty()),
     });
     let fields = spec.as_object_mut()?;
-    // If the provisioner's name is a valid CSI driver name (for example, it has no slash), create a CSI volume.
-    // Otherwise use a host directory, as `kind` clusters do.
-    if names::dns1123_subdomain(&class.provisioner.to_lowercase()).is_empty() {
+    // Without a CSI driver, use a host directory, as `kind` clusters do.
+    if is_csi(class) {
         fields.insert("csi".to_owned(), json!({"driver": class.provisioner, "volumeHandle": name}));
         fields.insert("mountOptions".to_owned(), class.mount_options.clone());
     } else {
@@ -122,4 +126,9 @@ fn volume(
     let annotations: Value = json!({PROVISIONED_BY: class.provisioner});
     let json = json!({"metadata": {"name": name, "annotations": annotations}, "spec": spec});
     Object::from_json(Volume::kind()?, json).ok()
+}
+
+/// Returns whether the provisioner's name is a valid CSI driver name. For example, it must have no slash.
+fn is_csi(class: &StorageClass) -> bool {
+    names::dns1123_subdomain(&class.provisioner.to_lowercase()).is_empty()
 }

@@ -153,3 +153,10 @@ fn recreated_claim_does_not_get_volume_of_earlier_claim() {
     sim.run(usize::MAX);
     assert_eq!(sim.state(), "c=Pending v=Released:c");
 }
+
+#[test]
+fn attributes_class_without_a_csi_driver_is_reported() {
+    let sim = Simulation::new(vec![class("local", "rancher.io/local-path", false)]);
+    let (_, events) = trace(sim.claim("c", json!({"storageClassName": "local", "volumeAttributesClassName": "gold"})));
+    assert!(events.contains(&"ProvisioningFailed"), "{events:?}");
+}
