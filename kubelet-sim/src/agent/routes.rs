@@ -48,8 +48,8 @@ pub fn has_host_ports(pod: &Pod) -> bool {
     pod.spec.containers.iter().flat_map(|container| &container.ports).any(|port| port.host_port != 0)
 }
 
-/// Returns the routes for a pod's `hostPort`s. The host listens only at the node's address: the `hostIP`
-/// `127.0.0.1` belongs to the simulated node, and only that node's pods can reach it.
+/// Returns the routes for a pod's `hostPort`s. The host listens only at the node's address or at `127.0.0.1`. A port at
+/// `127.0.0.1` has two routes: one for the pods in its node's network, and one for the host.
 pub fn host_ports(pod: &Pod) -> Vec<Route> {
     let address = pod.status.pod_ip.as_str();
     if address.is_empty() || !is_pod_active(pod) {
@@ -58,7 +58,7 @@ pub fn host_ports(pod: &Pod) -> Vec<Route> {
     let ports = pod.spec.containers.iter().flat_map(|container| &container.ports);
     let is_of_node = |host: &str| matches!(host, "" | "0.0.0.0" | "::" | "127.0.0.1") || host == pod.status.host_ip;
     let ports = ports.filter(|port| port.host_port != 0 && is_of_node(&port.host_ip));
-    let named = ports.map(|port| {
+    let named = ports.flat_map(|port| {
         let host = if port.host_ip == "127.0.0.1" { &port.host_ip } else { &pod.status.host_ip };
         let port = cri::ServicePort {
             name: format!("pod/{}/{}:{}", pod.metadata.namespace, pod.metadata.name, port.host_port),
@@ -66,9 +66,11 @@ pub fn host_ports(pod: &Pod) -> Vec<Route> {
             backends: vec![endpoint(address, port.container_port)],
             client_affinity: false,
             udp: port.protocol == "UDP",
-            client_nodes: if *host == pod.status.host_ip { Vec::new() } else { vec![pod.status.host_ip.clone()] },
+            client_nodes: Vec::new(),
         };
-        Route { object: ObjectId::of(pod), port }
+        let for_node = (*host != pod.status.host_ip)
+            .then(|| cri::ServicePort { client_nodes: vec![pod.status.host_ip.clone()], ..port.clone() });
+        for_node.into_iter().chain([port]).map(move |port| Route { object: ObjectId::of(pod), port })
     });
     named.collect()
 }
@@ -271,8 +273,10 @@ mod tests {
         );
         pod.spec.containers[0].ports[0].host_ip = "127.0.0.1".to_owned();
         pod.spec.containers[0].ports[2].host_ip = "192.0.2.1".to_owned();
-        let clients: Vec<_> = host_ports(&pod).into_iter().map(|route| route.port.client_nodes).collect();
-        assert_eq!(clients, [["127.64.64.1"]], "the host listens at neither address");
+        let found = host_ports(&pod);
+        assert!(found.iter().all(|route| route.port.frontends == [endpoint("127.0.0.1", 8000)]));
+        let clients: Vec<String> = found.iter().map(|route| route.port.client_nodes.concat()).collect();
+        assert_eq!(clients, ["127.64.64.1", ""], "the host listens for the route without client nodes");
         "Failed".clone_into(&mut pod.status.phase);
         assert!(host_ports(&pod).is_empty());
     }

@@ -70,8 +70,8 @@ impl Network {
     fn cluster_address(&self, address: IpAddr) -> Option<IpAddr> {
         let (IpAddr::V4(address), IpAddr::V4(own)) = (address, self.pod.address) else { return None };
         let is_own = address.is_loopback() || address == Ipv4Addr::UNSPECIFIED;
-        if address.octets().get(..2) == own.octets().get(..2) && address != Ipv4Addr::LOCALHOST
-            || self.is_service(address.into())
+        if address != Ipv4Addr::LOCALHOST
+            && (address.octets().get(..2) == own.octets().get(..2) || self.is_service(address.into()))
         {
             return Some(address.into());
         }
@@ -82,8 +82,7 @@ impl Network {
     fn is_service(&self, address: IpAddr) -> bool {
         let text = address.to_string();
         let services = self.services.load();
-        let public = services.ports.iter().filter(|port| port.client_nodes.is_empty());
-        public.flat_map(|port| &port.frontends).any(|frontend| frontend.address == text)
+        services.ports.iter().flat_map(|port| &port.frontends).any(|frontend| frontend.address == text)
     }
 
     /// Returns the address that `host` resolves to, and the address of the pod that receives the connection. If there
@@ -481,7 +480,8 @@ mod tests {
                 client_nodes,
                 ..Default::default()
             };
-            network.services.store(Arc::new(cri::SetServicesRequest { ports: vec![port], names: Vec::new() }));
+            let ports = vec![port.clone(), cri::ServicePort { client_nodes: Vec::new(), ..port }];
+            network.services.store(Arc::new(cri::SetServicesRequest { ports, names: Vec::new() }));
             assert_eq!(network.route("127.0.0.1", 81).unwrap().1.to_string(), expected);
         }
     }
