@@ -54,13 +54,14 @@ impl Run<'_> {
         if self.project.fixed_webhook_port().is_some_and(webhooks::is_port_in_use) {
             return Ok(WebhookStatus::PortTaken);
         }
-        self.register_webhooks().await?;
+        // An invalid webhook manifest matters only if the controller serves webhooks.
+        let registered = self.register_webhooks().await;
         self.start()?;
         let Project { settle_time, idle_timeout, .. } = *self.project;
         let is_served = |run: &Self| run.program.endpoint.as_ref().is_some_and(Endpoint::is_served);
         let is_idle = |run: &Self| !run.trace.entries.is_empty() && run.clock.idle >= settle_time.saturating_mul(3);
         self.poll_until(idle_timeout, |run| is_served(run) || is_idle(run)).await?;
-        Ok(if is_served(self) { WebhookStatus::Served } else { WebhookStatus::NotServed })
+        if is_served(self) { registered.map(|()| WebhookStatus::Served) } else { Ok(WebhookStatus::NotServed) }
     }
 
     fn pending_webhooks(&self) -> Vec<Value> {
