@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use squall_proto::schema::{Field, Kind as FieldKind, MESSAGES, Message, Shape};
 
+use super::required::is_required;
 use crate::kinds::{Kind, KindInfo};
 
 /// A group, version and kind, as written in the documents.
@@ -33,6 +34,7 @@ pub(super) struct Property {
     pub(super) name: &'static str,
     pub(super) value: Type,
     pub(super) field: &'static Field,
+    pub(super) is_required: bool,
 }
 
 /// Returns the Kubernetes definition name of a message, such as `io.k8s.api.apps.v1.Deployment`.
@@ -108,7 +110,12 @@ pub(super) fn properties(message: &'static Message) -> Vec<Property> {
     for field in message.fields {
         match field.kind {
             FieldKind::Message(index) if field.json.is_empty() => properties.extend(self::properties(&MESSAGES[index])),
-            _ => properties.push(Property { name: field.json, value: type_of(field), field }),
+            _ => properties.push(Property {
+                name: field.json,
+                value: type_of(field),
+                field,
+                is_required: is_required(message, field),
+            }),
         }
     }
     properties

@@ -4,6 +4,7 @@
 mod custom;
 mod definitions;
 mod operations;
+mod required;
 mod swagger;
 mod v2;
 mod v3;

@@ -138,7 +138,7 @@ fn schema(message: &'static Message) -> Schema {
     }
     schema.r#type = of_type("object");
     let properties = properties(message);
-    schema.required = properties.iter().filter(|p| p.field.required).map(|p| p.name.to_owned()).collect();
+    schema.required = properties.iter().filter(|p| p.is_required).map(|p| p.name.to_owned()).collect();
     let mut described: Vec<NamedSchema> = properties
         .iter()
         .map(|property| {

@@ -131,7 +131,7 @@ pub(super) fn schema(message: &'static Message) -> Value {
     }
     schema.insert("type".to_owned(), "object".into());
     let properties = properties(message);
-    let required: Vec<&str> = properties.iter().filter(|p| p.field.required).map(|p| p.name).collect();
+    let required: Vec<&str> = properties.iter().filter(|p| p.is_required).map(|p| p.name).collect();
     let mut described: Map<String, Value> = properties.iter().map(|p| (p.name.to_owned(), property(p))).collect();
     if let Some(kind) = gvk_of(message) {
         described.insert("apiVersion".to_owned(), json!({"type": "string", "description": API_VERSION}));
@@ -199,6 +199,18 @@ mod tests {
                 let described = |body: &Content| *body == Content::Empty || content(body).is_some();
                 assert!(described(&operation.request) && described(&operation.response), "{}", operation.id);
             }
+        }
+    }
+
+    #[test]
+    fn optional_field_is_not_required_even_if_it_is_always_written() {
+        let document = document(GroupVersion { group: "apps", version: "v1" });
+        for (name, required) in [
+            ("core.v1.GRPCAction", json!(["port"])),
+            ("apps.v1.StatefulSetSpec", json!(["selector", "template"])),
+            ("apps.v1.DeploymentCondition", json!(["type", "status"])),
+        ] {
+            assert_eq!(document["components"]["schemas"][format!("io.k8s.api.{name}")]["required"], required);
         }
     }
 
