@@ -87,6 +87,7 @@ fn defaults_and_empty_values_cause_no_warning() {
     for (kind, spec) in [
         ("pod", format!("hostUsers: true, volumes: [{{name: a}}], containers: [{{{container}}}]").as_str()),
         ("service", "type: LoadBalancer, sessionAffinity: ClientIP, ports: [{port: 80}]"),
+        ("service", "clusterIP: None, ipFamilies: [IPv4, IPv6], ipFamilyPolicy: RequireDualStack"),
         ("pvc", "resources: {requests: {storage: 1Gi}}"),
     ] {
         assert_eq!(warning(None, &object(kind, spec)), None);

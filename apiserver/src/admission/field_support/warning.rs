@@ -39,6 +39,11 @@ fn find(object: &Object) -> Found {
     if let Some(message) = message.filter(|message| TABLE.contains_key(message.short_name())) {
         visit(message, "", &object.to_json(), &mut found);
     }
+    // A headless Service without a selector has both IP families by default, and needs no address of either.
+    if matches!(object, Object::Service(service) if service.spec.cluster_ip == "None" && service.spec.selector.is_empty())
+    {
+        found.retain(|(_, name)| !name.starts_with("ipFamil"));
+    }
     found
 }
 
