@@ -42,8 +42,9 @@ const SCENARIOS: [(&str, &str); 23] = [
     ("volume-moves", "no two nodes hold a volume with ReadWriteOnce"),
 ];
 
-/// The number of seeds within which a mutant must fail. Some missing protections show only with unlucky timing.
-const MUTANT_SEEDS: u64 = 8;
+/// The number of seeds within which a mutant must fail. Some missing protections show only with unlucky timing:
+/// that of `raft-leader-paused` with about one seed in three.
+const MUTANT_SEEDS: u64 = 24;
 /// The number of runs on processes within which a mutant must fail.
 const MUTANT_ATTEMPTS: usize = 3;
 

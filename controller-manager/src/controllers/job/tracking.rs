@@ -29,7 +29,7 @@ pub fn count<'a>(snapshot: &Snapshot<'a>, outcome: Option<&Outcome>, status: &mu
     let recorded: HashSet<String> = uncounted.succeeded.iter().chain(&uncounted.failed).cloned().collect();
     let is_failure = outcome.is_some_and(|outcome| !outcome.is_success);
     for pod in snapshot.pods.iter().filter(|pod| pod.is_tracked && can_release(snapshot, outcome, pod)) {
-        let is_new = pod.is_countable && (!recorded.contains(pod.uid()) || Mutant::CountAgain.is_on());
+        let is_new = pod.is_countable && !recorded.contains(pod.uid());
         let is_full = uncounted.succeeded.len().saturating_add(uncounted.failed.len()) >= MAX_UNCOUNTED_PODS;
         if released.len() >= MAX_UNCOUNTED_PODS || (is_new && is_full) {
             continue;
@@ -37,6 +37,8 @@ pub fn count<'a>(snapshot: &Snapshot<'a>, outcome: Option<&Outcome>, status: &mu
         released.push(*pod);
         match pod.stage {
             Stage::Succeeded if is_new && !snapshot.rules.is_indexed => uncounted.succeeded.push(pod.uid().to_owned()),
+            // The apiserver rejects a UID that is listed twice, so the mutant raises the count itself.
+            Stage::Succeeded if Mutant::CountAgain.is_on() => status.succeeded = status.succeeded.saturating_add(1),
             Stage::Succeeded => {}
             // As in Kubernetes, the running pods of a failed Job count as failed.
             Stage::Failed | Stage::Terminating | Stage::Active => {
