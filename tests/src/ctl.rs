@@ -55,6 +55,12 @@ impl Ctl {
         Self { binary, user: Some(user), ..self }
     }
 
+    /// Runs commands with another program, such as kubectl.
+    #[must_use]
+    pub fn with_binary(self, binary: &Path) -> Self {
+        Self { binary: binary.to_owned(), ..self }
+    }
+
     /// Sets an environment variable for every command.
     #[must_use]
     pub fn with_env(mut self, name: &str, value: &str) -> Self {

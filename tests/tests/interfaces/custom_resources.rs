@@ -77,7 +77,8 @@ async fn custom_objects_follow_their_crd_schema() {
         (json!({"color": "green"}), "spec.color: Unsupported value: \"green\": supported values: \"red\", \"blue\""),
         (
             json!({"color": "red", "replicas": -1}),
-            "spec.replicas: Invalid value: -1: spec.replicas in body should be greater than or equal to 0",
+            "[spec.replicas: Invalid value: -1: spec.replicas in body should be greater than or equal to 0, \
+             .spec.replicas: Invalid value: -1: should be a non-negative integer]",
         ),
     ] {
         let (code, rejected) = rest.request("POST", WIDGETS, &widget("b", &spec)).await;

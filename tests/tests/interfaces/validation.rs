@@ -105,7 +105,8 @@ async fn admission_defaults_and_limits_apply_to_creates_and_updates() {
   {type: Container, default: {cpu: 500m}}]}}
 ---
 {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: fast, annotations:
-  {storageclass.kubernetes.io/is-default-class: "true"}}, provisioner: example.com/p, volumeBindingMode: WaitForFirstConsumer}
+  {storageclass.kubernetes.io/is-default-class: "true"}}, provisioner: example.com/p, volumeBindingMode: WaitForFirstConsumer,
+  allowVolumeExpansion: true}
 ---
 {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: usual}, value: 7, globalDefault: true}
 ---

@@ -51,5 +51,5 @@ async fn claim_grows_if_its_class_allows_it_and_protects_its_attributes_class() 
 
     ctl.succeed("get volumeattributesclass fast").await.unwrap();
     ctl.succeed("delete pod/db pvc/data --wait=false").await.unwrap();
-    ctl.wait_for_value("get volumeattributesclasses -o name", "").await.unwrap();
+    ctl.wait_for_value("get volumeattributesclasses -o jsonpath={.items}", "[]").await.unwrap();
 }

@@ -397,6 +397,8 @@ spec:
   selector: {app: kubia}
   clusterIP: 127.64.0.7
   clusterIPs: [127.64.0.7]
+  ipFamilies: [IPv4]
+  ipFamilyPolicy: SingleStack
   ports:
   - {name: http, port: 80, targetPort: 8080, nodePort: 30123}
   - {name: other, port: 90, targetPort: other}
