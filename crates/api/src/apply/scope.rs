@@ -2,18 +2,7 @@
 //! Kubernetes calls reset fields.
 
 use super::fields::{FieldSet, PathElement};
-use crate::kinds::Object;
-
-/// The built-in kinds whose `status` subresource ignores the metadata, as that of a custom resource does.
-const STATUS_WITHOUT_METADATA: [&str; 7] = [
-    "APIService",
-    "FlowSchema",
-    "PriorityLevelConfiguration",
-    "ResourceClaim",
-    "ServiceCIDR",
-    "ValidatingAdmissionPolicy",
-    "VolumeAttachment",
-];
+use crate::kinds::{Object, STATUS_ONLY_KINDS};
 
 /// Returns those of `fields` that a write to this subresource of `object` can own.
 pub(super) fn ownable(mut fields: FieldSet, object: &Object, subresource: &str) -> FieldSet {
@@ -28,7 +17,7 @@ pub(super) fn ownable(mut fields: FieldSet, object: &Object, subresource: &str) 
         (_, "approval") => &[&["spec"], &["status", "certificate"]],
         ("Deployment", "status") => &[&["spec"], &["metadata", "labels"]],
         ("Pod", "status") => &[&["spec"], &["metadata", "ownerReferences"]],
-        (_, "status") if kind.is_custom() || STATUS_WITHOUT_METADATA.contains(&built_in) => &[&["spec"], &["metadata"]],
+        (_, "status") if kind.is_custom() || STATUS_ONLY_KINDS.contains(&built_in) => &[&["spec"], &["metadata"]],
         (_, "status") => &[&["spec"]],
         _ if has_status => &[&["status"]],
         _ => &[],

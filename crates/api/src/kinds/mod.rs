@@ -74,6 +74,7 @@ pub use pod::{
     add_default_tolerations, is_pod_active, is_pod_ready, is_pod_terminal, pod_condition, resize_pod, set_pod_condition,
 };
 pub use resource::{Meta, OneKind, Resource, StatusUpdate};
+pub(crate) use schema_defined::STATUS_ONLY_KINDS;
 pub use schema_defined::{SchemaDefinedKind, SchemaDefinedObject};
 pub use subresource::Subresource;
 

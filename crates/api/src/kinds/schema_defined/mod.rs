@@ -23,3 +23,4 @@ mod warnings;
 
 pub use kind::SchemaDefinedKind;
 pub use object::SchemaDefinedObject;
+pub use prepare::STATUS_ONLY_KINDS;

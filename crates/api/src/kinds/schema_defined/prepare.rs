@@ -15,7 +15,7 @@ const STATUS: &str = "status";
 const JOB_NAME_LABELS: [&str; 2] = ["job-name", "batch.kubernetes.io/job-name"];
 const JOB_UID_LABELS: [&str; 2] = ["controller-uid", "batch.kubernetes.io/controller-uid"];
 /// The kinds whose status updates cannot change labels, annotations or finalizers in Kubernetes.
-const STATUS_ONLY_KINDS: [&str; 7] = [
+pub const STATUS_ONLY_KINDS: [&str; 7] = [
     "APIService",
     "FlowSchema",
     "PriorityLevelConfiguration",
