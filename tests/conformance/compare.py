@@ -7,7 +7,7 @@
 WAY is squall, kubernetes (its controllers worked in the cluster) or processes (the tests' programs were real).
 
 TESTS is the JSON report of a dry run, which names every test. OUTPUT is the output of the run, which names only the failures:
-a run of many processes leaves no report. A test that skips itself is taken for one that passes, and counted.
+a run of many processes leaves no report. Tests that skip themselves or never start are counted, and fail the run.
 
 A line of EXPECTED is a result (pass, fail or flaky), a reason and the name of a test, separated by tabs. A flaky test may
 have either result. Where the ways differ, the result has a part for each, in that order. One that is left out is
@@ -107,7 +107,7 @@ def main():
     passed = sum(result == "pass" for result in results.values()) - silent
     print(f"{silent} skip themselves, or did not run")
     print(f"{passed} of {len(results)} pass, {len(wrong)} not as expected")
-    sys.exit(1 if wrong or not results else 0)
+    sys.exit(1 if wrong or silent or not results else 0)
 
 
 if __name__ == "__main__":
