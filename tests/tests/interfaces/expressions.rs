@@ -29,9 +29,7 @@ fn cases() -> Vec<Case> {
     let mut lines = CASES.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     let common = lines.next().unwrap();
     // Skip rules about the kind name, because each case has a different name here.
-    let new = lines.filter(|case| case.get("old").is_none() && !case.to_string().contains("self.kind =="));
-    // The results were recorded without the schema check, which rejects this malformed UUID before any rule runs.
-    let new = new.filter(|case| case["schema"]["properties"]["f"]["format"] != "uuid").enumerate();
+    let new = lines.filter(|case| case.get("old").is_none() && !case.to_string().contains("self.kind ==")).enumerate();
     new.map(|(number, case)| {
         let mut schema = case.get("schema").cloned().unwrap_or_default();
         if let Some(rule) = case.get("rule") {
@@ -61,7 +59,11 @@ fn cases() -> Vec<Case> {
             is_namespaced: false,
         };
         let errors = ["definition", "errors"].into_iter().filter_map(|which| case[which].as_array()).flatten();
-        let errors = errors.map(|error| error.as_str().unwrap().to_owned()).collect();
+        let mut errors: Vec<String> = errors.map(|error| error.as_str().unwrap().to_owned()).collect();
+        // The results were recorded without the schema check, which rejects this malformed UUID before any rule runs.
+        if case["schema"]["properties"]["f"]["format"] == "uuid" {
+            errors.push("<nil>: some validation rules were not checked".to_owned());
+        }
         Case { kind: Kind::Custom(CustomKind::of(&name).unwrap()), definition, object, errors }
     })
     .collect()
