@@ -26,6 +26,8 @@ use crate::runtime::SIMULATED_NOTICE;
 
 /// Maximum number of bytes of command output to keep (Kubernetes: 10 KiB).
 const MAX_OUTPUT_BYTES: usize = 10 << 10;
+/// How long a runtime that does not respond can delay the result of a probe or hook.
+const SYNC_PORTS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A container as the target of probes and hooks.
 #[derive(Clone)]
@@ -142,6 +144,22 @@ impl Target {
                 Ok(())
             }
             _ => Err(HandlerError::Error("a hook must be exec, httpGet or sleep".to_owned())),
+        }
+    }
+
+    /// Waits until the container's ports are reachable. The runtime notices a real program's new port only after a
+    /// delay, so call this before reporting a result that can make the pod ready.
+    pub async fn sync_ports(&self) {
+        if !self.is_process {
+            return;
+        }
+        let syncing = async {
+            let synced = self.runtime.clone().sync_ports(cri::SyncPortsRequest { id: self.id.clone() }).await;
+            synced.map(drop).map_err(|status| HandlerError::Error(status.to_string()))
+        };
+        // The result is still valid, and the runtime opens the ports by itself.
+        if let Err(error) = with_timeout(SYNC_PORTS_TIMEOUT, syncing).await {
+            tracing::warn!(container = self.id, ?error, "could not wait for the container's ports");
         }
     }
 

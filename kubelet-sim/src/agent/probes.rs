@@ -96,10 +96,15 @@ pub async fn run(
         if target.is_process { Duration::from_secs(probe.timeout_seconds.unsigned_abs().into()) } else { MIN_PERIOD };
     let mut counter = Counter::new(&probe);
     let limit = seconds(probe.timeout_seconds).max(min_timeout);
+    let mut previous_verdict = None;
     loop {
         ticks.next().await;
         let result = with_timeout(limit, attempt(&probe, &target)).await;
         let verdict = counter.count(&result);
+        if verdict == Some(true) && verdict != previous_verdict {
+            target.sync_ports().await;
+        }
+        previous_verdict = verdict;
         report(result, verdict);
         if matches!((kind, verdict), (ProbeKind::Startup, Some(_)) | (ProbeKind::Liveness, Some(false))) {
             return;

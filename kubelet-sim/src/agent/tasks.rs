@@ -117,8 +117,9 @@ impl ContainerTask {
             self.notify(Message::Started(self.index, result)).await;
             let hook = self.container.lifecycle.as_ref().and_then(|lifecycle| lifecycle.post_start.as_ref());
             if let Some((id, hook)) = started.zip(hook) {
-                let result =
-                    self.target(&id).hook(hook).await.map_err(|problem| self.hook_failure_message(hook, problem));
+                let target = self.target(&id);
+                let result = target.hook(hook).await.map_err(|problem| self.hook_failure_message(hook, problem));
+                target.sync_ports().await;
                 self.notify(Message::PostStarted(self.index, id, result)).await;
             }
         });

@@ -318,6 +318,14 @@ impl Containers {
         Ok(())
     }
 
+    /// Waits until the ports on which a container listens are reachable at its pod's address.
+    pub async fn sync_ports(&self, id: &str) {
+        let backend = self.state().containers.get(id).map(|entry| entry.backend.clone());
+        if let Some(Backend::Real(process)) = backend {
+            process.sync_ports().await;
+        }
+    }
+
     /// Asks a container to terminate, and kills it after the grace period.
     pub fn stop(&self, id: &str, grace: Duration) {
         if let Some(running) = self.state().containers.get(id) {

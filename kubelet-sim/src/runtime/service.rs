@@ -110,6 +110,14 @@ impl Runtime for RuntimeService {
         Ok(Response::new(cri::ResizeContainerReply {}))
     }
 
+    async fn sync_ports(
+        &self,
+        request: Request<cri::SyncPortsRequest>,
+    ) -> Result<Response<cri::SyncPortsReply>, Status> {
+        self.containers.sync_ports(&request.into_inner().id).await;
+        Ok(Response::new(cri::SyncPortsReply {}))
+    }
+
     async fn remove_pod(
         &self,
         request: Request<cri::RemovePodRequest>,

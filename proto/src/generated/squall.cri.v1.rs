@@ -289,6 +289,13 @@ pub struct ResizeContainerRequest {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ResizeContainerReply {}
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SyncPortsRequest {
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SyncPortsReply {}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RemovePodRequest {
     #[prost(string, tag = "1")]
     pub pod_uid: ::prost::alloc::string::String,
@@ -699,6 +706,28 @@ pub mod runtime_client {
                 .insert(GrpcMethod::new("squall.cri.v1.Runtime", "ResizeContainer"));
             self.inner.unary(req, path, codec).await
         }
+        /// Returns once the ports on which a container listens are reachable at its pod's address.
+        pub async fn sync_ports(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SyncPortsRequest>,
+        ) -> std::result::Result<tonic::Response<super::SyncPortsReply>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/squall.cri.v1.Runtime/SyncPorts",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("squall.cri.v1.Runtime", "SyncPorts"));
+            self.inner.unary(req, path, codec).await
+        }
         /// Runs a command in a running container, or attaches to the container's process. The first message is the request.
         /// Later messages carry stdin, which is closed when the stream ends.
         pub async fn exec(
@@ -900,6 +929,14 @@ pub mod runtime_server {
             tonic::Response<super::ResizeContainerReply>,
             tonic::Status,
         > {
+            drop(request);
+            Err(tonic::Status::unimplemented("the server does not implement this method"))
+        }
+        /// Returns once the ports on which a container listens are reachable at its pod's address.
+        async fn sync_ports(
+            &self,
+            request: tonic::Request<super::SyncPortsRequest>,
+        ) -> std::result::Result<tonic::Response<super::SyncPortsReply>, tonic::Status> {
             drop(request);
             Err(tonic::Status::unimplemented("the server does not implement this method"))
         }
@@ -1283,6 +1320,49 @@ pub mod runtime_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ResizeContainerSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/squall.cri.v1.Runtime/SyncPorts" => {
+                    #[allow(non_camel_case_types)]
+                    struct SyncPortsSvc<T: Runtime>(pub Arc<T>);
+                    impl<T: Runtime> tonic::server::UnaryService<super::SyncPortsRequest>
+                    for SyncPortsSvc<T> {
+                        type Response = super::SyncPortsReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SyncPortsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Runtime>::sync_ports(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SyncPortsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

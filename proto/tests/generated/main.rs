@@ -106,7 +106,8 @@ fn generate(out: &Path) -> Result<(), Error> {
 
 /// The RPCs that are newer than their service. Their methods have a default body, so that existing implementations of
 /// the service still compile. tonic's option for default bodies would also change the types of the streaming methods.
-const OPTIONAL_METHODS: [(&str, &str); 1] = [("squall.cri.v1.rs", "resize_container")];
+const OPTIONAL_METHODS: [(&str, &str); 2] =
+    [("squall.cri.v1.rs", "resize_container"), ("squall.cri.v1.rs", "sync_ports")];
 
 /// Gives a method of a generated server trait a body that responds with `UNIMPLEMENTED`.
 fn with_default_body(code: &str, method: &str) -> Option<String> {

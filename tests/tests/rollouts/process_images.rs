@@ -9,12 +9,14 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use futures_util::future::join_all;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use squall_tests::kubectl::Kubectl;
 use squall_tests::processes::{processes_in, send_signal};
 use squall_tests::{Ctl, Output, Scratch, holds, require, running_members, wait_for};
 use tokio::io::AsyncWriteExt;
+use tokio::net::TcpStream;
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/processes");
 
@@ -273,6 +275,34 @@ curl -s --cacert $A/ca.crt -H \"Authorization: Bearer $(cat $A/token)\" https://
     cluster.wait_for_script_output("client", "curl -s -m 0.3 web; echo $?", "28\n").await;
     cluster.ctl.succeed("fault heal --all").await.unwrap();
     cluster.wait_for_script_output("client", "curl -s web", "This is python").await;
+    cluster.down().await;
+}
+
+#[tokio::test]
+async fn ports_are_reachable_as_soon_as_the_pod_is_ready() {
+    // The program opens port 8080 so late that the sandbox is polled only once a second. Then it reports that it is
+    // ready, with a file that port 8081 has been trying to serve from the start.
+    const PROGRAM: &str = r#"cd /tmp; python3 -m http.server 8081 & sleep 6
+exec python3 -c 'import signal, socket; s = socket.create_server(("", 8080)); open("ready", "w"); signal.pause()'"#;
+    let Some(cluster) = TestCluster::with_sandboxes("").await else { return };
+    let exec = json!({"exec": {"command": ["test", "-e", "/tmp/ready"]}, "periodSeconds": 1, "failureThreshold": 9999});
+    let http = json!({"httpGet": {"port": 8081, "path": "/ready"}, "periodSeconds": 1});
+    let hook = json!({"exec": {"command": ["bash", "-c", "until test -e /tmp/ready; do sleep 0.05; done"]}});
+    let cases = [
+        ("exec-probe", json!({"readinessProbe": exec})),
+        ("startup-probe", json!({"startupProbe": exec})),
+        ("probe-of-another-port", json!({"readinessProbe": http})),
+        ("post-start-hook", json!({"lifecycle": {"postStart": hook}})),
+    ];
+    let results = join_all(cases.map(async |(name, container)| {
+        cluster.create_pod(name, PROGRAM, container, json!({})).await;
+        let get_address = format!("get pod {name} -o jsonpath={{.status.podIP}}");
+        let address = cluster.ctl.wait_for_text(&get_address, "127.").await.unwrap();
+        cluster.ctl.succeed(&format!("wait pod/{name} --for=condition=Ready --timeout 120s")).await.unwrap();
+        (name, TcpStream::connect((address.trim(), 8080)).await)
+    }))
+    .await;
+    assert!(results.iter().all(|(_, connected)| connected.is_ok()), "{results:#?}");
     cluster.down().await;
 }
 

@@ -268,6 +268,13 @@ impl Process {
         }
     }
 
+    /// Waits until the ports in the container's sandbox, if it has one, are reachable from outside.
+    pub async fn sync_ports(&self) {
+        if let Some(sandbox) = &self.sandbox {
+            sandbox.net_proxy.sync_ports().await;
+        }
+    }
+
     /// Changes the limits of the container called `name`, unless it would be killed at once. This function blocks.
     pub fn resize(&self, name: &str, resources: cri::Resources) -> io::Result<()> {
         let limit = resources.memory_limit_bytes;

@@ -44,6 +44,8 @@ pub async fn mirror(shared: Arc<Shared>, sock_diag: OwnedFd, datagrams: Arc<Data
         }
     });
     loop {
+        // A caller that arrives during this poll waits for the next one, because this one may miss its port.
+        let waiters = std::mem::take(&mut *shared.poll_waiters.lock());
         let listening = ports(&shared, &sock_diag, Transport::Tcp);
         open.extract_if(|port, _| !listening.contains(port)).for_each(|(_, accepting)| accepting.abort());
         for port in listening {
@@ -55,6 +57,7 @@ pub async fn mirror(shared: Arc<Shared>, sock_diag: OwnedFd, datagrams: Arc<Data
             }
         }
         datagrams.sync_ports(&ports(&shared, &sock_diag, Transport::Udp));
+        drop(waiters);
         while tasks.try_join_next().is_some() {}
         let is_empty = shared.programs.load(Ordering::Relaxed) == 0 && open.is_empty();
         let interval = since

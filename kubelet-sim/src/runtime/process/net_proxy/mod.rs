@@ -29,7 +29,7 @@ use squall_sandbox::netlink::{self, Transport};
 use squall_server::privileged_ports::fallback;
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpSocket, UdpSocket};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinSet;
 
 use crate::runtime::network::Network;
@@ -66,6 +66,8 @@ struct Shared {
     aliases: Mutex<Aliases>,
     /// Notified when programs may soon start or stop listening.
     poll_soon: Notify,
+    /// The callers that wait for the next poll.
+    poll_waiters: Mutex<Vec<oneshot::Sender<()>>>,
     programs: AtomicUsize,
 }
 
@@ -73,8 +75,9 @@ impl NetProxy {
     /// Starts a proxy with the sockets of a sandbox, in the order in which the supervisor returns them.
     pub fn open(network: Network, address: Ipv4Addr, sockets: [OwnedFd; 4], opener: Opener) -> io::Result<Self> {
         let [outgoing, incoming, relay, sock_diag] = sockets;
-        let (spare, aliases, poll_soon, programs) = Default::default();
-        let shared = Arc::new(Shared { network, address, incoming, opener, spare, aliases, poll_soon, programs });
+        let (spare, aliases, poll_soon, poll_waiters, programs) = Default::default();
+        let shared =
+            Arc::new(Shared { network, address, incoming, opener, spare, aliases, poll_soon, poll_waiters, programs });
         let outgoing = CaptureSocket(Some(UdpSocket::from_std(outgoing.into())?));
         let relay = tokio::net::TcpListener::from_std(relay.into())?.into();
         let datagrams = Arc::new(Datagrams::new(shared.clone()));
@@ -97,6 +100,15 @@ impl NetProxy {
     /// Makes the proxy poll for listening ports more often for a while.
     pub fn poll_soon(&self) {
         self.shared.poll_soon.notify_one();
+    }
+
+    /// Waits until the proxy has seen every port on which a program listens now.
+    pub async fn sync_ports(&self) {
+        let (waiter, polled) = oneshot::channel();
+        self.shared.poll_waiters.lock().push(waiter);
+        self.poll_soon();
+        // The poll ends the wait by dropping the sender.
+        drop(polled.await);
     }
 }
 
