@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use squall_lab::scenario::WorkloadKind;
+
 use super::argo;
 use super::references::{AUTOMATIC, Reference, References, collect_references};
 use super::size::tested_replicas;
@@ -67,6 +69,7 @@ fn workload_assumptions(model: &Model, workload: &Workload) -> Vec<String> {
     let pod = workload.pod();
     let mut assumptions = argo::assumptions(workload);
     assumptions.extend(stand_in_assumption(workload));
+    assumptions.extend(max_unavailable_assumption(workload));
     let tested = tested_replicas(workload);
     if tested < workload.replicas {
         assumptions.push(format!(
@@ -128,6 +131,14 @@ fn stand_in_assumption(workload: &Workload) -> Option<String> {
         Dialect::CloneSet | Dialect::DeploymentConfig | Dialect::Unknown => " with the default strategy",
     };
     Some(format!("this {} is tested as a {}{how}", custom.title(), workload.object.kind_name()))
+}
+
+fn max_unavailable_assumption(workload: &Workload) -> Option<String> {
+    let limit = workload.object.json.pointer("/spec/updateStrategy/rollingUpdate/maxUnavailable")?;
+    (workload.kind == WorkloadKind::StatefulSet && !limit.is_null() && limit != 1).then(|| {
+        "it updates one pod at a time, because its maxUnavailable needs the feature gate MaxUnavailableStatefulSet"
+            .to_owned()
+    })
 }
 
 fn path_assumption(workload: &Workload) -> Option<String> {
