@@ -10,7 +10,7 @@ use anyhow::{Context as _, ensure};
 use futures_util::stream::{self, StreamExt};
 use squall_cluster::{ProcessImages, TimingProfile};
 use squall_lab::report::Summary;
-use squall_lab::runner::measurement::{Failure, PodTrace, measure};
+use squall_lab::runner::measurement::{Measurements, measure};
 use squall_lab::runner::{self, Backend, Observer, Record, RunOptions};
 
 use crate::check::Check;
@@ -161,7 +161,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Measures real containers. Returns a result for each subject of the plan.
-    pub async fn measure(&mut self, measured: &MeasurementPlan) -> anyhow::Result<Vec<Result<PodTrace, Failure>>> {
+    pub async fn measure(&mut self, measured: &MeasurementPlan) -> anyhow::Result<Measurements> {
         ensure_space(&self.options.directory, SPACE_TO_START)?;
         self.runs += 1;
         let mut plan = measured.plan.clone();

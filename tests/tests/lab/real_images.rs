@@ -1,6 +1,6 @@
 //! Tests `squall test` with real images.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use squall_tests::{Ctl, images, require};
 use tempfile::TempDir;
 
@@ -36,6 +36,15 @@ impl Project {
 /// Returns one field of each item of a list in the report.
 fn column<'a>(report: &'a Value, list: &str, field: &str) -> Vec<&'a str> {
     report[list].as_array().into_iter().flatten().filter_map(|item| item[field].as_str()).collect()
+}
+
+/// Returns a Job whose real container exits with `code`, and that gives up after its first failure.
+fn job(name: &str, code: u8) -> String {
+    let command = json!(["sh", "-c", format!("exit {code}")]);
+    let container = json!({"name": "main", "image": format!("{}/postgres:v1", images::HOST), "command": command});
+    let pod = json!({"restartPolicy": "Never", "containers": [container]});
+    let spec = json!({"backoffLimit": 0, "template": {"spec": pod}});
+    format!("{}\n", json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": name}, "spec": spec}))
 }
 
 #[tokio::test]
@@ -75,7 +84,12 @@ async fn real_containers_are_measured_and_confirm_the_simulation() {
     let manifest = |name| images::manifest(name).unwrap();
     let test = async |manifests: &[String]| Project::new(manifests).await?.test("--image-source layout").await;
     let url = "env: [{name: DATABASE_URL, value: 'postgresql://postgres:example@postgres/postgres'}]";
-    let stack = [manifest("gunicorn").replace(HOOK, &format!("{HOOK}\n          {url}")), manifest("postgres")];
+    let stack = [
+        manifest("gunicorn").replace(HOOK, &format!("{HOOK}\n          {url}")),
+        manifest("postgres"),
+        job("seed", 0),
+        job("migrate", 3),
+    ];
     let hookless = [manifest("static").replace(HOOK, "")];
     let command = "command: [sh, -c, 'echo bad token $TOKEN; exit 1']\n          \
                    env: [{name: TOKEN, valueFrom: {secretKeyRef: {name: cloud, key: token}}}]";
@@ -86,6 +100,11 @@ async fn real_containers_are_measured_and_confirm_the_simulation() {
     assert_eq!(column(&stack, "containers", "mode"), ["real", "real"]);
     assert!(column(&stack, "containers", "about")[0].contains("finishes open requests"), "{stack:#}");
     assert_eq!(column(&stack, "realRuns", "agreement"), ["confirmed"]);
+    let untested = stack["untested"].as_array().unwrap().iter().filter_map(Value::as_str);
+    assert_eq!(
+        untested.filter(|text| text.contains("fails in the test cluster")).collect::<Vec<_>>(),
+        ["what depends on Job migrate (it fails in the test cluster: container main exits with code 3)"]
+    );
 
     assert!(column(&hookless, "containers", "about")[0].contains("cuts open requests"), "{hookless:#}");
     assert!(column(&hookless, "mends", "tried")[0].contains("→ 0 with real containers"), "{hookless:#}");

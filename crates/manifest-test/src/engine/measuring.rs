@@ -4,7 +4,7 @@ use squall_lab::runner::Backend;
 use squall_lab::runner::measurement::PodTrace;
 
 use super::{Options, backend};
-use crate::model::{Measured, Model};
+use crate::model::{Measured, Model, SelectedImage};
 use crate::plan::MeasurementPlan;
 use crate::rules::explains_failed_start;
 use crate::runner::{Progress, Runner};
@@ -37,7 +37,7 @@ async fn measure_version(model: &mut Model, version: &str, runner: &mut Runner<'
     };
     let mut warnings = Vec::new();
     let mut measurements = Vec::new();
-    for (index, result) in plan.workloads.into_iter().zip(results) {
+    for (index, result) in plan.workloads.into_iter().zip(results.workloads) {
         let workload = &model.workloads[index];
         if result.as_ref().is_err_and(|failure| !explains_failed_start(workload, failure)) {
             warnings.push(format!(
@@ -50,5 +50,8 @@ async fn measure_version(model: &mut Model, version: &str, runner: &mut Runner<'
         measurements.push((index, result.map(classify)));
     }
     model.set_measurements(measurements);
+    let is_real =
+        |name: &String| matches!(model.images.as_ref().and_then(|set| set.get(name)), Some(SelectedImage::Run(_)));
+    model.failed_jobs = results.failed_jobs.into_iter().filter(|job| job.images.iter().any(is_real)).collect();
     warnings
 }

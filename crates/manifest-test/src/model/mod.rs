@@ -71,6 +71,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use squall_api::Kind;
 use squall_api::pod_security::Standard;
+use squall_lab::runner::measurement::FailedJob;
 
 pub use autoscalers::Autoscaler;
 pub use chain::{Chain, Member, MissingProgram, Position};
@@ -164,6 +165,8 @@ pub struct Model {
     pub programs: Vec<String>,
     /// The real images; `None` unless the user has asked for some.
     pub images: Option<Arc<ImageSet>>,
+    /// The Jobs with real images that failed while the workloads were measured.
+    pub failed_jobs: Vec<FailedJob>,
     /// The minor version of the user's Kubernetes cluster; `None` to assume a current version.
     pub kubernetes_minor: Option<u32>,
     /// The nodes and the storage of the user's cluster.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use squall_lab::runner::Backend;
 
 use super::change::{change_report, untested_upgrades};
-use super::containers::{container_reports, real_run_reports};
+use super::containers::{container_reports, failed_jobs, real_run_reports};
 use super::expressions::Expressions;
 use super::workload::{baseline_notes, fatal_finding, workload_report};
 use super::{
@@ -70,6 +70,7 @@ impl Report {
             report.containers.extend(container_reports(model));
             report.real_runs.extend(real_run_reports(target));
             report.untested.extend(prefixed(target.unconfirmed.clone()));
+            report.untested.extend(prefixed(failed_jobs(model)));
             // Report a finding about a file only once, because a shared directory may be part of several targets.
             let is_first = |finding: &&Finding| {
                 finding.workload.is_some() || seen.insert((finding.location.clone(), finding.message.clone()))

@@ -108,6 +108,14 @@ pub fn summarize(report: &Report) -> Option<String> {
     new().next().map(|_| format!("{real} of {} real", summary::count(new().count(), "container")))
 }
 
+/// Describes the real Jobs that failed. They do not decide the verdict, because a Job often needs something that the test
+/// cluster lacks.
+pub fn failed_jobs(model: &Model) -> Vec<String> {
+    (model.failed_jobs.iter())
+        .map(|job| format!("what depends on Job {} (it fails in the test cluster: {})", job.name, job.reason))
+        .collect()
+}
+
 /// Describes the containers of both versions of a target, if real images were asked for.
 pub fn container_reports(new: &Model) -> Vec<ContainerReport> {
     let mut reports = Vec::new();

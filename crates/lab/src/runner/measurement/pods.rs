@@ -83,11 +83,13 @@ fn restarts(pod: &Pod, container: &str) -> Option<i32> {
     statuses(pod).find(|status| status.name == container).map(|status| status.restart_count)
 }
 
-fn statuses(pod: &Pod) -> impl Iterator<Item = &ContainerStatus> {
+/// Returns the statuses of all containers of a pod, those of init containers first.
+pub fn statuses(pod: &Pod) -> impl Iterator<Item = &ContainerStatus> {
     pod.status.init_container_statuses.iter().chain(&pod.status.container_statuses)
 }
 
-fn describe_breakage(status: &ContainerStatus) -> Option<String> {
+/// Says why a container has exited or cannot start. Returns `None` if it runs.
+pub fn describe_breakage(status: &ContainerStatus) -> Option<String> {
     let name = &status.name;
     // An init container that has succeeded counts as ready.
     if status.ready || status.state.running.is_some() {

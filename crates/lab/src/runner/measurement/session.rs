@@ -22,8 +22,9 @@ use squall_referee::evidence::ArmRecord;
 use tokio::time::{sleep, timeout};
 
 use super::held::Held;
+use super::jobs::failed_jobs;
 use super::pods::{POLL_INTERVAL, Pods, is_running};
-use super::trace::{ContainerTrace, Endpoint, Exit, Failure, PodTrace, Subject};
+use super::trace::{ContainerTrace, Endpoint, Exit, Failure, Measurements, PodTrace, Subject};
 use crate::runner::options::RunOptions;
 use crate::runner::run::{run_arms, start_cluster};
 use crate::runner::state::{Observer, Runner};
@@ -53,7 +54,7 @@ pub fn measure<'a>(
     scenario: &'a Scenario,
     options: &'a RunOptions,
     subjects: &'a [Subject],
-) -> LocalBoxFuture<'a, anyhow::Result<Vec<Result<PodTrace, Failure>>>> {
+) -> LocalBoxFuture<'a, anyhow::Result<Measurements>> {
     Box::pin(async move {
         let _pod_files = PodFiles::of(&options.dir.join("cluster"));
         let (cluster, client) = start_cluster(scenario, options).await?;
@@ -75,7 +76,7 @@ pub fn measure<'a>(
                 Err(failure) => Err(failure),
             });
         }
-        Ok(results)
+        Ok(Measurements { workloads: results, failed_jobs: runner.state_reader.with_state(failed_jobs) })
     })
 }
 

@@ -85,6 +85,26 @@ pub enum OpenRequest {
     KeptAlive,
 }
 
+/// The results of one run.
+#[derive(Debug, Clone)]
+pub struct Measurements {
+    /// The result of each subject, in their order.
+    pub workloads: Vec<Result<PodTrace, Failure>>,
+    /// The Jobs that had failed by the end of the run.
+    pub failed_jobs: Vec<FailedJob>,
+}
+
+/// A Job that has given up, or whose attempts have failed so far.
+#[derive(Debug, Clone)]
+pub struct FailedJob {
+    /// Its name.
+    pub name: String,
+    /// The images of its containers.
+    pub images: Vec<String>,
+    /// What happened.
+    pub reason: String,
+}
+
 /// Why a workload could not be measured.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Failure {

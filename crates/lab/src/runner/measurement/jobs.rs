@@ -1,0 +1,61 @@
+//! Finds the Jobs that failed beside the measured workloads.
+
+use squall_api::batch::v1::Job;
+use squall_api::core::v1::Pod;
+use squall_referee::history::World;
+
+use super::pods::{describe_breakage, statuses};
+use super::trace::FailedJob;
+
+/// Returns the Jobs that have given up, or whose attempts have failed so far.
+pub fn failed_jobs(world: &World) -> Vec<FailedJob> {
+    let failed = |job: &Job| {
+        let reason = describe_failure(job, world.pods_of(&job.metadata.uid))?;
+        let pod = &job.spec.template.spec;
+        let images = pod.init_containers.iter().chain(&pod.containers).map(|container| container.image.clone());
+        Some(FailedJob { name: job.metadata.name.clone(), images: images.collect(), reason })
+    };
+    world.jobs().filter_map(failed).collect()
+}
+
+fn describe_failure<'a>(job: &Job, pods: impl Iterator<Item = &'a Pod>) -> Option<String> {
+    let given_up = (job.status.conditions.iter())
+        .find(|condition| matches!(&*condition.r#type, "FailureTarget" | "Failed") && condition.status == "True");
+    if job.status.succeeded > 0 && given_up.is_none() {
+        return None;
+    }
+    let breakage = (pods.flat_map(statuses))
+        .filter(|status| status.state.terminated.as_ref().is_none_or(|exit| exit.exit_code != 0))
+        .find_map(describe_breakage);
+    // A Job that gives up deletes its unfinished pods.
+    breakage.or_else(|| given_up.map(|condition| condition.message.clone()))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+
+    #[test]
+    fn job_has_failed_unless_a_later_attempt_succeeded() {
+        let given_up = json!({"conditions": [{"type": "Failed", "status": "True", "message": "backoff limit"}]});
+        let exited = Some("container main exits with code 3");
+        for (status, exit_codes, expected) in [
+            (json!({}), vec![], None),
+            (json!({}), vec![0], None),
+            (json!({}), vec![3], exited),
+            (json!({"succeeded": 1}), vec![3, 0], None),
+            (given_up.clone(), vec![0, 3], exited),
+            (given_up, vec![], Some("backoff limit")),
+        ] {
+            let pod = |code: &i32| {
+                let container = json!({"name": "main", "state": {"terminated": {"exitCode": code}}});
+                from_value(json!({"status": {"containerStatuses": [container]}})).unwrap()
+            };
+            let pods: Vec<Pod> = exit_codes.iter().map(pod).collect();
+            let job: Job = from_value(json!({"status": status})).unwrap();
+            assert_eq!(describe_failure(&job, pods.iter()).as_deref(), expected, "{status} {exit_codes:?}");
+        }
+    }
+}
