@@ -24,7 +24,8 @@ fn describe_failure<'a>(job: &Job, pods: impl Iterator<Item = &'a Pod>) -> Optio
     if job.status.succeeded > 0 && given_up.is_none() {
         return None;
     }
-    let breakage = (pods.flat_map(statuses))
+    // Later containers come first, because their failure also stops the native sidecars.
+    let breakage = (pods.flat_map(|pod| statuses(pod).rev()))
         .filter(|status| status.state.terminated.as_ref().is_none_or(|exit| exit.exit_code != 0))
         .find_map(describe_breakage);
     // A Job that gives up deletes its unfinished pods.
@@ -57,5 +58,13 @@ mod tests {
             let job: Job = from_value(json!({"status": status})).unwrap();
             assert_eq!(describe_failure(&job, pods.iter()).as_deref(), expected, "{status} {exit_codes:?}");
         }
+    }
+
+    #[test]
+    fn sidecar_that_was_stopped_afterwards_is_not_the_cause() {
+        let exited = |name: &str, code: i32| json!([{"name": name, "state": {"terminated": {"exitCode": code}}}]);
+        let status = json!({"initContainerStatuses": exited("proxy", 143), "containerStatuses": exited("main", 3)});
+        let pods: [Pod; 1] = [from_value(json!({"status": status})).unwrap()];
+        assert_eq!(describe_failure(&Job::default(), pods.iter()).unwrap(), "container main exits with code 3");
     }
 }

@@ -84,7 +84,7 @@ fn restarts(pod: &Pod, container: &str) -> Option<i32> {
 }
 
 /// Returns the statuses of all containers of a pod, those of init containers first.
-pub fn statuses(pod: &Pod) -> impl Iterator<Item = &ContainerStatus> {
+pub fn statuses(pod: &Pod) -> impl DoubleEndedIterator<Item = &ContainerStatus> {
     pod.status.init_container_statuses.iter().chain(&pod.status.container_statuses)
 }
 
