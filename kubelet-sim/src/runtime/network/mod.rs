@@ -10,7 +10,7 @@ pub mod dialer;
 mod firewall;
 pub mod loss_log;
 pub mod proxy;
-mod relay;
+pub mod relay;
 mod socket;
 
 use std::collections::BTreeMap;

@@ -12,7 +12,8 @@ use squall_platform::net::TcpStream;
 use squall_sandbox::netlink::Transport;
 use tokio::task::{AbortHandle, JoinSet};
 
-use super::{MAX_PORTS, Shared, bound_address, copy_both_ways};
+use super::{MAX_PORTS, Shared, bound_address};
+use crate::runtime::network::relay::relay;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const BACKLOG: u32 = 1_024;
@@ -64,7 +65,8 @@ async fn forward(shared: Arc<Shared>, client: TcpStream, pod: SocketAddr) {
         && let Some(address) = bound_address(Transport::Tcp, pod)
         && let Ok(server) = shared.network.dialer().connect(address).await
     {
-        copy_both_ways(client, server).await;
+        // Both sides see an error as a reset.
+        drop(relay(client, server).await);
     } else {
         // The connection is already accepted, so a reset is the closest thing to refusing it.
         drop(client.set_zero_linger());

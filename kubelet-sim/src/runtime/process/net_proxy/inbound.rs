@@ -19,8 +19,9 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, timeout};
 
 use super::datagrams::Datagrams;
-use super::{MAX_PORTS, Shared, copy_both_ways};
+use super::{MAX_PORTS, Shared};
 use crate::runtime::network::bind_socket;
+use crate::runtime::network::relay::relay;
 
 /// The poll interval is the time since the last change divided by this number, clamped to the bounds below.
 const POLL_DIVISOR: u32 = 5;
@@ -103,7 +104,7 @@ async fn accept(listener: TcpListener, port: u16, connections: mpsc::Sender<(Tcp
 
 async fn forward(shared: Arc<Shared>, client: TcpStream, port: u16) {
     match connect(&shared, port).await {
-        Ok(server) => drop(copy_both_ways(client, server).await),
+        Ok(server) => drop(relay(client, server).await),
         Err(_) => {
             // The program has just stopped listening. The connection is already accepted, so a reset is the closest
             // thing to refusing it.

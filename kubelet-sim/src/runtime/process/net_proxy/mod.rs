@@ -24,10 +24,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 use rustix::net::SendFlags;
-use squall_platform::net::{TcpListener, TcpStream};
+use squall_platform::net::TcpListener;
 use squall_sandbox::netlink::{self, Transport};
 use squall_server::privileged_ports::fallback;
-use tokio::io::copy_bidirectional;
 use tokio::net::{TcpSocket, UdpSocket};
 use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinSet;
@@ -194,17 +193,6 @@ fn bound_address(transport: Transport, address: SocketAddr) -> Option<SocketAddr
 /// it would be a way around [`bound_address`].
 fn is_edge(address: SocketAddr) -> bool {
     matches!(address, SocketAddr::V4(address) if matches!(address.ip().octets(), [127, 64..128, 32, 1]))
-}
-
-/// Copies data in both directions, and propagates a reset from either side. Returns whether the server sent any data.
-async fn copy_both_ways(mut client: TcpStream, mut server: TcpStream) -> bool {
-    // Failing to set these options only affects latency.
-    drop(client.set_nodelay(true).and_then(|()| server.set_nodelay(true)));
-    let copied = copy_bidirectional(&mut client, &mut server).await;
-    if copied.is_err() {
-        drop((client.set_zero_linger(), server.set_zero_linger()));
-    }
-    matches!(copied, Ok((_, 1..)))
 }
 
 /// Maps external socket addresses to alias addresses. When all aliases are in use, the oldest is reused.

@@ -19,8 +19,9 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::packet::Segment;
-use super::{Shared, bound_address, copy_both_ways, name_server};
+use super::{Shared, bound_address, name_server};
 use crate::environment::NAME_SERVER;
+use crate::runtime::network::relay::relay;
 
 /// The maximum number of outbound connections per pod. Further connections wait.
 const MAX_CONNECTIONS: usize = 4_096;
@@ -127,7 +128,7 @@ impl Request {
         };
         let has_responded = match timeout(CONNECT_TIMEOUT, dialing).await {
             Ok(Some(outside)) => match self.complete_handshake().await {
-                Some(inside) => network.run_while_connected(pod.ip(), copy_both_ways(inside, outside)).await,
+                Some(inside) => matches!(network.run_while_connected(pod.ip(), relay(inside, outside)).await, Ok(1..)),
                 None => return,
             },
             Ok(None) | Err(_) => {
