@@ -4,10 +4,14 @@
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::path::PathBuf;
+use std::process::Stdio;
 
 use futures_util::future::join_all;
+use rustix::process::Signal;
 use serde_json::Value;
 use squall_tests::Ctl;
+use squall_tests::processes::send_signal;
+use tokio::io::{AsyncBufReadExt, BufReader};
 
 const DEFINITION: &str = "
 apiVersion: apiextensions.k8s.io/v1
@@ -115,6 +119,22 @@ async fn explore_works_without_config_and_shrinks_failures() {
     let (code, report) = project.explore(&["--plans", "1", "--settle-time", "600ms"]).await;
     let repeat = report["findings"][0]["repeat"].as_str().unwrap_or_default();
     assert!(code == 1 && repeat.ends_with("one-key-* #1' --steps 2"), "{report:#}");
+}
+
+#[tokio::test]
+async fn interrupted_run_says_that_its_finding_is_unconfirmed() {
+    let project = Project::new("interrupted");
+    let [.., (bug, plan, rule)] = PLANS;
+    project.write("explore.yaml", &format!("run: ./herder {bug}{STEPS}"));
+    let mut command = tokio::process::Command::new(project.ctl.binary());
+    command.args(["explore", "-o", "json", "--plan", plan, "--repeat", "2"]).current_dir(&project.dir);
+    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut progress = BufReader::new(child.stderr.take().unwrap()).lines();
+    while !progress.next_line().await.unwrap().unwrap().ends_with("fails") {}
+    send_signal(child.id(), Signal::INT).unwrap();
+    let report: Value = serde_json::from_slice(&child.wait_with_output().await.unwrap().stdout).unwrap();
+    assert_eq!(report["findings"][0]["rule"], rule, "{report:#}");
+    assert!(report["notes"].to_string().contains(&format!("findings of {rule} were confirmed")), "{report:#}");
 }
 
 #[tokio::test]

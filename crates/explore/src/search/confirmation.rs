@@ -23,7 +23,13 @@ const MAX_REPEATS: usize = 3;
 pub type Attempt = (PlanResult, Option<Failure>);
 
 /// Makes each failed attempt inconclusive if its violation occurs only once, or also occurs without a fault.
-pub async fn confirm(project: &Project, baseline: &Baseline, options: &Options, attempts: &mut [Attempt]) {
+/// Returns a note for the report if an interruption left failures unconfirmed.
+pub async fn confirm(
+    project: &Project,
+    baseline: &Baseline,
+    options: &Options,
+    attempts: &mut [Attempt],
+) -> Option<String> {
     let mut groups: BTreeMap<_, Vec<&Failure>> = BTreeMap::new();
     for failure in attempts.iter().filter_map(|(_, failure)| failure.as_ref()) {
         if TIMED_RULES.contains(&failure.violation.rule.as_str()) {
@@ -49,6 +55,20 @@ pub async fn confirm(project: &Project, baseline: &Baseline, options: &Options, 
             }
         }
     }
+    if options.cancel.is_cancelled() { unconfirmed_note(attempts) } else { None }
+}
+
+fn unconfirmed_note(attempts: &[Attempt]) -> Option<String> {
+    let failures = || attempts.iter().filter_map(|(_, failure)| failure.as_ref());
+    let rules: Vec<_> =
+        TIMED_RULES.into_iter().filter(|rule| failures().any(|failure| failure.violation.rule == *rule)).collect();
+    (!rules.is_empty()).then(|| {
+        format!(
+            "interrupted before the findings of {} were confirmed; a slow machine or a timer in the controller can \
+             cause them too, so run their commands to check them",
+            rules.join(", ")
+        )
+    })
 }
 
 /// Returns an explanation if the violation also occurs in a run without faults that waits as long as the failed run.

@@ -68,7 +68,7 @@ async fn search(project: &Project, options: &Options, on_progress: ProgressCallb
                 on_progress(Progress::PlanFinished { result: &tried, done: attempts.len() + 1, total });
                 attempts.push((tried, failure));
             }
-            confirm(project, &baseline, options, &mut attempts).await;
+            report.notes.extend(confirm(project, &baseline, options, &mut attempts).await);
             for (tried, failure) in attempts {
                 report.tried.push(tried);
                 failures.extend(failure);
