@@ -58,6 +58,7 @@ pub use baseline::Baseline;
 pub use check::Check;
 pub use edit::Edits;
 pub use engine::{Options, Outcome, test};
+pub use escape::shell_word;
 pub use repository::Repository;
 pub use rule::Rule;
 pub use runner::{Progress, journal};

@@ -8,6 +8,7 @@ use squall_referee::evidence::CauseKind;
 use super::Case;
 use crate::change::{Change, escape};
 use crate::check::Check;
+use crate::escape::shell_word;
 use crate::finding::{Finding, Symptom};
 use crate::model::{
     AUTO_MODE_GATE_LABEL, BlockReason, Edge, FaultKind, GATE_LABEL, NAMESPACE_NAME_LABEL, RouteFault, Strategy, items,
@@ -270,7 +271,7 @@ pub fn readiness_gate(case: &Case<'_>) -> Option<Finding> {
     );
     let text = format!(
         "Run `kubectl label namespace {} {label}=enabled`. For rollouts, a `minReadySeconds` above {} also helps.",
-        workload.object.namespace,
+        shell_word(&workload.object.namespace),
         edge.profile.registration_delay.as_secs()
     );
     Some(Finding { assumption, ..finding }.advice_if(is_drain_only || !is_stated_off).with_decision(text, Vec::new()))

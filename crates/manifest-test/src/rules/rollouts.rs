@@ -9,6 +9,7 @@ use squall_lab::scenario::WorkloadKind;
 use super::Case;
 use super::placement::may_allow_unavailable_pod;
 use crate::check::Check;
+use crate::escape::shell_word;
 use crate::finding::{Finding, Symptom};
 use crate::model::Strategy;
 use crate::plan::{BROKEN_VERSION_SECONDS, tested_replicas};
@@ -76,8 +77,8 @@ pub fn autoscaled(case: &Case<'_>) -> Option<Finding> {
         "Removing `replicas` ends that, but the first apply without the field scales the workload down to 1 pod. So \
          first remove the field with `kubectl apply edit-last-applied {}/{}`; with Helm or server-side apply, follow \
          \"Migrating Deployments and StatefulSets to horizontal autoscaling\" in Kubernetes' documentation.",
-        workload.kind_name().to_lowercase(),
-        workload.object.name,
+        shell_word(&workload.kind_name().to_lowercase()),
+        shell_word(&workload.object.name),
     );
     Some(case.finding(Rule::Autoscaled, "/spec/replicas", message, checks).with_decision(text, Vec::new()))
 }

@@ -8,6 +8,7 @@ use squall_api::labels::Labels;
 use squall_api::{Kind, manifest};
 
 use super::needs::{self, Need};
+use crate::escape::shell_word;
 use crate::model::{Model, Object, Service, Workload, text};
 use crate::target::Document;
 
@@ -73,10 +74,14 @@ impl Key {
         self.group.is_empty() && self.kind == kind
     }
 
-    /// Returns the arguments that name the object for kubectl, such as `-n shop secret web`.
+    /// Returns the arguments that name the object for kubectl, such as `-n shop secret web`, quoted for the shell.
     pub fn kubectl_arguments(&self) -> String {
-        let namespace = if self.namespace.is_empty() { String::new() } else { format!("-n {} ", self.namespace) };
-        format!("{namespace}{} {}", self.kind.to_lowercase(), self.name)
+        let namespace =
+            if self.namespace.is_empty() { String::new() } else { format!("-n {} ", shell_word(&self.namespace)) };
+        // Neither the kind nor the name may become a flag. A role can be named `--all`.
+        let kind = shell_word(self.kind.to_lowercase().trim_start_matches('-'));
+        let separator = if self.name.starts_with('-') { '/' } else { ' ' };
+        format!("{namespace}{kind}{separator}{}", shell_word(&self.name))
     }
 }
 
@@ -193,5 +198,22 @@ impl<'a> Release<'a> {
     pub fn service(&self, key: &Key) -> Option<&'a Service> {
         let document = self.get(key)?.index;
         self.model.services.iter().find(|service| service.object.document == document)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_become_neither_commands_nor_flags() {
+        for ([kind, namespace, name], expected) in [
+            (["Secret", "shop", "web"], "-n shop secret web"),
+            (["Role", "a b", "web; id"], "-n 'a b' role 'web; id'"),
+            (["ClusterRole", "", "--all"], "clusterrole/--all"),
+            (["--server=$(id)", "", "web"], "'server=$(id)' web"),
+        ] {
+            assert_eq!(Key::built_in(kind, namespace, name).kubectl_arguments(), expected);
+        }
     }
 }

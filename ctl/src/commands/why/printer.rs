@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use squall_cluster::own_name;
+use squall_manifest_test::shell_word;
 use squall_platform::is_simulated;
 use squall_platform::time::Instant;
 use squall_remedy::{Attempt, CommandLine, Report, skip_verification, verify};
@@ -69,8 +70,8 @@ impl<'a> Printer<'a> {
             return skip_verification(diagnosis, reason);
         }
         if self.args.resource.is_empty() && !self.args.wait {
-            let reason =
-                format!("no object was named; add {} to the command to try its fixes", named(&diagnosis.object));
+            let name = shell_word(&named(&diagnosis.object));
+            let reason = format!("no object was named; add {name} to the command to try its fixes");
             return skip_verification(diagnosis, &reason);
         }
         let started = Instant::now();

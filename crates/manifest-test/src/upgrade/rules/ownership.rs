@@ -1,6 +1,7 @@
 //! Objects that a deploy tool creates outside of a release, and that a later upgrade trips over.
 
 use super::case::Case;
+use crate::escape::shell_word;
 use crate::finding::Finding;
 use crate::model::{items, text};
 use crate::rule::Rule;
@@ -26,7 +27,8 @@ pub fn foreign_objects(case: &Case<'_>) -> Vec<Finding> {
     let message = format!("the upgrade fails: Helm created this object {origin}, and refuses to take it over");
     let target = &transition.new.model.target;
     let release = if let TargetKind::Chart { release } = &target.kind { release } else { "RELEASE" };
-    let (object, namespace) = (first.key.kubectl_arguments(), &target.namespace);
+    let (object, release, namespace) =
+        (first.key.kubectl_arguments(), shell_word(release), shell_word(&target.namespace));
     let text = format!(
         "Before the upgrade, run `kubectl label --overwrite {object} app.kubernetes.io/managed-by=Helm` and `kubectl \
          annotate {object} meta.helm.sh/release-name={release} meta.helm.sh/release-namespace={namespace}`."
