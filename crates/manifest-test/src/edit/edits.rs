@@ -1,5 +1,6 @@
 //! The edits of a whole test.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::SystemTime;
 
@@ -7,23 +8,26 @@ use anyhow::Result;
 use futures_util::future::LocalBoxFuture;
 
 use super::files::{self, FileChanges, Files, Rewrite, real_path, rewrites};
+use super::patch::git_diff;
 use super::selection::Selection;
 use super::translator::{Step, verified_fixes};
 use crate::baseline::baseline_line;
 use crate::engine::Outcome;
 use crate::escape::visible;
+use crate::redaction::SecretValues;
 use crate::report::{EditReport, FindingReport, Report};
 use crate::repository::Repository;
 use crate::target::Input;
 
-/// The kinds that hold secret data or the values of a chart.
-const KINDS_WITH_PASSWORDS: [&str; 3] = ["Application", "HelmRelease", "Secret"];
+/// The kinds that hold secret data, the values of a chart, or patches for any object.
+const KINDS_WITH_PASSWORDS: [&str; 5] = ["Application", "Component", "HelmRelease", "Kustomization", "Secret"];
 
 /// The verified fixes of a test, as edits of the user's files.
 #[derive(Debug, Default)]
 pub struct Edits {
     fixes: Vec<FixEdits>,
     changes: Vec<FileChanges>,
+    secrets: SecretValues,
 }
 
 /// The edits of the fix for one finding.
@@ -50,7 +54,8 @@ impl Edits {
                 selections.push(Selection::new(&target.model, fixes, &mut files).await);
             }
             let conflicts: Vec<_> = selections.iter().map(|selection| selection.conflicts(&selections)).collect();
-            let mut edits = Self::default();
+            let secrets = SecretValues::of(outcome.targets.iter().map(|target| &target.model));
+            let mut edits = Self { secrets, ..Self::default() };
             for (mut selection, conflicts) in selections.into_iter().zip(conflicts) {
                 selection.obstacles.extend(conflicts);
                 edits.changes.extend(selection.confirm(&mut files).await);
@@ -84,7 +89,7 @@ impl Edits {
 
     /// Returns all edits as a patch for `git apply`.
     pub fn diff(&self) -> Result<String> {
-        Ok(rewrites(&self.changes)?.iter().map(Rewrite::git_diff).collect())
+        rewrites(&self.changes)?.iter().map(|rewrite| Ok(git_diff(rewrite, &self.secrets)?)).collect()
     }
 
     /// Makes all edits. Returns the paths of the changed files from the root of the project.
@@ -132,26 +137,30 @@ impl FixEdits {
 /// Returns a diff for a report. Reports get published, so in a file that may hold passwords, the lines with old values
 /// show only their keys.
 pub(super) fn printable_diff(rewrite: &Rewrite) -> String {
-    let file = &rewrite.file;
-    let is_kustomization = file.real.ends_with("kustomization.yaml");
-    let is_public = (file.real.ends_with("values.yaml") && file.real.with_file_name("Chart.yaml").exists())
-        || file.content.objects.iter().all(|object| match is_kustomization || object["kind"] == "Kustomization" {
-            true => object["secretGenerator"].is_null() && object["helmCharts"].is_null(),
-            false => {
-                object["apiVersion"].is_string() && KINDS_WITH_PASSWORDS.iter().all(|kind| object["kind"] != *kind)
-            }
+    let objects = &rewrite.file.content.objects;
+    let is_public = !objects.is_empty()
+        && objects.iter().all(|object| {
+            object["apiVersion"].is_string()
+                && object["kind"].as_str().is_some_and(|kind| !KINDS_WITH_PASSWORDS.contains(&kind))
         });
-    let diff = rewrite.diff();
+    let diff = rewrite.file_names() + &rewrite.hunks();
     // An edit inside a flow mapping repeats the other entries on its line.
     let has_entries = |line: &str| line.replace("{}", "").contains('{');
     let edits_flow = diff.lines().any(|line| line.starts_with('-') && has_entries(line));
+    // An addition after the last line of a file, or after the last item of a JSON list, repeats that line.
+    let content = |line: &str| line.get(1..).unwrap_or_default().trim().trim_end_matches(',').to_owned();
+    let [removed, added] =
+        ['-', '+'].map(|sign| diff.lines().filter(|line| line.starts_with(sign)).map(content).collect::<BTreeSet<_>>());
+    let is_repeated = |line: &str| removed.contains(&content(line)) && added.contains(&content(line));
     let printable = |line: &str| {
+        let is_repeated = is_repeated(line);
         let line = line.replace('\t', "    ").replace('\u{feff}', "");
-        let has_old_values = line.starts_with(' ') || (edits_flow && has_entries(&line));
+        let has_old_values = line.starts_with(' ') || is_repeated || (edits_flow && has_entries(&line));
         if is_public || !has_old_values || line.trim().is_empty() || line.ends_with(':') {
             return visible(&line) + "\n";
         }
-        let kept = line.find(": ").map_or(line.len() - line.trim_start().len(), |colon| colon + 2);
+        let kept =
+            line.find(": ").map_or(line.len() - line.trim_start_matches([' ', '+', '-']).len(), |colon| colon + 2);
         visible(&line[..kept]) + "…\n"
     };
     diff.lines().map(printable).collect()

@@ -14,6 +14,7 @@ use tempfile::NamedTempFile;
 
 use super::yaml::YamlText;
 use crate::change::Change;
+use crate::escape::{is_invisible, octal, visible};
 use crate::target::Document;
 
 const CHANGED: &str = "it has changed since it was tested";
@@ -157,31 +158,25 @@ pub fn write(rewrites: &[Rewrite]) -> Result<()> {
 }
 
 impl Rewrite {
-    /// Returns the edit in the format of `git diff`.
-    pub fn git_diff(&self) -> String {
-        let mode = if self.file.exists { "" } else { "new file mode 100644\n" };
-        format!("diff --git {} {}\n{mode}{}", self.label("a"), self.label("b"), self.diff())
-    }
-
-    /// Returns the edit as a unified diff.
-    pub fn diff(&self) -> String {
+    /// Returns the lines that start a unified diff of the edit.
+    pub fn file_names(&self) -> String {
         let old = if self.file.exists { self.label("a") } else { "/dev/null".to_owned() };
-        TextDiff::from_lines(&self.file.content.text, &self.text)
-            .unified_diff()
-            .header(&old, &self.label("b"))
-            .to_string()
+        format!("--- {old}\n+++ {}\n", self.label("b"))
     }
 
-    /// Returns the name of the file in a diff, quoted as git does.
-    fn label(&self, side: &str) -> String {
+    /// Returns the rest of a unified diff of the edit.
+    pub fn hunks(&self) -> String {
+        TextDiff::from_lines(&self.file.content.text, &self.text).unified_diff().to_string()
+    }
+
+    /// Returns the name of the file in a diff. If [`visible`] would change it, it is quoted as git does.
+    pub fn label(&self, side: &str) -> String {
         let label = format!("{side}/{}", self.file.name);
-        let is_special = |c: char| c.is_ascii_control() || c == '"' || c == '\\';
-        let escape = |c: char| if is_special(c) { format!("\\{:03o}", u32::from(c)) } else { c.to_string() };
-        if label.contains(is_special) {
-            format!("\"{}\"", label.chars().map(escape).collect::<String>())
-        } else {
-            label
+        if visible(&label) == label && !label.contains(['"', '\\']) {
+            return label;
         }
+        let escape = |c: char| if is_invisible(c) || matches!(c, '"' | '\\' | '[') { octal(c) } else { c.to_string() };
+        format!("\"{}\"", label.chars().map(escape).collect::<String>())
     }
 
     /// Writes the new text to a temporary file that has the directory, the owner and the mode of the file.

@@ -3,6 +3,7 @@
 //! `plain` edits manifests in place, `overlay` adds patches to a kustomization, and `chart` looks for Helm values. Each
 //! of them is a `Translator`. `rendering` checks that the edited input renders the verified objects. `selection`
 //! decides which fixes are safe to apply together, `yaml` changes the text of a file, and `files` writes it.
+//! `patch` prints the change for `git apply`.
 
 mod selection;
 mod translator;
@@ -14,6 +15,7 @@ mod plain;
 mod difference;
 mod edits;
 mod files;
+mod patch;
 mod rendering;
 mod yaml;
 

@@ -124,13 +124,22 @@ async fn diff_in_a_report_hides_the_neighbors_of_passwords() {
         ("kind: ConfigMap", true),
         ("kind: Secret", false),
         ("kind: HelmRelease", false),
-        ("kind: Kustomization, secretGenerator: []", false),
+        ("kind: Kustomization", false),
+        ("password: a", false),
     ] {
         let project = Project::new();
         fs::write(&project.file, format!("{GOOD}---\n{{apiVersion: v1, {fields}}}\n")).unwrap();
         let diff = super::edits::printable_diff(&project.plan().await.0[0]);
         assert!(diff.contains("+  replicas: 4") && diff.contains("minReadySeconds: 10") == is_shown, "{diff}");
     }
+}
+
+#[tokio::test]
+async fn diff_in_a_report_hides_a_password_on_a_last_line_without_a_line_break() {
+    let project = Project::new();
+    fs::write(&project.file, format!("{GOOD}---\napiVersion: v1\nkind: Secret\nstringData:\n  a: CANARY")).unwrap();
+    let diff = super::edits::printable_diff(&project.plan().await.0[0]);
+    assert!(diff.contains("+kind: New") && diff.contains("-  replicas: 3") && !diff.contains("CANARY"), "{diff}");
 }
 
 #[tokio::test]

@@ -10,6 +10,7 @@ use squall_api::{Kind, manifest, meta};
 
 use super::api_versions::{self, Unserved};
 use super::{Model, Object, items, text};
+use crate::quoted_input::without_quoted_input;
 use crate::target::{Document, Location, TargetKind};
 
 /// The fields of `metadata` that a server sets. The output of `kubectl get` has them.
@@ -83,7 +84,7 @@ pub fn classify(model: &mut Model) {
             kind: ProblemKind::Rejected,
             object: String::new(),
             location: error.location.clone(),
-            message: error.message.clone(),
+            message: without_quoted_input(&error.message),
         });
     }
     report_duplicates(model);

@@ -10,6 +10,7 @@ use futures_util::{FutureExt, StreamExt, stream};
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::process::Command;
 
+use crate::quoted_input::without_quoted_input;
 use crate::target::{Skipped, Target};
 
 /// The timeout for rendering one chart or kustomization.
@@ -75,7 +76,7 @@ pub async fn run(mut command: Command) -> Outcome {
     match tokio::time::timeout(TIMEOUT, finished).await {
         Ok(Ok((output, _, status))) if status.success() => Outcome::Succeeded(output),
         Ok(Ok((_, errors, status))) if status.code().is_some() && !errors.trim().is_empty() => {
-            Outcome::Failed(errors.trim().to_owned())
+            Outcome::Failed(without_quoted_input(errors.trim()))
         }
         Ok(Ok((_, _, status))) => Outcome::Aborted(format!("{program} exited with {status}")),
         Ok(Err(error)) => Outcome::Aborted(format!("reading the output of {program}: {error}")),

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::field::{self, Expected, Field};
 use super::{invent, sops, syntax};
+use crate::quoted_input::REDACTED;
 use crate::sources::request::Request;
 use crate::target::Document;
 
@@ -78,7 +79,9 @@ fn expand(field: &Field<'_>, document: &Document, request: &Request, assumed: &m
             given.filter(|value| !value.is_empty() || placeholder.default.is_none()).cloned().unwrap_or_else(|| {
                 let invent = || invent::value(&placeholder, field, document, request.default_namespace());
                 let value = placeholder.default.map_or_else(invent, str::to_owned);
-                assumed.variables.entry(placeholder.name.to_owned()).or_insert_with(|| value.clone());
+                let is_password = field.expected == Expected::Base64 && placeholder.default.is_some();
+                let shown = if is_password { REDACTED } else { &value };
+                assumed.variables.entry(placeholder.name.to_owned()).or_insert_with(|| shown.to_owned());
                 value
             });
         text.push_str(&field.text[position..placeholder.range.start]);

@@ -1,0 +1,49 @@
+//! Removes the parts of the input that Helm, kustomize and the YAML parser quote in their errors.
+
+/// What is printed in place of a value.
+pub const REDACTED: &str = "***";
+/// The text before and after each part of an error message that quotes the input. An empty text stands for the end of
+/// the message.
+const QUOTATIONS: [[&str; 2]; 8] = [
+    ["literal sources [", ", expected key=value"],
+    ["]: line [", ""],
+    ["with config: `", "`: "],
+    ["from [patch: \"", "\"]"],
+    ["--set data: key \"", "\" has no value"],
+    ["unknown anchor '", "' referenced"],
+    ["cannot decode ", " as a !!"],
+    ["invalid map key: ", ""],
+];
+
+/// Removes what an error about unreadable input quotes from that input. The input has no objects yet, so there is no
+/// way to tell whether the quotation is a password.
+pub fn without_quoted_input(message: &str) -> String {
+    QUOTATIONS.iter().fold(message.to_owned(), |message, [opening, closing]| {
+        let Some((before, rest)) = message.split_once(opening) else { return message };
+        let Some((_, after)) = rest.rsplit_once(closing) else { return message };
+        format!("{before}{opening}{REDACTED}{closing}{after}")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn errors_lose_only_the_input_that_they_quote() {
+        for template in [
+            "loading KV pairs: literal sources [{}, expected key=value",
+            "loading KV pairs: env source files: [.env]: line [{}",
+            "PatchTransformer with config: `{}`: unable to parse SM or JSON patch from [patch: \"{}\"]",
+            "failed parsing --set data: key \"{}\" has no value",
+            "yaml: unknown anchor '{}' referenced in File: a.yaml",
+            "yaml: cannot decode {} as a !!int",
+            "yaml: invalid map key: {}",
+            "cannot decode the response",
+        ] {
+            let redacted = template.replace("{}", REDACTED);
+            assert_eq!(without_quoted_input(&template.replace("{}", "a=hunter2\n]: ' \"b")), redacted);
+            assert_eq!(without_quoted_input(&redacted), redacted);
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! Finds the values of Secrets in text that Squall prints but did not write: the logs of real containers, and the lines
+//! of files around an edit.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use serde_json::Value;
+use squall_lab::runner::Record;
+use squall_lab::runner::measurement::Measurements;
+
+use crate::model::{Model, images};
+use crate::quoted_input::REDACTED;
+
+/// The least length of a value that is redacted. Shorter values, such as `true` or a port, occur in any text.
+const MIN_VALUE_LEN: usize = 6;
+
+/// The values of the Secrets of some targets, longest first.
+#[derive(Debug, Default)]
+pub struct SecretValues(Vec<String>);
+
+impl SecretValues {
+    /// Collects each line of each value, and its base64 form, from both versions of the targets.
+    pub fn of<'a>(models: impl IntoIterator<Item = &'a Model>) -> Self {
+        let versions = |model: &'a Model| [Some(model), model.upgrade.as_ref().map(|upgrade| &*upgrade.other)];
+        let mut all = BTreeSet::new();
+        for model in models.into_iter().flat_map(versions).flatten() {
+            let documents = &model.target.documents;
+            // A value such as `postgres` is no secret if it is also a name, and messages need their names.
+            let names = documents.iter().flat_map(|document| images(&document.json).chain([document.name()]));
+            let names = names.collect::<Vec<_>>().join("\n");
+            let secrets = documents.iter().filter(|document| document.kind() == "Secret");
+            for text in secrets.flat_map(|secret| forms_of_values(&secret.json)) {
+                // A line that ends in a colon is only a key of a YAML file.
+                let lines = text.lines().map(str::trim).filter(|line| !line.ends_with(':'));
+                all.extend(
+                    lines.filter(|line| line.len() >= MIN_VALUE_LEN && !names.contains(line)).map(str::to_owned),
+                );
+            }
+        }
+        let mut values = Vec::from_iter(all);
+        values.sort_by_key(|value| Reverse(value.len()));
+        Self(values)
+    }
+
+    /// Whether a text contains one of the values.
+    pub fn occur_in(&self, text: &str) -> bool {
+        self.0.iter().any(|value| text.contains(value))
+    }
+
+    /// Redacts the parts of a record that may repeat the output of a container.
+    pub fn redact_record(&self, record: &mut Record) {
+        let mut texts: Vec<&mut String> = Vec::new();
+        texts.extend(record.logs.iter_mut().flat_map(|log| &mut log.lines).map(|line| &mut line.text));
+        texts.extend(record.notes.iter_mut().map(|note| &mut note.text));
+        texts.extend(record.verdict.reasons.iter_mut().map(|reason| &mut reason.text));
+        for arm in &mut record.arms {
+            texts.extend(arm.stopped.iter_mut().map(|problem| &mut problem.text));
+            for step in &mut arm.steps {
+                texts.extend(&mut step.missed);
+                if let Some(obstacle) = &mut step.obstacle {
+                    texts.extend(obstacle.log.iter_mut().chain(&mut obstacle.diagnosis).chain([&mut obstacle.state]));
+                }
+            }
+        }
+        texts.into_iter().for_each(|text| self.redact(text));
+    }
+
+    /// Redacts the parts of measurements that may repeat the output of a container.
+    pub fn redact_measurements(&self, measurements: &mut Measurements) {
+        let failures = measurements.workloads.iter_mut().filter_map(|result| result.as_mut().err());
+        let texts = failures.flat_map(|failure| failure.log.iter_mut().chain([&mut failure.reason]));
+        texts.chain(measurements.failed_jobs.iter_mut().map(|job| &mut job.reason)).for_each(|text| self.redact(text));
+    }
+
+    fn redact(&self, text: &mut String) {
+        for value in &self.0 {
+            if text.contains(value) {
+                *text = text.replace(value, REDACTED);
+            }
+        }
+    }
+}
+
+/// Returns each value of a Secret as text and in base64.
+fn forms_of_values(secret: &Value) -> impl Iterator<Item = String> {
+    let values = |field| secret[field].as_object().into_iter().flatten().filter_map(|(_, value)| value.as_str());
+    let decode = |text: &str| String::from_utf8(BASE64_STANDARD.decode(text.replace('\n', "")).ok()?).ok();
+    let written = values("data").chain(values("stringData")).map(str::to_owned);
+    written
+        .chain(values("data").filter_map(decode))
+        .chain(values("stringData").map(|text| BASE64_STANDARD.encode(text)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fixtures::{DATABASE, edited, upgraded};
+    use crate::versions::DeployTool;
+
+    #[test]
+    fn values_of_both_versions_are_redacted_in_both_encodings() {
+        let with_secret = |fields: &str| {
+            edited(&[
+                ["+", DATABASE],
+                ["+", &format!("{{apiVersion: v1, kind: Secret, metadata: {{name: a}}, {fields}}}")],
+            ])
+        };
+        let old = with_secret("data: {password: aHVudGVyMg==}");
+        let new =
+            with_secret(r#"stringData: {a: swordfish, b: "line one\nswordfish2\n", user: postgres, tls: 'true'}"#);
+        let values = SecretValues::of([&upgraded(&old, &new, DeployTool::Helm)]);
+        let mut text = "postgres://hunter2@db?tls=true aHVudGVyMg== swordfish2 c3dvcmRmaXNo, line one".to_owned();
+        values.redact(&mut text);
+        assert_eq!(text, "postgres://***@db?tls=true *** *** ***, ***");
+    }
+}
