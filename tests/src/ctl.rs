@@ -16,6 +16,7 @@ use crate::transcript::Shell;
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Runs `ctl` in a given working directory.
+#[derive(Clone)]
 pub struct Ctl {
     binary: PathBuf,
     dir: PathBuf,

@@ -5,7 +5,6 @@ mod confirmation;
 mod measuring;
 
 use std::collections::BTreeSet;
-use std::hash::Hasher;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -62,8 +61,6 @@ pub struct Outcome {
     pub timelines: Vec<(usize, String)>,
     /// The first seed of each simulated check.
     pub seed: u64,
-    /// A hash of the histories of the reported runs; `None` unless all of them were simulated.
-    pub fingerprint: Option<u64>,
     /// The selected checks.
     pub checks: Vec<Check>,
     /// How long the test took.
@@ -126,13 +123,10 @@ pub fn test(mut models: Vec<Model>, options: &Options, progress: ProgressCallbac
                 target.behaviors[run.workload].observations.insert(run.check, run.real.clone());
             }
         }
-        let is_simulated =
-            outcome.targets.iter().all(|target| target.backend == Backend::Simulation && target.real_runs.is_empty());
         Outcome {
             timelines: runner.timelines,
             seed: options.seed,
             checks: options.checks.clone(),
-            fingerprint: is_simulated.then(|| runner.histories.finish()),
             duration: start.elapsed(),
             base: options.base.clone(),
             ..outcome

@@ -2,7 +2,10 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs::DirBuilder;
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io::Write;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -17,6 +20,7 @@ use crate::check::Check;
 use crate::engine::Options;
 use crate::observation::{self, Observation, RunResult};
 use crate::plan::{Batch, MeasurementPlan, Plan, Variant};
+use crate::redaction::SecretValues;
 use crate::schedule::Job;
 
 /// The default number of clusters of real processes for each CPU. They mostly wait, so several fit on one CPU.
@@ -78,8 +82,6 @@ pub struct Runner<'a> {
     runs: usize,
     /// The number and HTML section of each reported run, if a report needs them.
     pub timelines: Vec<(usize, String)>,
-    /// The hash of the histories of the reported runs.
-    pub histories: DefaultHasher,
     /// The results of the simulations so far, by the hash of their plan and seed.
     simulated: BTreeMap<u64, RunResult>,
 }
@@ -89,21 +91,13 @@ pub struct Runner<'a> {
 struct FinishedRun {
     result: RunResult,
     timeline: Option<String>,
-    history_hash: String,
     /// The hash of the plan and the seed, if the run was simulated.
     input_hash: Option<u64>,
 }
 
 impl<'a> Runner<'a> {
     pub fn new(options: &'a Options, progress: ProgressCallback) -> Self {
-        Self {
-            options,
-            progress,
-            runs: 0,
-            timelines: Vec::new(),
-            histories: DefaultHasher::new(),
-            simulated: BTreeMap::new(),
-        }
+        Self { options, progress, runs: 0, timelines: Vec::new(), simulated: BTreeMap::new() }
     }
 
     /// Runs jobs, and returns their results in the same order. A run that fails has a warning and no behaviors.
@@ -151,9 +145,6 @@ impl<'a> Runner<'a> {
         let mut results = Vec::new();
         for (number, run) in finished {
             self.timelines.extend(run.timeline.map(|timeline| (number, timeline)));
-            if purpose == Purpose::Report {
-                run.history_hash.hash(&mut self.histories);
-            }
             self.simulated.extend(run.input_hash.map(|hash| (hash, run.result.clone())));
             results.push(run.result);
         }
@@ -169,7 +160,9 @@ impl<'a> Runner<'a> {
         plan.write_files(&plan.scenario.dir)?;
         let results = measure(&plan.scenario, &run_options(self.options, &plan), &measured.subjects).await;
         ensure_space(&self.options.directory, SPACE_TO_FINISH)?;
-        results
+        let mut results = results?;
+        measured.secrets.redact_measurements(&mut results);
+        Ok(results)
     }
 
     /// Removes the files and the timelines of all runs but those with the given numbers.
@@ -233,11 +226,14 @@ async fn run_job(
     let record = record(options, &plan, seed(options, job)).await;
     // Check the disk first: a full disk explains any other failure.
     ensure_space(&options.directory, SPACE_TO_FINISH)?;
-    let record = record?;
+    let mut record = record?;
+    // Only real containers get the values, and they never run in a simulation.
+    if job.setup.backend == Backend::Processes {
+        SecretValues::of([job.model]).redact_record(&mut record);
+    }
     Ok(FinishedRun {
         result: observation::read(job.model, &plan, &record, number),
         timeline: (is_reported && options.keeps_timelines).then(|| Summary::from_record(&record).section),
-        history_hash: record.history_hash,
         input_hash,
     })
 }
@@ -288,15 +284,23 @@ pub fn journal(directory: &Path, run: usize) -> PathBuf {
 }
 
 impl Plan {
-    /// Writes the files that the commands of the scenario use.
+    /// Writes the files that the commands of the scenario use. Only their owner can read them, and the directories that
+    /// this creates. An existing file or link is replaced, and never written through.
     ///
     /// # Errors
     /// If the directory or a file cannot be written.
     pub fn write_files(&self, directory: &Path) -> anyhow::Result<()> {
-        std::fs::create_dir_all(directory).with_context(|| format!("creating {}", directory.display()))?;
+        let created = DirBuilder::new().recursive(true).mode(0o700).create(directory);
+        created.with_context(|| format!("creating {}", directory.display()))?;
         self.files.iter().try_for_each(|(name, text)| {
             let path = directory.join(name);
-            std::fs::write(&path, text).with_context(|| format!("writing {}", path.display()))
+            let write = || -> std::io::Result<()> {
+                // A temporary file has the mode 0600.
+                let mut file = tempfile::NamedTempFile::new_in(directory)?;
+                file.as_file_mut().write_all(text.as_bytes())?;
+                file.persist(&path).map(drop).map_err(|failure| failure.error)
+            };
+            write().with_context(|| format!("writing {}", path.display()))
         })
     }
 }

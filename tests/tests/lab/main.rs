@@ -19,6 +19,7 @@ mod real_images;
 mod repositories;
 mod runs;
 mod scenarios;
+mod secrets;
 mod seeds;
 mod soak;
 mod upgrades;

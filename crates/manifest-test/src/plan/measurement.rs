@@ -11,6 +11,7 @@ use squall_lab::scenario::{Protocol, Status, Step, WorkloadKind};
 use super::{Batch, Plan, Setup, WORKLOAD_ANNOTATION, clients};
 use crate::check::Check;
 use crate::model::{ContainerRole, Member, Model, Workload, probes, stop_timeout};
+use crate::redaction::SecretValues;
 
 /// How long a container may take to start, beyond the time that the user states or that its probes wait.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
@@ -27,6 +28,8 @@ pub struct MeasurementPlan {
     pub subjects: Vec<Subject>,
     /// The index of each subject's workload.
     pub workloads: Vec<usize>,
+    /// The values to remove from the logs.
+    pub(crate) secrets: SecretValues,
 }
 
 impl MeasurementPlan {
@@ -53,7 +56,7 @@ impl MeasurementPlan {
                 }
             }
         }
-        Some(Self { plan, subjects, workloads })
+        Some(Self { plan, subjects, workloads, secrets: SecretValues::of([model]) })
     }
 }
 

@@ -10,6 +10,7 @@
 //! - `argo` rebuilds the strategy of an Argo Rollout.
 //! - `objects` chooses what to deploy.
 //! - `references` adds the objects that the manifests expect to exist.
+//! - `secrets` replaces the values of Secrets.
 //! - `assumptions` lists these changes for the report.
 //!
 //! In addition, `images` describes the versions of each app, `timing` derives timeouts, `steps` defines the steps of
@@ -27,6 +28,7 @@ mod objects;
 mod placement;
 mod pods;
 mod references;
+mod secrets;
 mod size;
 mod step;
 mod steps;
@@ -127,6 +129,8 @@ pub struct Plan {
     pub rate: u32,
     /// The files that the scenario's commands use, by name.
     pub files: BTreeMap<String, String>,
+    /// The Secrets whose real values are in the files, as `NAMESPACE/NAME`. Real containers can read them.
+    pub real_secrets: BTreeSet<String>,
     /// The arms of the observed workloads.
     pub workloads: Vec<WorkloadArm>,
     /// The arms of the additional clients.
@@ -144,6 +148,7 @@ struct Parts {
     clients: Vec<ClientArm>,
     files: BTreeMap<String, String>,
     images: Vec<Map<String, Value>>,
+    real_secrets: BTreeSet<String>,
 }
 
 /// The arm that sends requests to a workload and rolls it out.
@@ -216,7 +221,7 @@ impl Plan {
     pub fn new(model: &Model, batch: &Batch, check: Check, setup: Setup) -> Self {
         let rate = rate(model, check);
         let transition = check.has_two_versions().then(|| Transition::of(model)).flatten();
-        let Parts { arms, namespace_arms, workloads, clients, files, images } = match transition {
+        let Parts { arms, namespace_arms, workloads, clients, files, images, real_secrets } = match transition {
             Some(transition) => upgrade::parts(&transition, batch, check, setup, rate),
             None => Parts::of_one_version(model, batch, check, setup, rate),
         };
@@ -248,6 +253,7 @@ impl Plan {
             runs_images: model.runs_images(),
             rate,
             files,
+            real_secrets,
             workloads,
             clients,
             namespace_arms,
@@ -277,7 +283,8 @@ impl Parts {
             Variant::Usual | Variant::Retries | Variant::TaintedNode => Shutdown::ASSUMED,
         };
         let images = images::catalog(model, batch, check, assumed);
-        Self { arms, namespace_arms, workloads, clients, files: deployment.files, images }
+        let objects::ClusterManifests { files, real_secrets, .. } = deployment;
+        Self { arms, namespace_arms, workloads, clients, files, images, real_secrets }
     }
 }
 

@@ -10,6 +10,7 @@ use squall_lab::runner::Backend;
 use squall_lab::scenario::WorkloadKind;
 
 use super::references::{AUTOMATIC, Reference, References, collect_references, with_keys_if_empty};
+use super::secrets::NeededSecrets;
 use super::size::{self, tested_replicas};
 use super::{Batch, argo, network, placement, pods, timing};
 use crate::check::Check;
@@ -24,15 +25,18 @@ const ADMISSION_KINDS: [&str; 3] = ["Namespace", "LimitRange", "ResourceQuota"];
 /// The kinds that pods refer to.
 const CONFIGURATION_KINDS: [&str; 3] = ["ConfigMap", "Secret", "ServiceAccount"];
 /// The kinds that matter only to real programs.
-const PROGRAM_KINDS: [&str; 8] =
+pub const PROGRAM_KINDS: [&str; 8] =
     ["ClusterRole", "ClusterRoleBinding", "CronJob", "CustomResourceDefinition", "Job", "Pod", "Role", "RoleBinding"];
 
 /// The manifests for the test cluster.
+#[derive(Default)]
 pub struct ClusterManifests {
     /// The files, by name.
     pub files: BTreeMap<String, String>,
     /// The namespaces that have a file.
     pub namespaces: BTreeSet<String>,
+    /// The Secrets whose real values are in the files.
+    pub real_secrets: BTreeSet<String>,
 }
 
 /// Returns the name of the file with the objects of a namespace. Some checks deploy different objects, and must not
@@ -85,6 +89,8 @@ impl ClusterManifests {
         }
         objects.extend(workloads);
         objects.retain(|object| !AUTOMATIC.contains(&[text(object, "/kind"), manifest::meta(object, "name")]));
+        let secrets = NeededSecrets::of(&[model]);
+        objects.iter_mut().for_each(|object| secrets.redact(object, None));
         let mut namespaces = BTreeSet::new();
         for object in &objects {
             let namespace = manifest::meta(object, "namespace");
@@ -98,7 +104,7 @@ impl ClusterManifests {
         model
             .webhook_configurations()
             .for_each(|object| append(&mut files, WEBHOOKS_FILE.to_owned(), &adapted_webhooks(object)));
-        Self { files, namespaces }
+        Self { files, namespaces, real_secrets: secrets.among(&objects) }
     }
 }
 

@@ -11,6 +11,9 @@ use crate::model::{Object, items};
 pub const AUTOMATIC: [[&str; 2]; 3] =
     [["ConfigMap", "kube-root-ca.crt"], ["Service", "kubernetes"], ["ServiceAccount", "default"]];
 
+/// The value of a key whose real value is unknown or secret.
+pub const PLACEHOLDER: &str = "assumed";
+
 /// An object that a pod refers to.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Reference {
@@ -80,7 +83,7 @@ pub fn with_keys_if_empty(object: &Value, keys: &BTreeSet<String>) -> Value {
         .any(|field| object[field].as_object().is_some_and(|data| !data.is_empty()));
     if !has_data && !keys.is_empty() {
         let field = if object["kind"] == "Secret" { "stringData" } else { "data" };
-        object[field] = keys.iter().map(|key| (key.clone(), Value::from("assumed"))).collect::<Map<_, _>>().into();
+        object[field] = keys.iter().map(|key| (key.clone(), Value::from(PLACEHOLDER))).collect::<Map<_, _>>().into();
     }
     object
 }

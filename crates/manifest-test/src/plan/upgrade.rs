@@ -42,13 +42,13 @@ struct Builder<'a> {
 
 /// Returns the arms, the files and the images of a check with two versions.
 pub(super) fn parts(transition: &Transition<'_>, batch: &Batch, check: Check, setup: Setup, rate: u32) -> Parts {
-    let Versions { old, new, old_batch, images } = Versions::new(transition, batch, check);
+    let Versions { old, new, old_batch, images, real_secrets } = Versions::new(transition, batch, check);
     let rollback = (check == Check::Rollback).then(|| transition.reversed());
     let mut deploys = vec![Deploy { check: Check::Upgrade, transition, from: &old, to: &new }];
     deploys.extend(rollback.iter().map(|transition| Deploy { check, transition, from: &new, to: &old }));
     let mut builder = Builder { check, files: BTreeMap::new(), deploys: &deploys };
 
-    let deployment = &ClusterManifests { files: BTreeMap::new(), namespaces: BTreeSet::new() };
+    let deployment = &ClusterManifests::default();
     let prepare = |model, batch| Script { model, batch, check, setup, rate, deployment }.prepare_cluster();
     let mut preparation = [prepare(transition.old.model, &old_batch), prepare(transition.new.model, batch)].concat();
     let cluster_scoped: BTreeMap<Key, &Adapted> =
@@ -74,7 +74,7 @@ pub(super) fn parts(transition: &Transition<'_>, batch: &Batch, check: Check, se
         workloads.extend(is_observed.then_some(observed));
         arms.push(arm(new.title.clone(), &new.object.namespace, steps));
     }
-    Parts { arms, namespace_arms, workloads, clients: Vec::new(), files: builder.files, images }
+    Parts { arms, namespace_arms, workloads, clients: Vec::new(), files: builder.files, images, real_secrets }
 }
 
 fn in_namespace<'a>(objects: &'a [Adapted], namespace: &'a str) -> impl Iterator<Item = &'a Adapted> {

@@ -7,6 +7,7 @@ use squall_api::labels::Selector;
 
 use super::objects::{adapted_workload, supporting_objects};
 use super::references::AUTOMATIC;
+use super::secrets::NeededSecrets;
 use super::{Batch, images, network, placement};
 use crate::check::Check;
 use crate::model::{Model, Shutdown, Workload, items, text};
@@ -30,6 +31,8 @@ pub struct Versions {
     /// The workloads of the old version that are deployed.
     pub old_batch: Batch,
     pub images: Vec<Map<String, Value>>,
+    /// The Secrets that have their real values.
+    pub real_secrets: BTreeSet<String>,
 }
 
 impl Adapted {
@@ -61,7 +64,15 @@ impl Versions {
         }
         let mut old = adapt(&transition.old, &old_batch, check);
         old.iter_mut().for_each(|object| container_images(&mut object.json).for_each(mark_as_old));
-        let mut versions = Self { old, new: adapt(&transition.new, batch, check), old_batch, images };
+        let mut new = adapt(&transition.new, batch, check);
+        let secrets = NeededSecrets::of(&[transition.old.model, transition.new.model]);
+        for object in &mut old {
+            let successor = new.iter().find(|new| new.origin == object.origin);
+            secrets.redact(&mut object.json, successor.map(|new| &new.json));
+        }
+        new.iter_mut().for_each(|object| secrets.redact(&mut object.json, None));
+        let real_secrets = secrets.among(old.iter().chain(&new).map(|object| &object.json));
+        let mut versions = Self { old, new, old_batch, images, real_secrets };
         for (_, old, new) in transition.pairs().filter(|(index, ..)| batch.deployed.contains(index)) {
             if !keeps_address(transition, batch, old) {
                 versions.let_clients_follow(transition, old, new);

@@ -1,9 +1,11 @@
 //! The modes of `squall test` that start no cluster: `--explain`, `--export` and `--init`.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use anyhow::{Context, anyhow, ensure};
 use squall_cluster::own_name;
 use squall_manifest_test::model::Model;
 use squall_manifest_test::plan::{self, Batch, Plan, Setup};
@@ -11,7 +13,7 @@ use squall_manifest_test::project::{self, FILE_NAME};
 use squall_manifest_test::report::visible;
 use squall_manifest_test::sources::{Request, Role, discover};
 use squall_manifest_test::target::Skipped;
-use squall_manifest_test::{ASSUMPTIONS, Check, Rule, manual};
+use squall_manifest_test::{ASSUMPTIONS, Check, Repository, Rule, manual, shell_word};
 
 use super::usage_error;
 use crate::failure::Failure;
@@ -63,19 +65,52 @@ pub fn explain(topic: &str, checks: &[Check], models: &[Model]) -> Result<(), Fa
 /// Writes a scenario for each check, as a starting point for custom scenarios. If the test uses several clusters, each
 /// cluster gets a subdirectory.
 pub fn export(directory: &Path, checks: &[Check], models: &[Model]) -> Result<(), Failure> {
+    let failure = |error: anyhow::Error| Failure::error(visible(&format!("{error:#}")));
+    reject_links_out_of_project(directory).map_err(failure)?;
+    // The printed commands must not take the path for a flag.
+    let directory = Path::new(if directory.to_string_lossy().starts_with('-') { "." } else { "" }).join(directory);
     let batches = batches(models);
+    let mut real_secrets = BTreeSet::new();
     for (index, (model, batch)) in batches.iter().enumerate() {
-        let directory =
-            if batches.len() == 1 { directory.to_owned() } else { directory.join(format!("cluster-{}", index + 1)) };
+        let subdirectory = (batches.len() > 1).then(|| directory.join(format!("cluster-{}", index + 1)));
+        if let Some(link) = subdirectory.as_ref().filter(|path| path.is_symlink()) {
+            return Err(failure(anyhow!("cannot export to {}: it is a symbolic link", link.display())));
+        }
+        let directory = subdirectory.as_ref().unwrap_or(&directory);
         for check in batch.applicable(model, checks) {
             let mut plan = Plan::new(model, batch, check, Setup::default());
             let name = format!("{check}.yaml");
             plan.files.insert(name.clone(), plan.scenario.to_yaml());
-            plan.write_files(&directory)?;
+            plan.write_files(directory).map_err(failure)?;
+            real_secrets.append(&mut plan.real_secrets);
             let backend = if model.programs.is_empty() { " --backend simulation" } else { "" };
-            line(&format!("{} chaos run {} --timing k8s{backend}", own_name(), directory.join(name).display()));
+            let file = shell_word(&directory.join(name).to_string_lossy());
+            line(&format!("{} chaos run {file} --timing k8s{backend}", own_name()));
         }
     }
+    if !real_secrets.is_empty() {
+        line_error(&visible(&format!(
+            "warning: the exported files have the values of Secrets that real programs can read ({}); do not share \
+             the files, or export with --process-images off",
+            Vec::from_iter(real_secrets).join(", ")
+        )));
+    }
+    Ok(())
+}
+
+/// Fails if a path leaves the project through one of the project's symbolic links, which anyone may have committed.
+fn reject_links_out_of_project(path: &Path) -> anyhow::Result<()> {
+    let working_directory = std::env::current_dir().context("reading the working directory")?;
+    let repository = Repository::containing(&working_directory);
+    let is_inside = |path: &Path| path.canonicalize().is_ok_and(|real| real.starts_with(repository.root()));
+    // Collecting the components drops a final slash, with which a link would count as its target.
+    let absolute: PathBuf = working_directory.join(path).components().collect();
+    let leaves = |link: &Path| link.is_symlink() && link.parent().is_some_and(is_inside) && !is_inside(link);
+    ensure!(
+        !absolute.ancestors().any(leaves),
+        "cannot export to {}: a symbolic link leads out of the project; name its target instead",
+        path.display()
+    );
     Ok(())
 }
 

@@ -22,7 +22,7 @@ pub fn finish(args: &TestArgs, edits: &Edits, mut report: Report) -> Result<u8, 
         text(&edits.diff().map_err(failure)?);
         report_obstacles(edits, &report.findings);
         if report.verdict == Verdict::Inconclusive {
-            line_error(&format!("{}: {}", report.verdict.label(), report.sentence));
+            line_error(&visible(&format!("{}: {}", report.verdict.label(), report.sentence)));
         }
         line_error(&format!("would apply {fixes}; {left}"));
         return Ok(match fixed {
@@ -47,7 +47,7 @@ fn report_obstacles(edits: &Edits, findings: &[FindingReport]) {
     for finding in findings {
         if let Some(obstacle) = edits.obstacle(finding) {
             let subject = finding.workload.as_ref().unwrap_or(&finding.object);
-            line_error(&format!("not fixed: {subject} in {} [{}]: {obstacle}", finding.target, finding.rule));
+            line_error(&visible(&format!("not fixed: {subject} in {} [{}]: {obstacle}", finding.target, finding.rule)));
         }
     }
 }

@@ -5,12 +5,12 @@
 
 mod explain;
 mod fixes;
+mod kept_runs;
 mod old_version;
 mod outputs;
 mod read_cluster;
 mod real_images;
 
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use squall_cluster::own_name;
@@ -20,13 +20,13 @@ use squall_manifest_test::project::{self, Project};
 use squall_manifest_test::report::{FindingReport, Report, Verdict, visible};
 use squall_manifest_test::sources::{HelmOptions, Request};
 use squall_manifest_test::target::Skipped;
-use squall_manifest_test::{Check, Edits, Options, Progress, Repository};
-use tempfile::TempDir;
+use squall_manifest_test::{Check, Edits, Options, Progress, Repository, shell_word};
 
 use crate::cli::{FailOn, Global, TestArgs, TestBackend};
 use crate::failure::{EXIT_USAGE, Failure};
 use crate::interruption::Interruption;
 use crate::output::{line, line_error};
+use kept_runs::RunDirectory;
 use outputs::Outputs;
 use real_images::Shortfalls;
 
@@ -155,7 +155,7 @@ async fn run_checks(
     outputs: &Outputs<'_>,
     repository: &Repository,
 ) -> Result<(), Failure> {
-    let directory = tempfile::Builder::new().prefix("squall-test-").tempdir().map_err(|error| {
+    let directory = RunDirectory::create().map_err(|error| {
         Failure::error(format!("creating a directory for the runs: {error}; set TMPDIR to another one"))
             .with_code(INCONCLUSIVE)
     })?;
@@ -172,14 +172,14 @@ async fn run_checks(
     edits.add_to(&mut report);
     let rows = report.workloads.iter().flat_map(|workload| &workload.rows);
     if let Some(worst) = rows.max_by_key(|row| (row.is_bad, row.lost)).filter(|_| report.verdict != Verdict::Pass) {
-        let kept_dir = keep(directory, outcome.fingerprint);
+        let kept_dir = directory.keep();
         let journal = squall_manifest_test::journal(&kept_dir, worst.evidence.run);
-        line_error(&format!("the runs are in {}", kept_dir.display()));
+        line_error(&visible(&format!("the runs are in {}", kept_dir.display())));
         line_error(&format!(
             "see \"{}\": {} ui {} --revision {}",
             worst.title,
             own_name(),
-            journal.display(),
+            shell_word(&journal.to_string_lossy()),
             worst.evidence.revisions[0]
         ));
     }
@@ -187,24 +187,6 @@ async fn run_checks(
     match fixes::finish(outputs.args, &edits, report)? {
         0 => Ok(()),
         code => Err(Failure::silent().with_code(code)),
-    }
-}
-
-/// Keeps the directory of the runs, and returns its path. Simulated runs are named after their histories, so that a
-/// repeated test prints the same path and replaces its earlier files.
-fn keep(directory: TempDir, fingerprint: Option<u64>) -> PathBuf {
-    let path = directory.keep();
-    let Some(stable) = fingerprint.map(|hash| path.with_file_name(format!("squall-test-{hash:016x}"))) else {
-        return path;
-    };
-    // Other users can write to the same parent directory. If one of them has taken the name, the rename fails.
-    let owner = |path: &Path| path.symlink_metadata().ok().filter(std::fs::Metadata::is_dir).map(|found| found.uid());
-    if owner(&stable).is_some() && owner(&stable) == owner(&path) {
-        std::fs::remove_dir_all(&stable).ok();
-    }
-    match !stable.exists() && std::fs::rename(&path, &stable).is_ok() {
-        true => stable,
-        false => path,
     }
 }
 
