@@ -57,6 +57,7 @@ pub fn request_timeout(text: &str) -> Result<Duration, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cli::FaultCommand;
 
     fn parse(line: &str) -> Result<Cli, clap::Error> {
         Cli::from_args(line.split(' ').map(Into::into).collect())
@@ -67,6 +68,18 @@ mod tests {
         let global = parse("/bin/kubectl-why delete web -n shop").unwrap().global;
         assert_eq!((global.is_kubectl_plugin, global.intent), (true, Intent::Diagnose));
         assert!(parse("kubectl-why --help").unwrap_err().to_string().contains("Usage: kubectl why"));
+    }
+
+    #[test]
+    fn global_namespace_does_not_select_the_requests_of_an_api_fault() {
+        for (line, expected) in [
+            ("squall fault api --user a --answer 409 -n shop", "a gets 409"),
+            ("squall -n shop fault api --user a --answer 409", "a gets 409"),
+            ("squall fault api --user a --answer 409 --namespace shop --in bank", "a gets 409 (bank)"),
+        ] {
+            let Command::Fault(FaultCommand::Inject(args)) = parse(line).unwrap().command else { panic!("{line}") };
+            assert_eq!(args.fault.to_string(), expected);
+        }
     }
 
     #[test]

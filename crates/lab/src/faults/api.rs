@@ -59,8 +59,8 @@ pub struct ApiFault {
     #[arg(long, default_value = "", hide_default_value = true)]
     kind: String,
     /// Only requests in this namespace
-    #[serde(rename = "namespace")]
-    #[arg(long = "in", value_name = "NAMESPACE", default_value = "", hide_default_value = true)]
+    // With the default ID, this flag would displace the global flag `--namespace`, which has the same ID.
+    #[arg(id = "in", long, value_name = "NAMESPACE", default_value = "", hide_default_value = true)]
     namespace: String,
     /// Only requests for objects with this name or a pattern like web-*
     #[serde(rename = "name")]
