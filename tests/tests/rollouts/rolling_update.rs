@@ -1,5 +1,6 @@
 //! Kills the client-side `rolling-update` after each of its steps. Tests the state that the command leaves behind, and
-//! the result of resuming or rolling back. Each case has its own namespace in a shared cluster.
+//! the result of resuming or rolling back. Each case has its own namespace in a shared cluster. Also tests that a busy
+//! control plane does not disturb an update.
 //!
 //! In this file, "controller" means a ReplicationController.
 
@@ -8,12 +9,15 @@
 use std::collections::BTreeMap;
 
 use futures_util::StreamExt;
+use rustix::process::Signal;
 use squall_api::Kind;
 use squall_api::core::v1::{Namespace, Pod, ReplicationController};
 use squall_api::kinds::{is_pod_active, is_pod_ready};
 use squall_client::{Api, DeleteParams};
+use squall_tests::processes::send_signal;
 use squall_tests::{Ctl, Lab, Output, holds, wait_for};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
+use tokio::process::Child;
 
 const RC: &str = include_str!("../../../examples/chapter/kubia-rc-and-service-v1.yaml");
 const FAST_POLL_FLAGS: &str = "--update-period=50ms --poll-interval=50ms";
@@ -54,6 +58,13 @@ struct Case<'a> {
 impl<'a> Case<'a> {
     /// Creates a namespace with three ready pods of version 1.
     async fn start(lab: &'a Lab, name: &str) -> Self {
+        let case = Self::create(lab, name).await;
+        case.wait_for_sizes("three pods of v1", &[("kubia-v1", 3)]).await;
+        case
+    }
+
+    /// Creates a namespace with the controller of version 1.
+    async fn create(lab: &'a Lab, name: &str) -> Self {
         let namespace = name.replace(':', "-").to_lowercase();
         let mut object = Namespace::default();
         object.metadata.name.clone_from(&namespace);
@@ -62,7 +73,6 @@ impl<'a> Case<'a> {
         let rc = RC.split("---").next().unwrap();
         let created = case.ctl.run_with_input(&format!("create -n {} -f -", case.namespace), rc).await.unwrap();
         assert_eq!(created.code, 0, "{created:?}");
-        case.wait_for_sizes("three pods of v1", &[("kubia-v1", 3)]).await;
         case
     }
 
@@ -308,6 +318,60 @@ async fn update_from_file_takes_name_and_labels_from_manifest() {
     });
     gone.await.unwrap();
     case.controllers().delete("kubia-v2", DeleteParams::default()).await.unwrap();
+}
+
+/// Starts an API fault, which the returned process heals when it is interrupted.
+async fn api_fault(ctl: &Ctl, flags: &str) -> Child {
+    let mut fault = ctl.start(&format!("fault api {flags} --for 10m")).unwrap();
+    let first_line = BufReader::new(fault.stdout.as_mut().unwrap()).lines().next_line().await.unwrap();
+    assert!(first_line.is_some(), "{:?}", Output::collect(fault).await);
+    fault
+}
+
+#[tokio::test]
+async fn repeated_conflicts_neither_fail_an_update_nor_lose_its_annotation() {
+    const CONFLICTS: usize = 6;
+    let lab = Lab::with_size(1, 1, 1).await.unwrap();
+    for kind in ["ReplicationController", "Pod"] {
+        let case = Case::start(&lab, kind).await;
+        let namespace = &case.namespace;
+        let flags = format!("--group system:masters --verb update --kind {kind} --in {namespace} --answer 409");
+        let fault = api_fault(&case.ctl, &flags).await;
+        let args = format!("rolling-update -n {namespace} kubia-v1 kubia-v2 --image=luksa/kubia:v2 --dry-run -v 6");
+        let mut update = case.ctl.start(&args).unwrap();
+        let mut log = BufReader::new(update.stderr.take().unwrap()).lines();
+        let mut conflicts = 0;
+        while conflicts < CONFLICTS {
+            let line = log.next_line().await.unwrap();
+            let line = line.unwrap_or_else(|| panic!("{kind}: the update ended after {conflicts} conflicts"));
+            conflicts += usize::from(line.contains("409 Conflict"));
+        }
+        send_signal(fault.id(), Signal::INT).unwrap();
+        assert_eq!(Output::collect(fault).await.unwrap().code, 0);
+        assert_eq!(Output::collect(update).await.unwrap().code, 0, "{kind}");
+        let annotations = case.controllers().get("kubia-v1").await.unwrap().metadata.annotations;
+        assert_eq!(annotations["kubectl.kubernetes.io/next-controller-id"], "kubia-v2", "{kind}");
+    }
+}
+
+#[tokio::test]
+async fn update_that_starts_while_pods_are_being_created_leaves_no_old_pod() {
+    let lab = Lab::with_size(1, 1, 1).await.unwrap();
+    let flags = "--of controller-leader --verb create --kind Pod --write 1 --delay 3s";
+    let _fault = api_fault(&lab.ctl().unwrap(), flags).await;
+    let case = Case::create(&lab, "early").await;
+    // The controller-manager writes the status before it creates the pods.
+    wait_for("the first status", || async {
+        let status = case.controllers().get("kubia-v1").await.unwrap().status;
+        holds(status.observed_generation > 0, status)
+    })
+    .await
+    .unwrap();
+    let done = case.update("kubia-v1 kubia-v2 --image=luksa/kubia:v2").await;
+    assert_eq!(done.code, 0, "{done:?}");
+    case.wait_for_sizes("only the new controller", &[("kubia-v2", 3)]).await;
+    let images: Vec<String> = case.pods().await.iter().map(|pod| pod.spec.containers[0].image.clone()).collect();
+    assert_eq!(images, ["luksa/kubia:v2"; 3]);
 }
 
 fn rc_manifest(name: &str, labels: &str) -> String {

@@ -8,13 +8,15 @@ use squall_api::labels::Selector;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, Object};
 use squall_client::{Api, Client, DeleteRequest, Error, ResourceRef};
+use squall_platform::time::Instant;
 
+use super::TIMEOUT;
 use crate::context::Context;
+use crate::failure::Failure;
 
-/// kubectl's `retry.DefaultBackoff`: number of attempts, first wait and growth factor.
-const ATTEMPTS: u32 = 4;
+/// The first and the longest wait between two attempts. Each wait is twice as long as the one before.
 const INITIAL_BACKOFF: Duration = Duration::from_millis(10);
-const BACKOFF_FACTOR: u32 = 5;
+const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
 /// A client for the ReplicationControllers of one namespace.
 pub struct Controllers {
@@ -73,8 +75,7 @@ impl Controllers {
     }
 
     /// Applies `change` to `controller` and writes the result. After a conflict, fetches the latest version and applies
-    /// `change` to that version. Any edits that the caller made to `controller` outside `change` are then lost, as in
-    /// kubectl.
+    /// `change` to that version, so every edit must be made in `change`.
     pub async fn change(
         &self,
         controller: ReplicationController,
@@ -88,6 +89,20 @@ impl Controllers {
     pub async fn change_pod(&self, pod: Pod, change: impl Fn(&mut Pod)) -> Result<Pod, Error> {
         let name = pod.metadata.name.clone();
         update_with_retry(pod, change, |pod| self.pods.update(pod), || self.pods.get(&name)).await
+    }
+
+    /// Waits until the controller-manager has seen this version of a controller. From then on, no pod is created from
+    /// an older template.
+    pub async fn wait_until_observed(&self, controller: &ReplicationController) -> Result<(), Failure> {
+        let ObjectMeta { name, generation, .. } = &controller.metadata;
+        let mut backoff = Backoff::new();
+        while self.get(name).await?.status.observed_generation < *generation {
+            if backoff.has_expired() {
+                return Err(Failure::error(format!("timed out waiting for {name:?} to be synced")));
+            }
+            backoff.wait().await;
+        }
+        Ok(())
     }
 
     /// The pods that a controller selects.
@@ -115,27 +130,47 @@ impl Controllers {
     }
 }
 
-async fn update_with_retry<T: Clone>(
-    object: T,
+/// Writes a changed object, and retries after each conflict until [`TIMEOUT`].
+///
+/// The number of attempts has no limit, because conflicts are normal: while pods start, the control plane keeps writing
+/// their status and that of their controller.
+async fn update_with_retry<T>(
+    mut object: T,
     change: impl Fn(&mut T),
     update: impl AsyncFn(T) -> Result<T, Error>,
     get: impl AsyncFn() -> Result<T, Error>,
 ) -> Result<T, Error> {
-    let mut object = object;
-    let mut wait = INITIAL_BACKOFF;
-    change(&mut object);
-    for _ in 1..ATTEMPTS {
-        match update(object.clone()).await {
-            Err(error) if error.is(Reason::Conflict) => {
-                object = get().await?;
-                change(&mut object);
-                tokio::time::sleep(wait).await;
-                wait *= BACKOFF_FACTOR;
-            }
+    let mut backoff = Backoff::new();
+    loop {
+        change(&mut object);
+        match update(object).await {
+            Err(error) if error.is(Reason::Conflict) && !backoff.has_expired() => backoff.wait().await,
             done => return done,
         }
+        // Read after the wait. Otherwise, any write during the wait would cause the next conflict.
+        object = get().await?;
     }
-    update(object).await
+}
+
+/// The growing waits between the attempts of one operation.
+struct Backoff {
+    next_wait: Duration,
+    deadline: Instant,
+}
+
+impl Backoff {
+    fn new() -> Self {
+        Self { next_wait: INITIAL_BACKOFF, deadline: Instant::now() + TIMEOUT }
+    }
+
+    fn has_expired(&self) -> bool {
+        Instant::now() > self.deadline
+    }
+
+    async fn wait(&mut self) {
+        tokio::time::sleep(self.next_wait).await;
+        self.next_wait = self.next_wait.saturating_mul(2).min(MAX_BACKOFF);
+    }
 }
 
 /// Clears the fields that the server sets, so that a new object can be created from this one.
@@ -152,4 +187,35 @@ pub fn clear_server_fields(meta: &mut ObjectMeta) {
 pub fn hash(controller: &ReplicationController) -> String {
     let json = Object::from(controller.clone()).to_json();
     format!("{:x}", md5::compute(format!("{json}\n")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Updates an object that another writer changes every 5 ms, for the time `busy`. The object is just its version.
+    async fn update_beside_another_writer(busy: Duration, latency: Duration) -> Result<u128, Error> {
+        let start = Instant::now();
+        let version = || start.elapsed().min(busy).as_millis() / 5 + 1;
+        let update = async |sent: u128| {
+            tokio::time::sleep(latency).await;
+            let conflict = squall_api::Error::new(Reason::Conflict, "the object has been modified".to_owned(), None);
+            if sent == version() { Ok(sent) } else { Err(Error::from(conflict)) }
+        };
+        update_with_retry(0, |_| {}, update, async || Ok(version())).await
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn writes_during_the_backoff_cause_no_conflict() {
+        update_beside_another_writer(Duration::MAX, Duration::ZERO).await.unwrap();
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn slow_update_outlasts_another_writer_or_times_out() {
+        let latency = Duration::from_millis(50);
+        for seconds in [1, 10, 100] {
+            update_beside_another_writer(Duration::from_secs(seconds), latency).await.unwrap();
+        }
+        assert!(update_beside_another_writer(Duration::MAX, latency).await.unwrap_err().is(Reason::Conflict));
+    }
 }

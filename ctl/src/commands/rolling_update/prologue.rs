@@ -167,17 +167,17 @@ async fn point_to_next(
         steps.complete("next").await;
         return Ok(old);
     }
-    let mut old = old;
-    // The annotation is set outside the `change` closure, so it is lost if the write has a conflict.
-    annotate(&mut old);
     let old = controllers
         .change(old, |controller| {
+            annotate(controller);
             if let Some(template) = controller.spec.template.as_mut() {
                 template.metadata.labels.insert(key.to_owned(), value.to_owned());
             }
         })
         .await?;
     steps.complete("template").await;
+    // A pod that is still being created from the old template would miss the label, and outlive the update as an orphan.
+    controllers.wait_until_observed(&old).await?;
     for pod in controllers.pods_of(&old).await? {
         let label = |pod: &mut Pod| drop(pod.metadata.labels.insert(key.to_owned(), value.to_owned()));
         match controllers.change_pod(pod, label).await {
