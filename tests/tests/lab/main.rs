@@ -4,6 +4,7 @@ mod argo_rollouts;
 mod backends;
 mod chaos;
 mod clients;
+mod code_scanning;
 mod connections;
 mod containers;
 mod demo;

@@ -17,9 +17,9 @@ use crate::repositories::repository;
 const CHART: &str = "apiVersion: v2\nname: web\nversion: 1.0.0\n";
 const SETTINGS: &str = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: {{ .Chart.Name }} }\ndata:\n  \
                         level: '{{ .Values.level }}'\n  chart: '{{ .Chart.Version }}'\n  key: '{{ randAlphaNum 20 }}'\n";
-const COMMIT: &str = "git add . && git -c user.name=a -c user.email=a@example.com commit -qm a";
+pub const COMMIT: &str = "git add . && git -c user.name=a -c user.email=a@example.com commit -qm a";
 
-fn shell(directory: &Path, script: &str) {
+pub fn shell(directory: &Path, script: &str) {
     let path = format!("{}/../target/tools:{}", env!("CARGO_MANIFEST_DIR"), std::env::var("PATH").unwrap());
     let mut command = Command::new("sh");
     command.args(["-ec", script]).current_dir(directory).env_clear().env("PATH", path).env("HOME", directory);

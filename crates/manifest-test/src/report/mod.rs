@@ -11,6 +11,7 @@ mod junit;
 mod markdown;
 mod markdown_text;
 pub(crate) mod patch;
+mod repository_files;
 mod review;
 #[cfg(test)]
 mod review_tests;
