@@ -29,6 +29,17 @@ inputs:
   args:
     description: More flags for "squall test", with quotes around values that contain spaces
     default: ""
+  offline:
+    description: >-
+      Whether to pass "--offline": true, false or auto. "auto" passes it for a pull request from a fork
+    default: auto
+  comment:
+    description: >-
+      Whether to keep the summary in a comment on the pull request: true or false. Needs "pull-requests: write"
+    default: "false"
+  comment-key:
+    description: What identifies the comment among those of Squall; defaults to the workflow, job, matrix values and step
+    default: ""
   working-directory:
     description: The directory in which to run "squall test"
     default: .
@@ -83,4 +94,20 @@ runs:
         BASE: ${{ inputs.base || (github.event_name == 'pull_request' && github.base_ref) || github.event.merge_group.base_sha }}
         MANIFESTS: ${{ inputs.paths }}
         ARGS: ${{ inputs.args }}
+        OFFLINE: ${{ inputs.offline }}
+        PULL_REQUEST: ${{ github.event.pull_request.number }}
+        HEAD_REPOSITORY: ${{ github.event.pull_request.head.repo.full_name }}
       run: '"$GITHUB_ACTION_PATH/packaging/action/test"'
+    - name: Comment on the pull request
+      if: ${{ !cancelled() && inputs.comment != 'false' }}
+      shell: bash
+      env:
+        GH_TOKEN: ${{ github.token }}
+        COMMENT: ${{ inputs.comment }}
+        COMMENT_KEY: ${{ inputs.comment-key }}
+        MATRIX: ${{ toJSON(matrix) }}
+        OUTCOME: ${{ steps.test.outcome }}
+        SUMMARY: ${{ steps.test.outputs.markdown }}
+        PULL_REQUEST: ${{ github.event.pull_request.number }}
+        HEAD_REPOSITORY: ${{ github.event.pull_request.head.repo.full_name }}
+      run: '"$GITHUB_ACTION_PATH/packaging/action/comment"'

@@ -15,6 +15,7 @@ mod image_trees;
 mod kubectl;
 mod layout;
 mod manifest_pairs;
+mod mock_github;
 mod other_cluster;
 mod packages;
 mod parity;
