@@ -13,6 +13,7 @@ use squall_lab::runner::Backend;
 
 use crate::agreement::{Agreement, RealRun};
 use crate::check::Check;
+use crate::files::FileUses;
 use crate::finding::Finding;
 use crate::model::{Context, Model, Role, Shutdown};
 use crate::observation::{Behavior, RunResult};
@@ -57,6 +58,8 @@ pub struct Outcome {
     pub warnings: Vec<String>,
     /// What the user asked for and did not get, although the result is certain.
     pub untested: Vec<String>,
+    /// What became of each file before the checks ran.
+    pub files: FileUses,
     /// The timeline of each run for the HTML report: the number of the run, and its HTML section.
     pub timelines: Vec<(usize, String)>,
     /// The first seed of each simulated check.

@@ -5,7 +5,7 @@
 //!
 //! The modules, in the order in which data flows through them:
 //!
-//! 1. [`project`] reads `squall.yaml`, and [`sources`] turns paths into [`target`]s.
+//! 1. [`project`] reads `squall.yaml`, and [`sources`] turns paths into [`target`]s, within the [`boundary`].
 //! 2. [`model`] validates the documents of a target and builds its typed model.
 //! 3. `schedule` splits the [`Check`]s into runs, and [`plan`] turns each into a scenario for the crash lab
 //!    (`squall_lab`). `runner` runs the scenario, and `observation` reads the record of the run.
@@ -22,12 +22,14 @@
 
 mod agreement;
 mod baseline;
+pub mod boundary;
 mod change;
 mod check;
 mod comparison;
 mod edit;
 mod engine;
 mod escape;
+pub mod files;
 mod finding;
 #[cfg(test)]
 mod fixtures;

@@ -11,18 +11,19 @@ use serde_json::Value;
 use squall_api::manifest;
 use squall_api::pod_security::Standard;
 
+use crate::boundary::{Boundary, PROJECT_FILE};
 use crate::finding::{Finding, Status};
 use crate::inline_yaml::to_inline_yaml;
 use crate::model::{ClusterShape, Facts, Model, replace_cluster_block};
 use crate::real_images::RealImages;
 use crate::repository::Repository;
 use crate::rule::Rule;
-use crate::sources::{HelmOptions, OldTree, Request};
+use crate::sources::{self, HelmOptions, OldTree, Request};
 use crate::target::{Input, Target};
 use crate::versions::DeployTool;
 
 /// The name of the project file.
-pub const FILE_NAME: &str = "squall.yaml";
+pub const FILE_NAME: &str = PROJECT_FILE;
 const POD_SECURITY_PATTERN: &str = r"^(privileged|baseline|restricted)(:(latest|v1\.(0|[1-9][0-9]*)))?$";
 
 /// The contents of a project file.
@@ -103,6 +104,9 @@ struct TargetEntry {
     variables: BTreeMap<String, String>,
     /// The tool that deploys the manifests; without it, the tool is inferred.
     deploy_tool: Option<DeployTool>,
+    /// Whether the tested change adds the entry.
+    #[serde(skip)]
+    is_new: bool,
 }
 
 /// Findings that the user has decided to accept.
@@ -139,13 +143,33 @@ impl Project {
     /// Reads the closest project file in the working directory or above it, up to the root of the repository.
     ///
     /// # Errors
-    /// If the file cannot be read or is invalid.
-    pub fn find(working_directory: &Path) -> anyhow::Result<Option<Self>> {
+    /// If the file cannot be read, is invalid, or names something outside the boundary.
+    pub fn find(working_directory: &Path, boundary: &Boundary) -> anyhow::Result<Option<Self>> {
         let Some(directory) = locate(working_directory) else { return Ok(None) };
         let name = directory.join(FILE_NAME).display().to_string();
-        let text =
-            squall_client::files::text(working_directory.join(&name)).with_context(|| format!("reading {name}"))?;
-        Ok(Self::parse(&text, &name)?.map(|project| Self { directory, ..project }))
+        let text = boundary.text(Path::new(&name)).with_context(|| format!("reading {name}"))?;
+        let Some(project) = Self::parse(&text, &name)? else { return Ok(None) };
+        let project = Self { directory, ..project };
+        project.check_sources(boundary).context(name)?;
+        Ok(Some(project))
+    }
+
+    /// Fails if the file names a path or a URL that may not be read.
+    fn check_sources(&self, boundary: &Boundary) -> anyhow::Result<()> {
+        for entry in &self.targets {
+            let request = self.request(entry, &Request { boundary: boundary.clone(), ..Request::default() });
+            request.paths.iter().try_for_each(|path| sources::check_source(path, boundary))?;
+            request.helm.values_files().iter().try_for_each(|file| sources::check_values_source(file, &request))?;
+        }
+        for source in self.real_images.sources.iter().map(|source| self.resolve(&source.path)) {
+            // The other files of an OCI layout are used only if they match their digests.
+            for path in
+                ["index.json", "manifest.json", "oci-layout"].map(|name| source.join(name)).iter().chain([&source])
+            {
+                boundary.check(path)?;
+            }
+        }
+        Ok(())
     }
 
     /// Parses a project file. Returns `None` for a manifest or a scenario that happens to be named `squall.yaml`.
@@ -162,20 +186,31 @@ impl Project {
         }
     }
 
-    /// Returns the project that describes the old version of the manifests.
-    ///
-    /// An entry of the old project file replaces the entry for the same target, and stays if its path was removed.
-    /// Adding or dropping an entry changes only what is tested, so it does not count as a change of the manifests.
+    /// Reads the old version of the project file. Without one, the old project is empty.
     ///
     /// # Errors
-    /// If the old project file is invalid.
-    pub fn old_version(&self, tree: &OldTree) -> anyhow::Result<Self> {
-        let Some(file) = tree.to_old(&self.resolve(FILE_NAME.as_ref())).filter(|file| file.is_file()) else {
-            return Ok(self.clone());
-        };
+    /// If the old project file is invalid, or names something outside the boundary.
+    pub fn read_old(&self, tree: &OldTree) -> anyhow::Result<Self> {
+        let Some(file) = tree.to_old(&self.resolve(FILE_NAME.as_ref())) else { return Ok(self.clone()) };
         let name = tree.describe(&file.to_string_lossy());
-        let text = squall_client::files::text(&file).with_context(|| format!("reading {name}"))?;
-        let mut old = Self::parse(&text, &name)?.unwrap_or_default().targets;
+        let text = match file.is_file() {
+            true => tree.boundary.text(&file).with_context(|| format!("reading {name}"))?,
+            false if tree.is_revision() => String::new(),
+            false => return Ok(self.clone()),
+        };
+        let old = Self { directory: self.directory.clone(), ..Self::parse(&text, &name)?.unwrap_or_default() };
+        old.check_sources(&tree.boundary).context(name)?;
+        Ok(old)
+    }
+
+    /// Marks the entries that `old` lacks as new, and returns the project with which to render the old files.
+    ///
+    /// An old entry replaces the entry for the same target, and stays if its path was removed. An added entry applies
+    /// to both versions, because it changes only what is tested. The entries that the change drops are returned too,
+    /// each as its path and name.
+    #[must_use]
+    pub fn pair_with(&mut self, old: &Self) -> (Self, Vec<String>) {
+        let mut old = old.targets.clone();
         let mut take = |entry: &TargetEntry, is_match: &dyn Fn(&TargetEntry) -> bool| {
             let is_same = |other: &TargetEntry| other.path == entry.path && other.name == entry.name && is_match(other);
             old.iter().position(is_same).map(|index| old.remove(index))
@@ -183,13 +218,20 @@ impl Project {
         // Entries for one path may differ only in their values files.
         let exact: Vec<_> = self.targets.iter().map(|entry| take(entry, &|old| old.values == entry.values)).collect();
         let mut targets = Vec::new();
-        for (entry, exact) in self.targets.iter().zip(exact) {
-            targets.push(exact.or_else(|| take(entry, &|_| true)).unwrap_or_else(|| entry.clone()));
+        for (entry, exact) in self.targets.iter_mut().zip(exact) {
+            let earlier = exact.or_else(|| take(entry, &|_| true));
+            targets.push(earlier.clone().unwrap_or_else(|| entry.clone()));
+            entry.is_new = earlier.is_none();
         }
+        let (dropped, removed): (Vec<_>, Vec<_>) =
+            old.into_iter().partition(|entry| self.resolve(&entry.path).exists());
         if !targets.is_empty() {
-            targets.extend(old.into_iter().filter(|entry| !self.resolve(&entry.path).exists()));
+            targets.extend(removed);
         }
-        Ok(Self { targets, ..self.clone() })
+        let describe = |entry: TargetEntry| {
+            format!("{}{}", entry.path.display(), entry.name.map(|name| format!(" ({name})")).unwrap_or_default())
+        };
+        (Self { targets, ..self.clone() }, dropped.into_iter().map(describe).collect())
     }
 
     /// Returns a request for each entry to test. If `request` has paths, they replace the paths in the project file.
@@ -256,6 +298,7 @@ impl Project {
             variables: entry.variables.clone().into_iter().chain(flags.variables.clone()).collect(),
             exclude: [self.exclude.clone(), flags.exclude.clone()].concat(),
             label: entry.name.clone(),
+            is_new: entry.is_new,
             tool: flags.tool.or(entry.deploy_tool),
             ..flags.clone()
         }

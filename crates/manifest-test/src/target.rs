@@ -10,6 +10,7 @@ use serde_json::Value;
 use squall_api::location::SourceLocation;
 use squall_api::manifest;
 
+use crate::boundary::Boundary;
 use crate::versions::{DeployTool, OtherVersion};
 
 /// The namespace for objects that do not specify one, unless the user chooses another default.
@@ -38,9 +39,16 @@ pub struct Target {
     pub tool: DeployTool,
     /// The version to upgrade from or to.
     pub other_version: Option<OtherVersion>,
+    /// The files and servers that rendering the target may reach.
+    pub boundary: Boundary,
 }
 
 impl Target {
+    /// Returns the documents without those that other targets deploy.
+    pub fn own_documents(&self) -> impl Iterator<Item = &Document> {
+        self.documents.iter().filter(|document| document.lender.is_none())
+    }
+
     /// Adds documents in front of the others.
     pub(crate) fn prepend(&mut self, added: &[Document]) {
         self.edit_documents(|documents| drop(documents.splice(0..0, added.iter().cloned())));
@@ -82,6 +90,10 @@ pub enum Input {
 pub struct ChartInput {
     /// The directory or the archive of the chart.
     pub path: PathBuf,
+    /// The temporary copy that Helm renders.
+    pub copy: PathBuf,
+    /// The files of the chart that look like manifests, without those of subcharts.
+    pub manifest_files: Vec<PathBuf>,
     /// The options of `helm template`.
     pub options: HelmOptions,
     /// The Flux `HelmRelease` or the Argo CD `Application` that installs the chart, and that holds the user's values.
@@ -99,6 +111,8 @@ pub struct HelmOptions {
     pub set_string: Vec<String>,
     /// Whether charts see `.Release.IsUpgrade`.
     pub is_upgrade: bool,
+    /// Whether the values are not validated, because a schema refers to something that Helm may not read.
+    pub skips_schema: bool,
     /// The release name; `test` by default.
     pub release: Option<String>,
     /// The Kubernetes version that charts see; by default, the one that Squall's apiserver reports.
@@ -136,6 +150,8 @@ pub struct Document {
     pub position: SourceLocation,
     /// Whether the object is from the directory `crds` of a chart.
     pub is_from_crds: bool,
+    /// If the object belongs to another target, and only applies to this one: the deploy tool of that other target.
+    pub lender: Option<DeployTool>,
 }
 
 impl Document {

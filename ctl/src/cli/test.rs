@@ -108,12 +108,15 @@ pub struct TestArgs {
     /// Placeholders that are not set get a generated value.
     #[arg(long = "var", value_name = "NAME=VALUE", value_parser = parse_variable, help_heading = INPUT)]
     pub variables: Vec<(String, String)>,
-    /// Download no charts or images, and use only those in the cache
+    /// Let no input cause a connection, and use only the charts and images in the cache
     ///
-    /// Without this flag, Helm downloads the charts that Flux HelmReleases and Argo CD Applications name, and the
-    /// missing dependencies of an old version.
+    /// Without this flag, Helm downloads the charts that Flux HelmReleases and Argo CD Applications name and the
+    /// missing dependencies of an old version, and kustomize fetches remote bases.
     #[arg(long, env = "SQUALL_OFFLINE", hide_env_values = true, value_parser = FalseyValueParser::new(), help_heading = INPUT)]
     pub offline: bool,
+    /// Allow links, charts, kustomizations, squall.yaml and real programs to use this path outside the project
+    #[arg(long, value_name = "PATH", help_heading = INPUT)]
+    pub allow_path: Vec<PathBuf>,
 
     /// How to run real programs in pods
     ///
@@ -123,9 +126,6 @@ pub struct TestArgs {
     /// "plain" or "off", real images are only read, as with --image-facts.
     #[arg(long, value_name = "MODE", value_enum, default_value = "auto", hide_possible_values = true, help_heading = PROGRAMS)]
     pub process_images: ProcessImages,
-    /// Allow real programs to access this file or directory outside the project
-    #[arg(long, value_name = "PATH", help_heading = PROGRAMS)]
-    pub allow_path: Vec<PathBuf>,
 
     #[command(flatten)]
     pub images: TestImageArgs,

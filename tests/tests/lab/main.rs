@@ -1,8 +1,10 @@
 //! Tests of the commands that inject faults: `squall chaos`, `fault`, `demo`, `soak` and `test`.
 
+mod accounting;
 mod argo_rollouts;
 mod backends;
 mod chaos;
+mod checkout;
 mod clients;
 mod code_scanning;
 mod connections;
@@ -23,6 +25,7 @@ mod scenarios;
 mod secrets;
 mod seeds;
 mod soak;
+mod untrusted;
 mod upgrades;
 mod workload_kinds;
 

@@ -42,7 +42,13 @@ struct Additions {
 
 impl<'a> Overlay<'a> {
     pub fn new(target: &'a Target, directory: &Path, fixes: &'a [VerifiedFix<'a>]) -> Self {
-        Self { target, fixes, sources: OverlayFiles::new(directory), merges: true, failures: BTreeMap::new() }
+        Self {
+            target,
+            fixes,
+            sources: OverlayFiles::new(directory, &target.boundary),
+            merges: true,
+            failures: BTreeMap::new(),
+        }
     }
 
     fn object_changes(&self, fixes: &[usize]) -> Vec<Change> {
@@ -197,7 +203,7 @@ impl Translator for Overlay<'_> {
         // Reading the other overlay is slow, and only needed if the two have an object from the same file.
         let first = self.target.documents.first().map(|document| &document.file);
         other.documents.iter().any(|document| Some(&document.file) == first)
-            && OverlayFiles::new(directory).includes(&real_path(&self.sources.file))
+            && OverlayFiles::new(directory, &other.boundary).includes(&real_path(&self.sources.file))
     }
 }
 

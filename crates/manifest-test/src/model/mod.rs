@@ -1,7 +1,8 @@
 //! The typed model of a target (a set of objects that are deployed together). The model is built once and is the only
 //! input of plans, rules and reports.
 //!
-//! - `validation` decides which objects a cluster would accept. `api_versions` lists the removed API versions.
+//! - `validation` decides which objects a cluster would accept. `api_versions` lists the removed API versions, and
+//!   `custom_validation` applies CustomResourceDefinitions.
 //! - `workload` turns each Deployment, StatefulSet and DaemonSet into a [`Workload`].
 //! - `stand_in` gives each workload of a custom kind a built-in workload with the same pods, and `custom` maps its fields
 //!   back to the manifest. `rollout` and `rollout_validation` read the strategy of an Argo Rollout.
@@ -32,6 +33,7 @@ mod container_roles;
 #[cfg(test)]
 mod container_tests;
 mod custom;
+mod custom_validation;
 mod edge;
 mod edge_choice;
 mod edge_policies;
@@ -95,7 +97,7 @@ pub use links::{Budget, Service, Webhook};
 pub use measured::{Measured, Measurement, stop_timeout};
 pub use mesh::{CONSUL_GRACE, CONSUL_LIFECYCLE, ISTIO_CONFIG, KUMA_DRAIN, LINKERD_WAIT, Mesh, MeshKind};
 pub use node_checks::NodeChecks;
-pub use pod_security::{ANY_NAMESPACE, NamespacePolicy, SharedNamespaces};
+pub use pod_security::{ANY_NAMESPACE, NamespacePolicy};
 pub use programs::{ProgramPolicy, SIMULATED_PROGRAM, images};
 pub use requests::{MAX_GRPC_STATUS, Traffic};
 pub use role::{Role, Singleton};
@@ -127,8 +129,6 @@ pub struct Context {
     pub edge: squall_edge::Settings,
     /// The Pod Security level of namespaces without a label, by name or [`ANY_NAMESPACE`].
     pub pod_security: BTreeMap<String, Standard>,
-    /// The Namespaces of all targets.
-    pub namespaces: SharedNamespaces,
 }
 
 /// The typed model of a target.
@@ -214,6 +214,7 @@ impl Model {
             ..Self::default()
         };
         validation::classify(&mut model);
+        custom_validation::check(&mut model);
         workload::collect(&mut model, context);
         programs::check(&mut model, &context.programs);
         links::connect(&mut model);

@@ -26,34 +26,13 @@ pub struct NamespacePolicy {
 
 type Labels = BTreeMap<String, String>;
 
-/// The Pod Security labels of the Namespaces in all targets. A GitOps repository defines a Namespace beside the object
-/// that installs a chart, so the chart's own target lacks it.
-#[derive(Debug, Clone, Default)]
-pub struct SharedNamespaces(BTreeMap<String, Labels>);
-
-impl SharedNamespaces {
-    /// Collects the labels. Definitions that disagree belong to different clusters, and count as having no labels.
-    #[must_use]
-    pub fn of(targets: &[Target]) -> Self {
-        let mut all: BTreeMap<String, Labels> = BTreeMap::new();
-        for namespace in targets.iter().flat_map(|target| &target.documents).filter(|one| one.kind() == "Namespace") {
-            let labels = labels_at(&namespace.json, LABELS).unwrap_or_default();
-            let known = all.entry(namespace.name().to_owned()).or_insert_with(|| labels.clone());
-            if *known != labels {
-                known.clear();
-            }
-        }
-        Self(all)
-    }
-}
-
 /// Returns the policy of each namespace that has objects of the model.
 pub fn policies(model: &Model, context: &Context) -> BTreeMap<String, NamespacePolicy> {
     let own: BTreeMap<&String, &Value> = model.objects_of("Namespace").map(|one| (&one.name, &one.json)).collect();
     let policy = |name: &String| {
         let of_release = || {
             let managed = labels_at(&release_object(&model.target)?.json, MANAGED_LABELS);
-            managed.filter(|_| *name == model.target.namespace).or_else(|| context.namespaces.0.get(name).cloned())
+            managed.filter(|_| *name == model.target.namespace)
         };
         let labels = own.get(name).map_or_else(of_release, |json| labels_at(json, LABELS)).unwrap_or_default();
         let labelled = Policy::from_labels(&labels);

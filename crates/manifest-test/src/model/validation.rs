@@ -66,11 +66,16 @@ pub enum ProblemKind {
 /// A reason for rejecting an object.
 pub struct Rejection {
     /// The path of the field, such as `spec.containers[0].name`.
-    field: String,
+    pub field: String,
     pub message: String,
 }
 
 impl Rejection {
+    /// Returns the problem of an unknown field that the deploy tool drops.
+    pub fn ignored_field(field: String) -> Self {
+        Self { message: format!("unknown field {field:?} has no effect, and strict validation rejects it"), field }
+    }
+
     /// Returns the JSON pointer of the field.
     pub fn pointer(&self) -> String {
         self.field.split(['.', '[', ']']).filter(|part| !part.is_empty()).map(|part| format!("/{part}")).collect()
@@ -112,11 +117,16 @@ pub fn classify(model: &mut Model) {
             },
         };
         if let Err(rejection) = result {
-            report(model, index, ProblemKind::Rejected, &rejection);
-            if runs_pods(model.document(index)) {
-                model.skip(index, "a cluster would reject it");
-            }
+            reject(model, index, &rejection);
         }
+    }
+}
+
+/// Reports that a cluster rejects a document.
+pub fn reject(model: &mut Model, index: usize, rejection: &Rejection) {
+    report(model, index, ProblemKind::Rejected, rejection);
+    if runs_pods(model.document(index)) {
+        model.skip(index, "a cluster would reject it");
     }
 }
 
@@ -190,11 +200,10 @@ fn accept(model: &mut Model, index: usize, kind: Kind) -> Result<(), Rejection> 
         let message =
             decode::from_json(kind, json.clone(), FieldValidation::Strict).err().map(|error| error.to_string());
         let rejection = Rejection { field, message: message.unwrap_or_default() };
-        if !is_from_cluster && !is_chart {
+        if !is_from_cluster && !is_chart && document.lender.is_none() {
             return Err(rejection);
         }
-        let message = format!("unknown field {:?} has no effect, and strict validation rejects it", rejection.field);
-        report(model, index, ProblemKind::IgnoredField, &Rejection { message, ..rejection });
+        report(model, index, ProblemKind::IgnoredField, &Rejection::ignored_field(rejection.field));
     }
     // Ignore the errors of a Job that was exported from a cluster. It has a server-generated selector, which validation
     // rejects in a new Job.
@@ -281,7 +290,8 @@ fn undecodable_field(kind: Kind, json: &Value) -> String {
     path.into_iter().map(|(name, _)| name).collect::<Vec<_>>().join(".")
 }
 
-fn without_server_fields(json: &Value) -> Value {
+/// Returns an object without its status and the metadata that a server sets.
+pub fn without_server_fields(json: &Value) -> Value {
     let mut json = json.clone();
     if let Some(fields) = json.as_object_mut() {
         fields.remove("status");
@@ -292,8 +302,10 @@ fn without_server_fields(json: &Value) -> Value {
     json
 }
 
-fn report(model: &mut Model, index: usize, kind: ProblemKind, rejection: &Rejection) {
-    let document = model.document(index);
+/// Adds a problem of a document to the model.
+pub fn report(model: &mut Model, index: usize, kind: ProblemKind, rejection: &Rejection) {
+    // The target that deploys a borrowed object reports its problems.
+    let Some(document) = Some(model.document(index)).filter(|document| document.lender.is_none()) else { return };
     let location = document.location(&rejection.pointer());
     let problem = Problem { kind, object: document.title(), location, message: rejection.message.clone() };
     model.problems.push(problem);

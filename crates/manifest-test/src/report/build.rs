@@ -1,16 +1,17 @@
 //! Builds the [`Report`] of an [`Outcome`].
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use squall_lab::runner::Backend;
 
-use super::change::{change_report, untested_upgrades};
+use super::change::{change_report, untested_changes, untested_upgrades};
 use super::containers::{container_reports, failed_jobs, real_run_reports};
 use super::expressions::Expressions;
-use super::workload::{baseline_notes, fatal_finding, workload_report};
+use super::skipped::{skipped_report, unfinished, untested_objects};
+use super::workload::{baseline_notes, workload_report};
 use super::{
     DecisionReport, FindingReport, FindingStatus, FixReport, FixSummary, NoteSummary, Report, SkippedReport,
-    TargetReport, patch, summary, visible,
+    TargetReport, files, patch, summary, visible,
 };
 use crate::baseline::baseline_line;
 use crate::change::Change;
@@ -18,17 +19,12 @@ use crate::check::Check;
 use crate::engine::{Outcome, TargetOutcome};
 use crate::finding::{Comparison, Finding, Fix, Remedy, Severity, Status, Symptom};
 use crate::model::Model;
-use crate::observation::{Behavior, StartFailure};
+use crate::observation::Behavior;
 use crate::plan;
 use crate::repository::Repository;
 use crate::rule::Rule;
-use crate::target::{Document, Skipped, TargetKind};
+use crate::target::{Skipped, TargetKind};
 
-/// The kinds that affect API requests on a real cluster, but have no effect on the test cluster.
-const UNENFORCED_KINDS: [&str; 3] = ["APIService", "MutatingAdmissionPolicy", "ValidatingAdmissionPolicy"];
-/// The custom kinds that describe the edge, which the test cluster follows.
-const EDGE_KINDS: [&str; 7] =
-    ["BackendConfig", "GRPCRoute", "Gateway", "GatewayClass", "HTTPRoute", "ReferenceGrant", "TargetGroupBinding"];
 /// The number of successful comparisons that the description of a verification lists.
 const MAX_COMPARISONS: usize = 2;
 
@@ -40,12 +36,13 @@ impl Report {
             seconds: outcome.duration.as_secs_f64(),
             method: describe_method(outcome),
             seed: outcome.seed,
-            change: change_report(outcome),
+            change: change_report(outcome, skipped_inputs),
             warnings: all_visible(&outcome.warnings),
             untested: all_visible(&outcome.untested),
             ..Self::default()
         };
-        let mut skipped: BTreeSet<SkippedReport> = skipped_inputs.iter().map(skipped_report).collect();
+        let tolerated = outcome.base.iter().flat_map(|base| &base.tolerated);
+        let mut skipped: BTreeSet<SkippedReport> = skipped_inputs.iter().chain(tolerated).map(skipped_report).collect();
         let mut seen = BTreeSet::new();
         for target in &outcome.targets {
             let model = &target.model;
@@ -83,7 +80,10 @@ impl Report {
             .iter()
             .map(|skipped| format!("{} ({}:{}: {})", skipped.what, skipped.file, skipped.line, skipped.reason));
         report.untested.splice(0..0, sentences.collect::<Vec<_>>());
-        (report.verdict, report.sentence) = summary::verdict_and_summary(&report, outcome, skipped_inputs);
+        let files = files::summarize(outcome);
+        report.untested.extend(untested_changes(outcome).into_iter().chain(files.untested));
+        (report.files, report.no_effect) = (files.files, files.no_effect);
+        (report.verdict, report.sentence) = summary::verdict_and_summary(&report, outcome);
         report
     }
 
@@ -160,18 +160,8 @@ fn describe_method(outcome: &Outcome) -> Vec<String> {
     sentences.collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-fn skipped_report(skipped: &Skipped) -> SkippedReport {
-    let reason = visible(&skipped.reason.split_whitespace().collect::<Vec<_>>().join(" "));
-    SkippedReport {
-        file: visible(&skipped.location.file),
-        line: skipped.location.line,
-        what: visible(&skipped.what),
-        reason,
-    }
-}
-
 fn describe_target(model: &Model) -> String {
-    let objects = summary::count(model.target.documents.len(), "object");
+    let objects = summary::count(model.target.own_documents().count(), "object");
     match &model.target.kind {
         TargetKind::Manifests => objects,
         TargetKind::Kustomization => format!("kustomization, {objects}"),
@@ -179,67 +169,6 @@ fn describe_target(model: &Model) -> String {
             visible(&format!("chart as release {release} in namespace {}, {objects}", model.target.namespace))
         }
     }
-}
-
-/// Returns the workloads that were planned but finished no check.
-fn unfinished(target: &TargetOutcome) -> Vec<Skipped> {
-    let workloads = target.model.workloads.iter().zip(&target.behaviors).enumerate();
-    let unfinished = workloads
-        .filter(|(_, (workload, _))| !target.model.is_unaffected(workload))
-        .filter(|(index, (_, behavior))| behavior.observations.is_empty() && fatal_finding(target, *index).is_none());
-    let skipped = unfinished.map(|(_, (workload, behavior))| {
-        let reason = match &behavior.start_failure {
-            Some(failure @ StartFailure::NotReady(obstacle)) if failure.is_test_cluster_too_small(workload) => {
-                format!(
-                    "the test nodes cannot schedule its pods: {}",
-                    obstacle.diagnosis.first().unwrap_or(&obstacle.state)
-                )
-            }
-            Some(_) => "its pods do not start".to_owned(),
-            None => "no selected check applies to it, or none finished".to_owned(),
-        };
-        let document = target.model.document(workload.object.document);
-        Skipped { what: document.title(), location: document.location(""), reason }
-    });
-    skipped.collect()
-}
-
-/// Describes the objects other than workloads that were not tested.
-fn untested_objects(target: &TargetOutcome) -> Vec<String> {
-    let model = &target.model;
-    let reported: BTreeSet<&str> = target
-        .findings
-        .iter()
-        .filter(|finding| finding.rule == Rule::Selector)
-        .map(|finding| &*finding.cause)
-        .collect();
-    let mut sentences = Vec::new();
-    for service in model.services.iter().filter(|service| !reported.contains(&*service.object.name)) {
-        let is_udp = !service.workloads.is_empty() && service.spec.ports.iter().any(|port| port.protocol != "TCP");
-        let reason = match service.selects_nothing {
-            true => "it selects no pod of these files",
-            false if is_udp => "only TCP is tested",
-            false => continue,
-        };
-        let document = model.document(service.object.document);
-        sentences.push(format!("{} ({}: {reason})", document.title(), document.location("/spec/selector")));
-    }
-    let skipped: BTreeSet<&str> = model.skipped.iter().map(|skipped| skipped.what.as_str()).collect();
-    let custom = model.uninterpreted();
-    let is_followed = |document: &&Document| {
-        EDGE_KINDS.contains(&document.kind()) && !document.text("/apiVersion").starts_with("networking.istio.io/")
-    };
-    let custom = custom
-        .filter(|document| !is_followed(document) && !skipped.contains(document.title().as_str()))
-        .map(Document::kind);
-    let policies = model.objects.iter().map(|object| object.kind_name()).filter(|kind| UNENFORCED_KINDS.contains(kind));
-    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-    custom.chain(policies).for_each(|kind| *counts.entry(kind).or_default() += 1);
-    let kinds: Vec<String> = counts.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
-    sentences.extend(
-        (!kinds.is_empty()).then(|| format!("{} (nothing acts on these kinds in the test cluster)", kinds.join(", "))),
-    );
-    sentences
 }
 
 fn finding_report(model: &Model, finding: &Finding, repository: &Repository) -> FindingReport {

@@ -1,42 +1,116 @@
 //! Builds the parts of a report that describe the scope of a tested change.
 
+use std::collections::BTreeSet;
+
+use super::files::{first_few, is_tested};
+use super::skipped::{is_followed, skipped_report, unfinished};
 use super::{ChangeReport, visible};
 use crate::check::Check;
 use crate::engine::{Outcome, TargetOutcome};
 use crate::model::{Model, Strategy};
-use crate::target::Skipped;
-use crate::upgrade::Transition;
+use crate::target::{Document, Skipped};
+use crate::upgrade::{Fate, Item, Key, Transition};
 
 /// Returns the change that a test is about, if it is about one.
-pub fn change_report(outcome: &Outcome) -> Option<ChangeReport> {
+pub fn change_report(outcome: &Outcome, skipped_inputs: &[Skipped]) -> Option<ChangeReport> {
     let base = outcome.base.as_ref()?;
-    let workloads = outcome.targets.iter().flat_map(|TargetOutcome { model, .. }| {
+    let mut report = ChangeReport { from: visible(&base.name), ..ChangeReport::default() };
+    report.unchanged.extend(base.unchanged.iter().map(|name| visible(name)));
+    let mut untested = skipped_inputs.to_vec();
+    for target in &outcome.targets {
+        let model = &target.model;
+        let qualified = |name: &dyn std::fmt::Display| visible(&format!("{}: {name}", model.target.name));
         let unaffected = model.workloads.iter().filter(|workload| model.is_unaffected(workload));
-        unaffected.map(|workload| format!("{}: {}", model.target.name, workload.title))
-    });
-    let unchanged = base.unchanged.iter().cloned().chain(workloads).map(|name| visible(&name)).collect();
-    Some(ChangeReport { from: visible(&base.name), unchanged })
+        report.unchanged.extend(unaffected.map(|workload| qualified(&workload.title)));
+        untested.extend(changed_but_skipped(model).into_iter().cloned().chain(unfinished(target)));
+        let Some(transition) = Transition::of(model) else { continue };
+        let changed = changed_objects(&transition).filter(|_| !base.is_cluster);
+        report.objects.extend(changed.map(|item| qualified(&item.key)));
+        report.removed.extend(removed_workloads(&transition).map(|item| visible(&item.key.to_string())));
+    }
+    // Against a cluster, whatever was skipped may well be unchanged.
+    if !(base.is_cluster && outcome.targets.iter().any(is_tested)) {
+        report.untested = Vec::from_iter(untested.iter().map(skipped_report).collect::<BTreeSet<_>>());
+    }
+    Some(report)
 }
 
-/// Whether manifests were compared, and the change leaves nothing to deploy. That is different from a change to
-/// something that had to be skipped, and from a path without manifests.
-pub fn affects_no_workload(outcome: &Outcome, skipped_inputs: &[Skipped]) -> bool {
+/// Whether manifests were compared, and no workload had to be tested. That is different from a path without manifests.
+pub fn needs_no_test(outcome: &Outcome) -> bool {
     let models = || outcome.targets.iter().map(|target| &target.model);
-    let has_compared =
-        models().next().is_some() || outcome.base.as_ref().is_some_and(|base| !base.unchanged.is_empty());
-    has_compared
-        && skipped_inputs.is_empty()
-        && !models().any(changes_skipped_workload)
+    let has_others = outcome.base.as_ref().is_some_and(|base| !base.unchanged.is_empty() || !base.tolerated.is_empty());
+    (models().next().is_some() || has_others)
         && models().all(|model| model.workloads.iter().all(|workload| model.is_unaffected(workload)))
 }
 
-/// Whether the change touches a workload that was skipped. Jobs and pods have no rollout to test, so they do not count.
-fn changes_skipped_workload(model: &Model) -> bool {
-    let Some(transition) = Transition::of(model) else { return !model.skipped.is_empty() };
-    transition.new.items().filter(|new| !new.is_task() && !new.key.is("CronJob")).any(|new| {
-        let is_skipped = model.skipped.iter().any(|skipped| skipped.location == new.document.location(""));
-        is_skipped && transition.old.get(&new.key).is_none_or(|old| old.json() != new.json())
+/// Returns the target's own objects that the change adds, changes or removes.
+fn changed_objects<'t, 'a>(transition: &'t Transition<'a>) -> impl Iterator<Item = &'t Item<'a>> {
+    let Transition { old, new, .. } = transition;
+    let present = new.items().filter(|item| old.get(&item.key).is_none_or(|old| old.json() != item.json()));
+    present.chain(old.items().filter(|item| new.get(&item.key).is_none())).filter(|it| it.document.lender.is_none())
+}
+
+fn removed_workloads<'t, 'a>(transition: &'t Transition<'a>) -> impl Iterator<Item = &'t Item<'a>> {
+    let old = transition.old.model;
+    let documents = old.workloads.iter().map(|workload| workload.object.document);
+    let skipped: BTreeSet<&str> = old.skipped.iter().map(|skipped| skipped.what.as_str()).collect();
+    let tested: BTreeSet<usize> = documents.collect();
+    transition.old.items().filter(move |item| {
+        let is_workload = tested.contains(&item.index) || skipped.contains(item.document.title().as_str());
+        (is_workload || item.template().is_some()) && transition.new.get(&item.key).is_none()
     })
+}
+
+/// Returns the skipped workloads that the change touches. Jobs and pods have no rollout to test, so they do not count.
+fn changed_but_skipped(model: &Model) -> Vec<&Skipped> {
+    let transition = Transition::of(model);
+    let has_changed = |document: &Document| {
+        let Some(Transition { old, new, .. }) = &transition else { return true };
+        let differs = |key: &Key| old.get(key).map(Item::json) != new.get(key).map(Item::json);
+        let item = new.items().find(|item| std::ptr::eq(item.document, document));
+        item.is_some_and(|item| differs(&item.key) || item.needs().iter().any(|need| differs(&need.object)))
+    };
+    let has_rollouts = |document: &&Document| !["CronJob", "Job", "Pod"].contains(&document.kind());
+    let is_touched = |skipped: &&Skipped| {
+        let mut documents = model.target.documents.iter().filter(has_rollouts);
+        documents.any(|it| it.title() == skipped.what && it.location("") == skipped.location && has_changed(it))
+    };
+    model.skipped.iter().filter(is_touched).collect()
+}
+
+/// Names the workloads that a change removes, and the other changed objects that took part in no check.
+pub fn untested_changes(outcome: &Outcome) -> Vec<String> {
+    let Some(base) = &outcome.base else { return Vec::new() };
+    let identity = |document: &Document| (document.file.clone(), document.title());
+    let tested = outcome.targets.iter().filter(|target| is_tested(target)).map(|target| &target.model);
+    let versions = tested.flat_map(|model| model.old_version().into_iter().chain([model]));
+    let borrowed = versions.flat_map(|model| &model.target.documents).filter(|document| document.lender.is_some());
+    let borrowed: BTreeSet<_> = borrowed.map(identity).collect();
+    let mut sentences = Vec::new();
+    for target in &outcome.targets {
+        let (model, name) = (&target.model, &target.model.target.name);
+        let Some(transition) = Transition::of(model) else { continue };
+        let mut named: BTreeSet<String> = model.skipped.iter().map(|skipped| skipped.what.clone()).collect();
+        for item in removed_workloads(&transition) {
+            let fate = if transition.fate(item) == Fate::Deleted { "deletes it" } else { "leaves it running" };
+            let (title, location) = (item.document.title(), item.document.location(""));
+            sentences
+                .push(format!("the removal of {title} from {name} ({location}: {} {fate})", transition.tool.title()));
+            named.insert(title);
+        }
+        let versions = [transition.old.model, model];
+        let ignored: BTreeSet<_> =
+            versions.iter().flat_map(|it| it.uninterpreted()).filter(|it| !is_followed(it)).map(identity).collect();
+        let changed = changed_objects(&transition).map(|item| identity(item.document)).filter(|_| !base.is_cluster);
+        let is_used =
+            |object: &(String, String)| (is_tested(target) || borrowed.contains(object)) && !ignored.contains(object);
+        let unused = changed.filter(|object| !named.contains(&object.1) && !is_used(object));
+        let titles: Vec<String> = unused.map(|(_, title)| title).collect();
+        sentences.extend((!titles.is_empty()).then(|| {
+            format!("the change to {} in {name} (no check shows its effect on a workload)", first_few(&titles))
+        }));
+    }
+    sentences.iter().map(|sentence| visible(sentence)).collect()
 }
 
 /// Describes each workload that both versions have, but whose upgrade was not simulated.

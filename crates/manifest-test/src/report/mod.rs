@@ -5,6 +5,7 @@ mod build;
 mod change;
 mod containers;
 mod expressions;
+mod files;
 mod fixed;
 mod html;
 mod junit;
@@ -17,6 +18,7 @@ mod review;
 mod review_tests;
 mod row;
 mod sarif;
+mod skipped;
 mod summary;
 #[cfg(test)]
 mod tests;
@@ -66,6 +68,10 @@ pub struct Report {
     pub skipped: Vec<SkippedReport>,
     /// Everything that was not tested, including the entries of `skipped`, one sentence each.
     pub untested: Vec<String>,
+    /// The files that look like manifests but cannot change a cluster, one sentence for each reason.
+    pub no_effect: Vec<String>,
+    /// Each file that looks like a manifest. In a test of a change, each changed file instead.
+    pub files: Vec<FileReport>,
     /// How the checks ran, one sentence for each backend.
     pub method: Vec<String>,
     /// The first seed of each simulated check.
@@ -104,7 +110,7 @@ pub enum Verdict {
     Pass,
     /// There is a new error.
     Fail,
-    /// No workload was tested, or the test machine could not run the test.
+    /// No workload was tested, a part of the change was not, or the test machine could not run the test.
     #[default]
     Inconclusive,
 }
@@ -220,14 +226,43 @@ pub struct EditReport {
     pub diff: Option<String>,
 }
 
-/// The change that a test is about.
+/// A file, and whether it was tested.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct FileReport {
+    /// The file, or an excluded directory.
+    pub file: String,
+    /// Whether it was tested.
+    pub status: FileStatus,
+    /// Why it was not tested, or has no effect.
+    pub reason: Option<String>,
+}
+
+/// Whether a file was tested.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum FileStatus {
+    /// It is an input of a tested workload, or has an error.
+    Tested,
+    /// It cannot change a cluster.
+    NoEffect,
+    /// It may change a cluster, and was not tested.
+    NotTested,
+}
+
+/// The change that a test is about.
+#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ChangeReport {
     /// The name of the old version, such as `origin/main`.
     pub from: String,
     /// The targets and workloads that did not change, and that were therefore not tested.
     pub unchanged: Vec<String>,
+    /// The objects that the change adds, changes or removes, such as `k8s: Service web`.
+    pub objects: Vec<String>,
+    /// The workloads among them that the change removes, such as `Deployment web`.
+    pub removed: Vec<String>,
+    /// The entries of `skipped` that the change touches. With any of them, the test cannot pass.
+    pub untested: Vec<SkippedReport>,
 }
 
 /// A choice that the user has to make.
@@ -296,6 +331,13 @@ impl Report {
     #[must_use]
     pub fn tested(&self) -> usize {
         self.workloads.iter().filter(|workload| !workload.rows.is_empty()).count()
+    }
+
+    /// Returns whether the test lacks a result that it needs in order to pass.
+    #[must_use]
+    pub fn is_incomplete(&self) -> bool {
+        let lacks_change = self.change.as_ref().is_some_and(|change| !change.untested.is_empty());
+        self.verdict != Verdict::Pass && (self.tested() == 0 || !self.warnings.is_empty() || lacks_change)
     }
 }
 

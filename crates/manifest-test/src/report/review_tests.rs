@@ -41,7 +41,11 @@ fn edit(diff: Option<&str>) -> EditReport {
 fn verdict_and_new_errors_come_before_everything_else() {
     let report = Report {
         verdict: Verdict::Fail,
-        change: Some(ChangeReport { from: "origin/main".to_owned(), unchanged: vec!["cart".to_owned()] }),
+        change: Some(ChangeReport {
+            from: "origin/main".to_owned(),
+            unchanged: vec!["cart".to_owned()],
+            ..ChangeReport::default()
+        }),
         findings: vec![
             finding("old error", Severity::Error, FindingStatus::Existing),
             finding("new advice", Severity::Advice, FindingStatus::New),

@@ -1,14 +1,14 @@
 //! The verdict, and the sentence that explains it.
 
-use super::change::affects_no_workload;
-use super::{FindingStatus, Report, Row, Verdict, containers};
+use super::change::needs_no_test;
+use super::files::first_few;
+use super::{ChangeReport, FileStatus, FindingStatus, Report, Row, Verdict, containers};
 use crate::check::Check;
 use crate::engine::Outcome;
 use crate::finding::Severity;
-use crate::target::Skipped;
 
 /// Returns the verdict and the summary sentence for an otherwise complete report.
-pub fn verdict_and_summary(report: &Report, outcome: &Outcome, skipped_inputs: &[Skipped]) -> (Verdict, String) {
+pub fn verdict_and_summary(report: &Report, outcome: &Outcome) -> (Verdict, String) {
     let errors = || report.findings.iter().filter(|finding| finding.fails());
     let advice =
         report.findings.iter().filter(|finding| finding.is_open() && finding.severity == Severity::Advice).count();
@@ -28,8 +28,13 @@ pub fn verdict_and_summary(report: &Report, outcome: &Outcome, skipped_inputs: &
         (Verdict::Fail, upgrade_outage(report).into_iter().chain([format!("{errors}{fixes}"), scope]).collect())
     } else if let Some(warning) = report.warnings.first() {
         (Verdict::Inconclusive, vec![warning.clone()])
-    } else if let Some(change) = report.change.as_ref().filter(|_| affects_no_workload(outcome, skipped_inputs)) {
-        (Verdict::Pass, vec![format!("no workload is affected by the changes since {}", change.from)])
+    } else if let Some(first) = report.change.as_ref().and_then(|change| change.untested.first()) {
+        (
+            Verdict::Inconclusive,
+            vec![format!("a part of the change was not tested ({}: {})", first.what, first.reason), scope],
+        )
+    } else if let Some(change) = report.change.as_ref().filter(|_| needs_no_test(outcome)) {
+        (Verdict::Pass, vec![change_without_test(report, change, outcome)])
     } else if tested == 0 {
         let why = match report.skipped.first() {
             Some(first) => format!("{}: {}", first.what, first.reason),
@@ -45,12 +50,29 @@ pub fn verdict_and_summary(report: &Report, outcome: &Outcome, skipped_inputs: &
         };
         (Verdict::Pass, vec![result.to_owned(), scope])
     };
+    let removed = report.change.iter().map(|change| &change.removed).filter(|removed| !removed.is_empty());
+    parts.extend(removed.map(|removed| format!("the change removes {}", first_few(removed))));
     parts.extend(containers::summarize(report));
     parts.extend((advice > 0).then(|| count(advice, "advisory finding")));
     parts.extend((existing > 0).then(|| count(existing, "existing finding")));
     parts.extend((accepted > 0).then(|| format!("{} accepted", count(accepted, "finding"))));
     parts.extend((!report.skipped.is_empty()).then(|| format!("{} skipped", report.skipped.len())));
     (verdict, parts.join("; "))
+}
+
+/// Describes a change for which no workload had to be deployed. That no workload is affected is certain only if every
+/// object stays the same, and every changed file was read.
+fn change_without_test(report: &Report, change: &ChangeReport, outcome: &Outcome) -> String {
+    let has_gaps = outcome.base.as_ref().is_some_and(|base| !base.tolerated.is_empty())
+        || outcome.base.as_ref().is_some_and(|base| !base.is_cluster)
+            && report.files.iter().any(|file| file.status == FileStatus::NotTested);
+    match change.objects.len() {
+        0 if !has_gaps && change.removed.is_empty() => {
+            format!("no workload is affected by the changes since {}", change.from)
+        }
+        0 => format!("no check applies to the changes since {}, which are listed as not tested", change.from),
+        objects => format!("no check applies to the {} changed since {}", count(objects, "object"), change.from),
+    }
 }
 
 /// Describes the longest outage that a new error of the upgrade causes.

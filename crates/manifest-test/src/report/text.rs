@@ -59,6 +59,7 @@ pub fn text(report: &Report) -> String {
 pub fn footnotes(report: &Report) -> impl Iterator<Item = (&'static str, &String)> {
     let lists = [
         ("NOT TESTED", &report.untested),
+        ("NO EFFECT", &report.no_effect),
         ("METHOD", &report.method),
         ("PROGRAM", &report.programs),
         ("ASSUMED", &report.assumed),

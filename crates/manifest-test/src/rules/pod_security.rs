@@ -65,8 +65,7 @@ mod tests {
     use super::*;
     use crate::finding::Severity;
     use crate::fixtures::{GOOD, target};
-    use crate::model::{Context, SharedNamespaces};
-    use crate::target::{ChartInput, Document, Input, Target};
+    use crate::model::Context;
 
     fn namespace(label: &str) -> String {
         let metadata = format!("name: default, labels: {{pod-security.kubernetes.io/{label}}}");
@@ -100,17 +99,6 @@ mod tests {
         for (kubernetes_minor, expected) in [(None, 1), (Some(33), 0)] {
             let model = Model::new(target(pod), &Context { kubernetes_minor, ..stating("{'*': baseline}") });
             assert_eq!(findings(&model).count(), expected);
-        }
-    }
-
-    #[test]
-    fn released_chart_uses_a_namespace_on_which_other_targets_agree() {
-        let chart = ChartInput { release_object: Some(Document::default()), ..ChartInput::default() };
-        let released = Target { input: Input::Chart(Box::new(chart)), ..target(GOOD) };
-        for (second, expected) in [("enforce: restricted", 1), ("enforce: baseline", 0)] {
-            let others = ["enforce: restricted", second].map(|label| target(&namespace(label)));
-            let context = Context { namespaces: SharedNamespaces::of(&others), ..Context::default() };
-            assert_eq!(findings(&Model::new(released.clone(), &context)).count(), expected);
         }
     }
 

@@ -1,4 +1,4 @@
-//! Reads all files of a chart or a kustomization into memory, within limits.
+//! Reads all files of a chart into memory, within limits and within the [`Boundary`].
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -6,8 +6,10 @@ use std::io::Read;
 use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use flate2::read::GzDecoder;
+use flate2::read::MultiGzDecoder;
 use ignore::gitignore::Gitignore;
+
+use crate::boundary::{Boundary, Outside};
 
 /// The maximum size of all files, including unpacked archives.
 const MAX_BYTES: u64 = 100 << 20;
@@ -15,52 +17,79 @@ const MAX_BYTES: u64 = 100 << 20;
 const MAX_ENTRIES: usize = 20_000;
 
 /// The files of a directory or an archive.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub struct Contents {
     /// The content of each file, by its relative path. A single file has the empty path.
     pub files: BTreeMap<PathBuf, Vec<u8>>,
+    /// The relative paths of the symbolic links that were not followed, because they leave the boundary.
+    pub refused: Vec<PathBuf>,
     bytes: u64,
     entries: usize,
 }
 
 impl Contents {
-    /// Reads a file or a directory. Symbolic links are followed, as Helm and kustomize do.
-    pub fn read(root: &Path) -> anyhow::Result<Self> {
+    /// Reads a file or a directory. Symbolic links are followed, as Helm does.
+    pub fn read(root: &Path, boundary: &Boundary) -> anyhow::Result<Self> {
+        let contents = Self::read_permitted(root, boundary)?;
+        match contents.refused.first() {
+            Some(link) => Err(Outside { path: root.join(link) }.into()),
+            None => Ok(contents),
+        }
+    }
+
+    /// Like [`Self::read`], but only records the links that leave the boundary.
+    pub fn read_permitted(root: &Path, boundary: &Boundary) -> anyhow::Result<Self> {
+        boundary.check(root)?;
         ensure!(root.is_dir() || root.is_file(), "{} is neither a file nor a directory", root.display());
         let mut contents = Self::default();
         // A chart at the root of a repository uses this file to leave out the source code.
         let ignore_file = root.join(".helmignore");
-        let ignored = if ignore_file.is_file() { Gitignore::new(ignore_file).0 } else { Gitignore::empty() };
+        let has_ignore_file = ignore_file.is_file() && boundary.permits(&ignore_file);
+        let ignored = if has_ignore_file { Gitignore::new(ignore_file).0 } else { Gitignore::empty() };
         let mut pending = vec![root.to_owned()];
         while let Some(path) = pending.pop() {
             let relative = path.strip_prefix(root)?;
             let reading = || format!("reading {}", path.display());
-            let is_ignored = || path.parent() == Some(root) && ignored.matched(relative, true).is_ignore();
-            if relative.ends_with(".git") {
-                continue;
-            }
-            if path.is_file() {
-                contents.add(relative.to_owned(), File::open(&path).with_context(reading)?)?;
-            } else if path.is_dir() && !is_ignored() {
+            let is_ignored =
+                || path != root && ignored.matched_path_or_any_parents(relative, path.is_dir()).is_ignore();
+            if !boundary.permits(&path) {
+                // Only a link is a mistake. The directory `.git` is simply no part of a chart.
+                contents.refused.extend((path.is_symlink() && !is_ignored()).then(|| relative.to_owned()));
+            } else if path.is_dir() {
+                if path.parent() == Some(root) && is_ignored() {
+                    continue;
+                }
                 for entry in fs::read_dir(&path).with_context(reading)? {
                     contents.count_entry()?;
                     pending.push(entry.with_context(reading)?.path());
                 }
+            } else if path.is_file() || !(path.exists() || is_ignored()) {
+                contents.add(relative.to_owned(), File::open(&path).with_context(reading)?)?;
             }
         }
+        contents.refused.sort();
         Ok(contents)
     }
 
     /// Reads a chart from a directory or an archive, and unpacks its subcharts.
-    pub fn read_chart(chart: &Path) -> anyhow::Result<Self> {
-        let mut contents = Self::read(chart)?;
+    pub fn read_chart(chart: &Path, boundary: &Boundary) -> anyhow::Result<Self> {
+        Self::read(chart, boundary)?.unpacked()
+    }
+
+    /// Like [`Self::read_chart`], for a chart in the workspace.
+    pub fn read_copy(chart: &Path) -> anyhow::Result<Self> {
+        Self::read_chart(chart, &Boundary::default().with([chart]))
+    }
+
+    /// Replaces the archives of a chart and its subcharts by their files.
+    pub fn unpacked(mut self) -> anyhow::Result<Self> {
         loop {
-            let archives: Vec<_> = contents.files.extract_if(.., |path, _| is_chart_archive(path)).collect();
+            let archives: Vec<_> = self.files.extract_if(.., |path, _| is_chart_archive(path)).collect();
             if archives.is_empty() {
-                return Ok(contents);
+                return Ok(self);
             }
             for (path, bytes) in archives {
-                contents.unpack(&bytes, &path.with_extension("")).context("unpacking a chart")?;
+                self.unpack(&bytes, &path.with_extension("")).context("unpacking a chart")?;
             }
         }
     }
@@ -70,26 +99,33 @@ impl Contents {
         self.files.values().filter_map(|bytes| str::from_utf8(bytes).ok()).any(|text| text.contains(word))
     }
 
-    /// Writes the files below a directory.
-    pub fn write(&self, directory: &Path) -> std::io::Result<()> {
-        for (path, bytes) in &self.files {
-            let path = directory.join(path);
-            fs::create_dir_all(path.parent().unwrap_or(directory))?;
+    /// Writes the files to a new path.
+    pub fn write(&self, root: &Path) -> std::io::Result<()> {
+        for (relative, bytes) in &self.files {
+            let path: PathBuf = root.iter().chain(relative).collect();
+            fs::create_dir_all(path.parent().unwrap_or(root))?;
             fs::write(path, bytes)?;
         }
         Ok(())
     }
 
+    /// Unpacks an archive as Helm does, so that Helm sees no file that Squall has not seen.
     fn unpack(&mut self, archive: &[u8], directory: &Path) -> anyhow::Result<()> {
-        for entry in tar::Archive::new(GzDecoder::new(archive).take(MAX_BYTES)).entries()? {
+        for entry in tar::Archive::new(MultiGzDecoder::new(archive).take(MAX_BYTES)).entries()? {
             let entry = entry?;
             self.count_entry()?;
+            let name = String::from_utf8_lossy(&entry.path_bytes()).replace('\\', "/");
             // The first component is the name of the chart.
-            let path: PathBuf = entry.path()?.components().skip(1).collect();
+            let path = Path::new(name.split_once('/').map_or("", |(_, inner)| inner));
+            let path: PathBuf = path.components().filter(|component| *component != Component::CurDir).collect();
             let is_inside = path.components().all(|component| matches!(component, Component::Normal(_)));
             ensure!(is_inside, "the path {path:?} leaves the archive");
-            if entry.header().entry_type().is_file() && !path.as_os_str().is_empty() {
-                self.add(directory.join(path), entry)?;
+            if !entry.header().entry_type().is_dir() && !path.as_os_str().is_empty() {
+                let path = directory.join(path);
+                let earlier = self.files.remove(&path);
+                self.add(path.clone(), entry)?;
+                let is_same = |earlier| self.files.get(&path) == Some(&earlier);
+                ensure!(earlier.is_none_or(is_same), "there are two different files named {path:?}");
             }
         }
         Ok(())
@@ -134,7 +170,7 @@ mod tests {
         let tree = Tree::new(&[]);
         let read = |inner: &str| {
             fs::write(tree.path("web.tgz"), archive("web/charts/db-1.0.0.tgz", &archive(inner, b"a"))).unwrap();
-            Contents::read_chart(&tree.path("web.tgz")).map(|contents| contents.files.into_keys().collect::<Vec<_>>())
+            Contents::read_copy(&tree.path("web.tgz")).map(|contents| contents.files.into_keys().collect::<Vec<_>>())
         };
         assert_eq!(read("db/Chart.yaml").unwrap(), [Path::new("charts/db-1.0.0/Chart.yaml")]);
         assert!(format!("{:#}", read("db/../../a").unwrap_err()).contains("leaves the archive"));

@@ -3,23 +3,34 @@
 //! Rendering happens in rounds, because a rendered target may contain `HelmRelease` and `Application` objects, whose
 //! charts are rendered in turn.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::ensure;
 use futures_util::FutureExt;
 
+use super::git::Git;
 use super::inventory::{Inventory, MAX_RENDERED, claim_name};
 use super::job::{Job, Source};
-use super::program::{self, Rendered};
+use super::rendered::Rendered;
 use super::request::{Discovery, Request, Role};
 use super::workspace::Workspace;
-use super::{background, gitops, paths};
-use crate::target::{Skipped, Target, TargetKind};
+use super::{background, gitops, kustomize, paths, surroundings, tool};
+use crate::boundary::{Boundary, NamedPaths};
+use crate::files::{FileUse, FileUses, has_target};
+use crate::target::{Input, Skipped, Target, TargetKind};
+use crate::versions::Base;
 
 /// How deeply releases may install other releases. Deeper ones are reported as not tested.
 pub const MAX_RELEASE_DEPTH: usize = 3;
+
+/// Returns the boundary of a command. If a named kustomization belongs to no project, its bases are permitted too.
+#[must_use]
+pub fn boundary(working_directory: &Path, named: &NamedPaths) -> Boundary {
+    let boundary = Boundary::new(working_directory, named);
+    boundary.with(boundary.loose_directories().iter().flat_map(|directory| kustomize::bases_of(directory)))
+}
 
 /// Finds, renders and groups the manifests of the requests. Dropping the future kills the processes that it started.
 ///
@@ -37,7 +48,9 @@ pub async fn discover(requests: &[Request], role: Role) -> anyhow::Result<Discov
     }
     let untested = version.assign_tools(&[]);
     version.skipped.extend(untested.into_iter().map(|sync| sync.skipped));
-    Ok(version.finish(workspace))
+    version.record_targets();
+    surroundings::share(&mut version.targets);
+    Ok(version.finish(None, workspace))
 }
 
 /// One version of the manifests, while it is being rendered.
@@ -53,6 +66,8 @@ pub struct Version {
     pub skipped: Vec<Skipped>,
     /// The jobs that cannot be rendered here, by name.
     pub unrendered: HashMap<String, Skipped>,
+    /// What became of each file.
+    pub files: FileUses,
     /// The absolute path of each chart that the user did not name, by the name of its target.
     unnamed_charts: HashMap<String, PathBuf>,
     /// The absolute paths of the charts that a release installs.
@@ -60,7 +75,6 @@ pub struct Version {
     /// The release objects of earlier rounds, as JSON. An `Application` may install itself.
     earlier_releases: HashSet<String>,
     names: HashSet<String>,
-    other_files: usize,
 }
 
 impl Version {
@@ -75,7 +89,8 @@ impl Version {
         for request in requests {
             let request = Arc::new(request.clone());
             let shared = Arc::clone(&request);
-            let mut inventory = background::run(move || Inventory::take(&shared)).await??;
+            let tracked = version.tracked_but_ignored(&request).await;
+            let mut inventory = background::run(move || Inventory::take(&shared, &tracked)).await??;
             for name in inventory.names_mut() {
                 *name = version.register(&rename(name), &request);
             }
@@ -89,9 +104,29 @@ impl Version {
             version.jobs.extend(inventory.jobs);
             version.targets.extend(inventory.targets);
             version.skipped.extend(inventory.skipped);
-            version.other_files += inventory.other_files;
+            version.files.merge(inventory.files);
         }
         Ok(version)
+    }
+
+    /// Returns the files below the paths of a request that git tracks although they match `.gitignore`, and their
+    /// directories.
+    async fn tracked_but_ignored(&mut self, request: &Request) -> HashSet<PathBuf> {
+        let directories = request.paths.iter().filter(|path| path.is_dir() && !request.is_tracked);
+        let roots: BTreeSet<PathBuf> = directories.filter_map(|path| Some(Git::containing(path).ok()?.root)).collect();
+        let mut tracked = HashSet::new();
+        for git in roots.into_iter().map(|root| Git { root }).filter(Git::has_index) {
+            match git.tracked_but_ignored().await {
+                Ok(files) => tracked.extend(files.iter().flat_map(|file| file.ancestors()).map(Path::to_owned)),
+                Err(_) if !git.root.join(".gitignore").exists() => {}
+                Err(error) => self.skipped.push(Skipped {
+                    what: "the files that match .gitignore".to_owned(),
+                    location: paths::first_line(&paths::shorten(&git.root.join(".gitignore"))),
+                    reason: format!("git cannot say which of them it tracks: {error:#}"),
+                }),
+            }
+        }
+        tracked
     }
 
     /// Returns a unique name for a target. Several requests for one path differ by their label or their values files.
@@ -106,10 +141,13 @@ impl Version {
     /// Runs all jobs.
     pub async fn render(&mut self, role: Role, workspace: &Workspace) -> anyhow::Result<()> {
         let names: Vec<String> = self.jobs.iter().map(|job| job.name.clone()).collect();
+        for job in &self.jobs {
+            job.definitions().iter().for_each(|file| self.files.record(file, FileUse::read_by(&job.name)));
+        }
         let runs = self.jobs.drain(..).map(|job| job.run(role, workspace).boxed()).collect();
-        for (result, name) in program::run_concurrently(runs).await.into_iter().zip(names) {
+        for (result, name) in tool::run_concurrently(runs).await.into_iter().zip(names) {
             match result? {
-                Rendered::Target(target) => self.targets.push(target),
+                Rendered::Target(target) => self.targets.push(*target),
                 Rendered::NotInstalled(skipped) | Rendered::Skipped(skipped) => {
                     self.unrendered.insert(name, skipped);
                 }
@@ -163,11 +201,46 @@ impl Version {
         untested
     }
 
+    /// Records the use of the files that the targets were read from, and of those that were skipped.
+    pub fn record_targets(&mut self) {
+        for target in &self.targets {
+            let documents = target.documents.iter().chain(&target.delegated).map(|document| &document.file);
+            let files: BTreeSet<&String> = documents.chain(target.errors.iter().map(|it| &it.location.file)).collect();
+            files.iter().for_each(|file| self.files.record(Path::new(file), FileUse::read_by(&target.name)));
+            let Input::Chart(chart) = &target.input else { continue };
+            for file in chart.manifest_files.iter().filter(|_| target.errors.is_empty()) {
+                let reason = match file.strip_prefix(&chart.path).unwrap_or(file).starts_with("templates") {
+                    true => "with these values, it renders nothing that an upgrade applies",
+                    false => "it is not among the templates of its chart",
+                };
+                self.files.record(file, FileUse::NoEffect(reason));
+            }
+        }
+        for skipped in &self.skipped {
+            // A refused link is not followed, even to name its target.
+            let file = paths::absolute(Path::new(&skipped.location.file));
+            self.files.insert(file, FileUse::Skipped(skipped.reason.clone()));
+        }
+    }
+
     /// Returns the result in a stable order.
-    pub fn finish(mut self, workspace: Workspace) -> Discovery {
+    pub fn finish(mut self, base: Option<Base>, workspace: Workspace) -> Discovery {
         self.targets.sort_by(|left, right| left.name.cmp(&right.name));
+        let rendered: BTreeSet<&str> = self.targets.iter().map(|target| target.name.as_str()).collect();
+        let is_change = base.is_some();
+        for usage in self.files.uses_mut() {
+            let FileUse::Read(names) = usage else { continue };
+            if let Some(skipped) = names.iter().find_map(|name| self.unrendered.get(name)) {
+                *usage = FileUse::Skipped(skipped.reason.clone());
+            } else if !names.iter().any(|name| has_target(&rendered, name)) {
+                *usage = FileUse::NoEffect(match is_change {
+                    true => "the rendered objects stay the same",
+                    false => "its chart is tested only through the charts and releases that use it",
+                });
+            }
+        }
         self.skipped.extend(self.unrendered.into_values());
         self.skipped.sort_by_cached_key(|it| (it.location.clone(), it.what.clone(), it.reason.clone()));
-        Discovery { targets: self.targets, skipped: self.skipped, other_files: self.other_files, base: None, workspace }
+        Discovery { targets: self.targets, skipped: self.skipped, files: self.files, base, workspace }
     }
 }

@@ -1,13 +1,11 @@
 //! The paths that the search for manifests skips: those that match a `.gitignore` file or one of the user's exclude
 //! patterns.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use anyhow::Context;
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
-
-use super::request::Request;
 
 /// Returns whether an absolute path is ignored. `ignores` lists the `.gitignore` files, outermost first. The innermost
 /// match decides.
@@ -20,8 +18,8 @@ pub fn is_ignored(ignores: &[Rc<Gitignore>], absolute: &Path) -> bool {
 /// Reads the `.gitignore` file of a directory.
 pub fn gitignore_in(directory: &Path) -> Option<Rc<Gitignore>> {
     let file = directory.join(".gitignore");
-    // Like git, use the valid patterns of a file that also has invalid ones.
-    file.is_file().then(|| Rc::new(Gitignore::new(file).0))
+    // Like git, follow no link, and use the valid patterns of a file that also has invalid ones.
+    (file.is_file() && !file.is_symlink()).then(|| Rc::new(Gitignore::new(file).0))
 }
 
 /// Returns the `.gitignore` files between the root of the repository and a directory that the user named, outermost
@@ -45,12 +43,12 @@ pub struct Exclusions(Vec<Gitignore>);
 
 impl Exclusions {
     /// Compiles the patterns for the walk of the directory `root`.
-    pub fn new(request: &Request, root: &Path) -> anyhow::Result<Self> {
+    pub fn new(patterns: &[String], working_directory: Option<PathBuf>, root: &Path) -> anyhow::Result<Self> {
         let mut matchers = Vec::new();
-        let working_directory = request.working_directory.clone().or_else(|| std::env::current_dir().ok());
+        let working_directory = working_directory.or_else(|| std::env::current_dir().ok());
         for base in working_directory.into_iter().chain([root.to_owned()]) {
             let mut builder = GitignoreBuilder::new(base);
-            for pattern in &request.exclude {
+            for pattern in patterns {
                 let line = pattern.strip_prefix('.').filter(|rest| rest.starts_with('/')).unwrap_or(pattern);
                 builder.add_line(None, line).with_context(|| format!("reading the exclude pattern {pattern:?}"))?;
             }

@@ -9,6 +9,7 @@ use anyhow::ensure;
 use super::job::{Job, Source};
 use super::request::Request;
 use super::{helm, kustomize, paths, plain, walk, workload};
+use crate::files::FileUses;
 use crate::target::{Skipped, Target};
 
 /// The maximum number of charts and kustomizations in one search.
@@ -22,19 +23,19 @@ pub struct Inventory {
     pub targets: Vec<Target>,
     /// What may contain workloads but cannot be tested.
     pub skipped: Vec<Skipped>,
-    /// The number of YAML and JSON files that are not manifests.
-    pub other_files: usize,
+    /// The files that no target reads.
+    pub files: FileUses,
 }
 
 impl Inventory {
-    /// Walks the paths of a request, and reads the plain manifests.
-    pub fn take(request: &Arc<Request>) -> anyhow::Result<Self> {
+    /// Walks the paths of a request, and reads the plain manifests. `tracked` is as for [`walk::walk`].
+    pub fn take(request: &Arc<Request>, tracked: &HashSet<PathBuf>) -> anyhow::Result<Self> {
         ensure!(
             !request.paths.is_empty(),
             "name the manifests to test: a file, a directory, a chart, or - for standard input"
         );
-        let mut found = walk::walk(request)?;
-        let selection = kustomize::select(&found.kustomizations);
+        let mut found = walk::walk(request, tracked)?;
+        let selection = kustomize::select(&found.kustomizations, &request.boundary);
         let count = found.charts.len() + selection.overlays.len();
         ensure!(
             count <= MAX_RENDERED,
@@ -42,15 +43,17 @@ impl Inventory {
              exclude some"
         );
         if !found.charts.is_empty() {
-            helm::check_values_files(&request.helm)?;
+            helm::check_values_files(request)?;
         }
         let values: HashSet<PathBuf> = request.helm.values.iter().filter_map(|file| file.canonicalize().ok()).collect();
         found.files.retain(|file| !selection.uses(file) && (file.is_named || !values.contains(&file.real)));
-        let plain::Manifests { targets, named, mut skipped, other_files } = plain::read(&found, request)?;
+        let plain::Manifests { targets, named, mut skipped, mut files } = plain::read(&found, request)?;
         skipped.extend(found.skipped);
         skipped.extend(selection.skipped);
+        files.merge(found.left_out);
+        files.merge(selection.files);
 
-        let mut inventory = Self { jobs: Vec::new(), targets, skipped, other_files };
+        let mut inventory = Self { jobs: Vec::new(), targets, skipped, files };
         for chart in found.charts {
             inventory.jobs.push(Job::new(paths::display(&chart.path), Source::Chart(chart), request));
         }

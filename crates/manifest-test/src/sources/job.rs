@@ -1,9 +1,10 @@
 //! A target that a program still has to render.
 
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::entry::Entry;
-use super::program::Rendered;
+use super::rendered::Rendered;
 use super::request::{Request, Role};
 use super::workspace::Workspace;
 use super::{gitops, helm, kustomize};
@@ -47,6 +48,27 @@ impl Job {
             Source::Overlay(overlay) => overlay.is_named,
             Source::Release(_) => false,
         }
+    }
+
+    /// Returns the chart that the job renders, if it is in this repository.
+    pub fn local_chart(&self) -> Option<&Path> {
+        match &self.source {
+            Source::Chart(chart) => Some(&chart.path),
+            Source::Release(release) => release.local_chart(),
+            Source::Overlay(_) => None,
+        }
+    }
+
+    /// Returns the files that define what the job renders.
+    pub fn definitions(&self) -> Vec<PathBuf> {
+        let mut files = match &self.source {
+            Source::Chart(chart) if chart.path.is_dir() => vec![chart.path.join(helm::CHART_FILE)],
+            Source::Chart(chart) => vec![chart.path.clone()],
+            Source::Overlay(overlay) => overlay.listed_files().cloned().collect(),
+            Source::Release(release) => vec![PathBuf::from(&release.object.file)],
+        };
+        files.extend(self.supplement.iter().flat_map(|it| &it.documents).map(|it| PathBuf::from(&it.file)));
+        files
     }
 
     /// Renders the source.

@@ -3,7 +3,8 @@
 //!
 //! The `walk` module lists charts, kustomizations and other files. `helm` renders the charts, `kustomize` builds the
 //! kustomizations, and `plain` reads and groups the other files. `gitops` finds the charts that Flux and Argo CD
-//! install, and `old` the version that a change replaces. Nothing here validates an object or changes a user's file.
+//! install, `surroundings` the objects that apply to other targets, and `old` the version that a change replaces. `tool`
+//! starts every program. Nothing here validates an object or changes a user's file.
 
 mod request;
 
@@ -11,6 +12,7 @@ mod discovery;
 mod inventory;
 mod job;
 mod old;
+mod surroundings;
 mod walk;
 
 mod gitops;
@@ -18,26 +20,34 @@ mod helm;
 mod kustomize;
 mod plain;
 
+mod appearance;
 mod background;
 mod contents;
 mod download;
 mod entry;
+mod git;
 mod identity;
 mod ignores;
 mod paths;
 mod placeholders;
-mod program;
+mod references;
+mod rendered;
+mod separators;
 mod template;
+mod tool;
 mod workload;
 mod workspace;
 
 #[cfg(test)]
 mod tests;
 
-pub use discovery::discover;
+pub use discovery::{boundary, discover};
+pub(crate) use helm::check_values_source;
 pub(crate) use helm::{ChartParts, ChartRenderer};
 pub(crate) use kustomize::OverlayFiles;
-pub use old::{OldTree, compare, running};
+pub use old::{OldTree, OldVersion, compare, running};
+pub(crate) use paths::shorten;
 pub(crate) use placeholders::parse_with_placeholders;
 pub use request::{Discovery, HelmOptions, Request, Role};
+pub(crate) use walk::check_source;
 pub use workspace::Workspace;

@@ -2,6 +2,7 @@
 
 use std::path::{Component, Path, PathBuf};
 
+use crate::escape::shell_word;
 use crate::target::Location;
 
 /// Returns the shortest spelling of a path. The working directory is `.`.
@@ -60,6 +61,11 @@ pub fn first_line(path: &Path) -> Location {
 /// Returns a path that a program cannot mistake for an option, a URL or the name of a repository.
 pub fn as_argument(path: &Path) -> PathBuf {
     Path::new(".").join(path)
+}
+
+/// Returns a path for a command that the user runs, spelled so that it is no option.
+pub fn as_shell_argument(path: &str) -> String {
+    shell_word(&if path.starts_with('-') { format!("./{path}") } else { path.to_owned() })
 }
 
 #[cfg(test)]

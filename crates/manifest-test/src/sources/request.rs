@@ -1,9 +1,13 @@
 //! The input and the result of [`discover`](super::discover).
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use super::ignores::Exclusions;
+use super::paths;
 use super::workspace::Workspace;
+use crate::boundary::Boundary;
+use crate::files::FileUses;
 pub use crate::target::HelmOptions;
 use crate::target::{DEFAULT_NAMESPACE, Skipped, Target};
 use crate::versions::{Base, DeployTool};
@@ -31,8 +35,12 @@ pub struct Request {
     pub label: Option<String>,
     /// The deploy tool; `None` to infer it.
     pub tool: Option<DeployTool>,
-    /// Whether charts are taken only from the cache.
-    pub is_offline: bool,
+    /// The files and servers that the input may reach.
+    pub boundary: Boundary,
+    /// Whether `.gitignore` files are disregarded, because git tracks every file below the paths.
+    pub is_tracked: bool,
+    /// Whether the targets are tested even if a change leaves their objects the same, because the request is new.
+    pub is_new: bool,
 }
 
 /// The part that a version of the manifests has in a test. It decides how often a chart is rendered.
@@ -53,8 +61,8 @@ pub struct Discovery {
     pub targets: Vec<Target>,
     /// The files, charts and overlays that may contain workloads but cannot be tested.
     pub skipped: Vec<Skipped>,
-    /// The number of YAML and JSON files that are not manifests.
-    pub other_files: usize,
+    /// What became of each file that looks like a manifest; in a test of a change, of each changed file.
+    pub files: FileUses,
     /// What the targets were compared with, if the test is about a change.
     pub base: Option<Base>,
     /// The temporary files that the targets refer to. It must be kept until the test ends.
@@ -62,6 +70,22 @@ pub struct Discovery {
 }
 
 impl Request {
+    /// Returns the request that renders the chart of a target again, with the given options.
+    pub(super) fn repeating(target: &Target, helm: HelmOptions) -> Self {
+        Self { namespace: Some(target.namespace.clone()), helm, boundary: target.boundary.clone(), ..Self::default() }
+    }
+
+    /// Returns whether the request asks for a file, which is given by its absolute path.
+    pub(super) fn covers(&self, file: &Path) -> bool {
+        let is_searched = |root: &PathBuf| {
+            let Ok(exclusions) = Exclusions::new(&self.exclude, self.working_directory.clone(), root) else {
+                return true;
+            };
+            file.starts_with(root) && !file.ancestors().take_while(|it| it != root).any(|it| exclusions.matches(it))
+        };
+        self.paths.iter().chain(&self.helm.values).map(|path| paths::absolute(path)).any(|root| is_searched(&root))
+    }
+
     /// Returns the namespace for objects that do not specify one.
     #[must_use]
     pub fn default_namespace(&self) -> &str {

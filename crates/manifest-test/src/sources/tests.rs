@@ -1,5 +1,6 @@
 //! Tests of [`discover`] on directory trees, and the fixtures that the other tests of this module use.
 
+use std::collections::HashSet;
 use std::fmt::Display;
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
@@ -7,6 +8,7 @@ use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 
 use super::{Discovery, Request, Role, walk};
+use crate::boundary::Boundary;
 use crate::target::{Document, Target};
 
 async fn discover(request: &Request) -> anyhow::Result<Discovery> {
@@ -38,7 +40,15 @@ impl Tree {
     }
 
     pub fn request(&self, paths: &[&str]) -> Request {
-        Request { paths: paths.iter().map(|path| self.path(path)).collect(), ..Request::default() }
+        Request {
+            paths: paths.iter().map(|path| self.path(path)).collect(),
+            boundary: self.boundary(),
+            ..Request::default()
+        }
+    }
+
+    pub fn boundary(&self) -> Boundary {
+        Boundary::default().with([self.0.path()])
     }
 
     /// Removes the temporary directory from the paths in a text.
@@ -64,7 +74,7 @@ pub fn deployment(name: &str) -> String {
     deployment_with(name, "")
 }
 
-fn deployment_with(name: &str, container: &str) -> String {
+pub fn deployment_with(name: &str, container: &str) -> String {
     format!(
         "apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: {name}}}\nspec:\n  selector: {{matchLabels: {{app: {name}}}}}\n  \
          template:\n    metadata: {{labels: {{app: {name}}}}}\n    spec: {{containers: [{{name: a, image: a, {container}}}]}}\n"
@@ -183,7 +193,11 @@ async fn invalid_document_does_not_hide_the_others() {
         format!("\u{feff}{}", object("Secret", "a")).encode_utf16().flat_map(u16::to_le_bytes).collect();
     fs::write(tree.path("utf16.yaml"), utf16).unwrap();
     let found = discover(&tree.request(&[""])).await.unwrap();
-    assert_eq!(found.other_files, 2);
+    let fixed = crate::files::FileUse::NoEffect("`squall test --fixed` wrote it");
+    assert_eq!(
+        [found.files.of(&tree.path("fixed.yaml")), found.files.of(&tree.path("package.json"))],
+        [Some(fixed), None]
+    );
     assert_eq!(found.skipped.iter().map(|it| tree.short(&it.location)).collect::<Vec<_>>(), ["template.yaml:2"]);
     assert_eq!(found.targets[0].documents.len(), 2);
     assert_eq!(found.targets[0].errors.iter().map(|it| tree.short(&it.location)).collect::<Vec<_>>(), ["w.yaml:5"]);
@@ -194,7 +208,7 @@ fn only_a_chart_at_the_root_of_a_repository_is_walked() {
     let files = ["Chart.yaml", "values.yaml", "templates/a.yaml", "charts/sub/Chart.yaml", "deploy/a.yaml"];
     let tree = Tree::new(&files.map(|name| (name, "")));
     for expected in [vec![], vec!["deploy/a.yaml"]] {
-        let found = walk::walk(&tree.request(&[""])).unwrap();
+        let found = walk::walk(&tree.request(&[""]), &HashSet::new()).unwrap();
         assert_eq!(found.charts.len(), 1);
         assert_eq!(found.files.iter().map(|file| tree.short(file.path.display())).collect::<Vec<_>>(), expected);
         fs::create_dir_all(tree.path(".git")).unwrap();

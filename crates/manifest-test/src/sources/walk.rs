@@ -12,7 +12,9 @@ use ignore::gitignore::Gitignore;
 use super::entry::Entry;
 use super::ignores::{Exclusions, gitignore_in, ignores_above, is_ignored};
 use super::request::Request;
-use super::{download, helm, kustomize, paths};
+use super::{appearance, download, helm, kustomize, paths};
+use crate::boundary::Boundary;
+use crate::files::{FileUse, FileUses};
 use crate::target::Skipped;
 
 /// The maximum number of files and directories to visit.
@@ -40,14 +42,31 @@ pub struct Found {
     pub plain_directories: Vec<PathBuf>,
     /// What could not be listed.
     pub skipped: Vec<Skipped>,
+    /// What the user's patterns and `.gitignore` leave out.
+    pub left_out: FileUses,
 }
 
-/// Walks the paths of a request.
-pub fn walk(request: &Request) -> anyhow::Result<Found> {
+/// Fails if the manifests at a path or a URL may not be read.
+pub fn check_source(path: &Path, boundary: &Boundary) -> anyhow::Result<()> {
+    if path.to_str().is_some_and(download::is_url) {
+        ensure!(!boundary.is_offline, "{} is not downloaded, because --offline is set", path.display());
+    } else if path == Path::new(STDIN) {
+        ensure!(boundary.is_typed(path), "only the command line can name standard input");
+    } else {
+        boundary.check(path)?;
+    }
+    Ok(())
+}
+
+/// Walks the paths of a request. `tracked` has the canonical paths that git tracks although it would ignore them, and
+/// their directories.
+pub fn walk(request: &Request, tracked: &HashSet<PathBuf>) -> anyhow::Result<Found> {
     let visited = request.other_version.iter().filter_map(|path| path.canonicalize().ok()).collect();
-    let mut walker = Walker { visited, working_directory: request.working_directory.clone(), ..Walker::default() };
+    let mut walker =
+        Walker { request, tracked, visited, found: Found::default(), named_directories: HashSet::new(), entries: 0 };
     let mut roots = Vec::new();
     for path in &request.paths {
+        check_source(path, &request.boundary)?;
         roots.extend(walker.add_named(path)?);
     }
     walker.named_directories = roots.iter().map(|root| root.real.clone()).collect();
@@ -55,20 +74,19 @@ pub fn walk(request: &Request) -> anyhow::Result<Found> {
         if !helm::is_chart(&root.path) && kustomize::file_in(&root.path).is_none() {
             walker.found.plain_directories.push(root.path.clone());
         }
-        walker.walk_root(&root, &Exclusions::new(request, &root.real)?)?;
+        walker.walk_root(&root, &Exclusions::new(&request.exclude, request.working_directory.clone(), &root.real)?)?;
     }
     Ok(walker.found)
 }
 
-#[derive(Default)]
-struct Walker {
+struct Walker<'a> {
+    request: &'a Request,
+    tracked: &'a HashSet<PathBuf>,
     found: Found,
     named_directories: HashSet<PathBuf>,
     /// The canonical paths of the files and directories that were visited.
     visited: HashSet<PathBuf>,
     entries: usize,
-    /// The directory that corresponds to `.` in an old version.
-    working_directory: Option<PathBuf>,
 }
 
 /// An entry that is still to be visited, with the `.gitignore` files above it.
@@ -78,9 +96,11 @@ struct Pending {
     absolute: PathBuf,
     /// `None` if `.gitignore` files are disregarded.
     ignores: Option<Vec<Rc<Gitignore>>>,
+    /// Whether git ignores the entry, which is visited only because git tracks files in it.
+    is_ignored: bool,
 }
 
-impl Walker {
+impl Walker<'_> {
     /// Handles a path that the user named. A file is recorded, and a directory is returned so that it can be walked.
     fn add_named(&mut self, path: &Path) -> anyhow::Result<Option<Entry>> {
         if path.to_str().is_some_and(|text| text == STDIN || download::is_url(text)) {
@@ -125,10 +145,11 @@ impl Walker {
         if self.visited.contains(&root.real) {
             return Ok(());
         }
-        let start = |ignores| Pending { entry: root.clone(), absolute: root.real.clone(), ignores };
+        let start = |ignores| Pending { entry: root.clone(), absolute: root.real.clone(), ignores, is_ignored: false };
         let count_before = self.count();
         let skipped_before = self.found.skipped.len();
-        let directories = self.walk_tree(start(Some(ignores_above(&root.real))), exclusions)?;
+        let directories =
+            self.walk_tree(start((!self.request.is_tracked).then(|| ignores_above(&root.real))), exclusions)?;
         // If nothing was found, walk the directory again without the `.gitignore` files. The user may have named a
         // directory of generated manifests, which a pattern such as `build/*` ignores.
         if self.count() == count_before && !root.real.join(".git").exists() {
@@ -176,7 +197,8 @@ impl Walker {
         let is_chart = helm::is_chart(&directory.path);
         if is_chart {
             self.found.charts.push(directory.clone());
-            if !is_repository_root(&directory.path) && self.working_directory.as_ref() != Some(&directory.real) {
+            if !is_repository_root(&directory.path) && self.request.working_directory.as_ref() != Some(&directory.real)
+            {
                 return Ok(Vec::new());
             }
         }
@@ -194,21 +216,50 @@ impl Walker {
                 !(is_one_of(&SKIPPED_DIRECTORIES) || is_chart && is_one_of(&CHART_DIRECTORIES))
             } else {
                 // Reading a pipe or a device could block forever.
-                !is_chart && has_manifest_extension(&path) && path.is_file() && kustomization.as_ref() != Some(&path)
+                !is_chart
+                    && appearance::may_be_manifest(&path)
+                    && path.is_file()
+                    && kustomization.as_ref() != Some(&path)
             };
-            let absolute = pending.absolute.join(&name);
-            if !is_candidate
-                || ignores.as_ref().is_some_and(|ignores| is_ignored(ignores, &absolute))
-                || exclusions.matches(&absolute)
-            {
-                continue;
-            }
             let real = if path.is_symlink() { path.canonicalize().ok() } else { Some(directory.real.join(&name)) };
-            let Some(real) = real.filter(|real| !directory.real.starts_with(real)) else { continue };
-            let ignores = if is_directory { ignores.clone() } else { None };
-            children.push(Pending { entry: Entry { path, real, is_named: false }, absolute, ignores });
+            let Some(real) = real.filter(|real| is_candidate && !directory.real.starts_with(real)) else { continue };
+            let absolute = pending.absolute.join(&name);
+            let is_ignored =
+                ignores.as_ref().is_some_and(|ignores| pending.is_ignored || is_ignored(ignores, &absolute));
+            let entry = Entry { path, real, is_named: false };
+            if is_ignored && !self.tracked.contains(&directory.real.join(&name)) {
+                self.leave_out(&entry, FileUse::NoEffect("git ignores it"));
+            } else if exclusions.matches(&absolute) {
+                self.leave_out(&entry, FileUse::LeftOut("it is excluded"));
+            } else if self.is_worth_reading(&entry) {
+                let ignores = if is_directory { ignores.clone() } else { None };
+                children.push(Pending { entry, absolute, ignores, is_ignored });
+            }
         }
         Ok(children)
+    }
+
+    /// Returns whether an entry is a directory or may be a manifest. A link that leaves the boundary is reported.
+    fn is_worth_reading(&mut self, entry: &Entry) -> bool {
+        let is_usual = entry.real.is_dir() || appearance::has_manifest_extension(&entry.path);
+        match entry.path.is_symlink().then(|| self.request.boundary.check(&entry.path)) {
+            Some(Err(outside)) => {
+                let (what, location) = (format!("link {}", entry.path.display()), paths::first_line(&entry.path));
+                self.found.skipped.extend(is_usual.then(|| Skipped { what, location, reason: outside.to_string() }));
+                false
+            }
+            _ => is_usual || appearance::describes_objects(&entry.path, &appearance::sample(&entry.path)),
+        }
+    }
+
+    /// Records a manifest that is not read.
+    fn leave_out(&mut self, entry: &Entry, usage: FileUse) {
+        let is_manifest = || appearance::describes_objects(&entry.path, &appearance::sample(&entry.path));
+        // Nobody deploys from a directory that git ignores, but an excluded one may be full of manifests.
+        let is_worth_naming = || if entry.real.is_dir() { matches!(usage, FileUse::LeftOut(_)) } else { is_manifest() };
+        if self.request.boundary.permits(&entry.real) && is_worth_naming() {
+            self.found.left_out.insert(entry.real.clone(), usage);
+        }
     }
 
     /// Returns the entries of a directory, sorted by name.
@@ -232,10 +283,6 @@ impl Walker {
         entries.sort_by_cached_key(fs::DirEntry::file_name);
         Ok(entries)
     }
-}
-
-fn has_manifest_extension(path: &Path) -> bool {
-    path.extension().is_some_and(|extension| ["yaml", "yml", "json"].iter().any(|known| extension == *known))
 }
 
 fn is_repository_root(directory: &Path) -> bool {

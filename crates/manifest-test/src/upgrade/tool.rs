@@ -63,6 +63,7 @@ impl DeployTool {
     pub(crate) fn is_hook(self, item: &Item<'_>) -> bool {
         let has = |annotation| !item.annotation(annotation).is_empty();
         match self {
+            _ if item.document.lender.is_some() => false,
             Self::Kubectl | Self::KubectlPrune => false,
             Self::Helm => has(HELM_HOOK),
             Self::Argocd | Self::ArgocdNoPrune => has(HELM_HOOK) || has(ARGO_HOOK),
@@ -75,12 +76,15 @@ impl DeployTool {
             true => item.annotation("meta.helm.sh/release-name").is_empty(),
             false => item.document.is_from_crds,
         };
-        self == Self::Helm && item.key.is("CustomResourceDefinition") && is_outside_release
+        self == Self::Helm
+            && item.key.is("CustomResourceDefinition")
+            && is_outside_release
+            && item.document.lender.is_none()
     }
 
     /// Whether the tool updates an object in place, as a part of the release.
     pub(super) fn manages(self, item: &Item<'_>) -> bool {
-        !self.is_hook(item) && !self.installs_once(item)
+        !self.is_hook(item) && !self.installs_once(item) && item.document.lender.is_none()
     }
 
     /// Returns the first stage of an upgrade that applies an object; `None` if an upgrade leaves the object out.
@@ -90,6 +94,8 @@ impl DeployTool {
             events.iter().find(|(event, _)| item.lists(annotation, event)).map(|(_, phase)| *phase)
         };
         match self {
+            // Another target deploys a borrowed object, and is assumed to do so in time.
+            _ if item.document.lender.is_some() => Some(Stage::FIRST),
             Self::Kubectl | Self::KubectlPrune => Some(Stage::MAIN),
             Self::Helm if self.manages(item) => Some(Stage::MAIN),
             Self::Helm => Some(Stage {

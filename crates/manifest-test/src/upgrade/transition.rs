@@ -78,15 +78,21 @@ impl<'a> Transition<'a> {
         let leaves_release = self.tool == DeployTool::Helm
             && self.tool.manages(old)
             && definitions.iter().all(|new| self.tool.stage(new) < Some(Stage::MAIN));
+        let tool = self.tool_of(old);
         if !definitions.is_empty() && !leaves_release {
             Fate::Continued
-        } else if !self.tool.manages(old) || self.tool.spares(old) {
+        } else if !(tool.manages(old) || old.document.lender.is_some()) || tool.spares(old) {
             Fate::Spared
-        } else if self.tool.prunes() {
+        } else if tool.prunes() {
             Fate::Deleted
         } else {
             Fate::Abandoned
         }
+    }
+
+    /// Returns the tool that deploys an object. For a borrowed object, that is the tool of another target.
+    pub fn tool_of(&self, item: &Item<'_>) -> DeployTool {
+        item.document.lender.unwrap_or(self.tool)
     }
 
     /// Whether an object of the old version is deleted, or would be by a tool that prunes.

@@ -3,17 +3,18 @@
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{Context, anyhow};
 use squall_cluster::own_name;
+use squall_manifest_test::boundary::Boundary;
 use squall_manifest_test::model::Model;
 use squall_manifest_test::plan::{self, Batch, Plan, Setup};
 use squall_manifest_test::project::{self, FILE_NAME};
 use squall_manifest_test::report::visible;
 use squall_manifest_test::sources::{Request, Role, discover};
 use squall_manifest_test::target::Skipped;
-use squall_manifest_test::{ASSUMPTIONS, Check, Repository, Rule, manual, shell_word};
+use squall_manifest_test::{ASSUMPTIONS, Check, Rule, manual, shell_word};
 
 use super::usage_error;
 use crate::failure::Failure;
@@ -64,9 +65,9 @@ pub fn explain(topic: &str, checks: &[Check], models: &[Model]) -> Result<(), Fa
 
 /// Writes a scenario for each check, as a starting point for custom scenarios. If the test uses several clusters, each
 /// cluster gets a subdirectory.
-pub fn export(directory: &Path, checks: &[Check], models: &[Model]) -> Result<(), Failure> {
+pub fn export(directory: &Path, checks: &[Check], models: &[Model], boundary: &Boundary) -> Result<(), Failure> {
     let failure = |error: anyhow::Error| Failure::error(visible(&format!("{error:#}")));
-    reject_links_out_of_project(directory).map_err(failure)?;
+    boundary.check_named(directory).context("cannot export").map_err(failure)?;
     // The printed commands must not take the path for a flag.
     let directory = Path::new(if directory.to_string_lossy().starts_with('-') { "." } else { "" }).join(directory);
     let batches = batches(models);
@@ -95,22 +96,6 @@ pub fn export(directory: &Path, checks: &[Check], models: &[Model]) -> Result<()
             Vec::from_iter(real_secrets).join(", ")
         )));
     }
-    Ok(())
-}
-
-/// Fails if a path leaves the project through one of the project's symbolic links, which anyone may have committed.
-fn reject_links_out_of_project(path: &Path) -> anyhow::Result<()> {
-    let working_directory = std::env::current_dir().context("reading the working directory")?;
-    let repository = Repository::containing(&working_directory);
-    let is_inside = |path: &Path| path.canonicalize().is_ok_and(|real| real.starts_with(repository.root()));
-    // Collecting the components drops a final slash, with which a link would count as its target.
-    let absolute: PathBuf = working_directory.join(path).components().collect();
-    let leaves = |link: &Path| link.is_symlink() && link.parent().is_some_and(is_inside) && !is_inside(link);
-    ensure!(
-        !absolute.ancestors().any(leaves),
-        "cannot export to {}: a symbolic link leads out of the project; name its target instead",
-        path.display()
-    );
     Ok(())
 }
 

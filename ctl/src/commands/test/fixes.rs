@@ -27,8 +27,7 @@ pub fn finish(args: &TestArgs, edits: &Edits, mut report: Report) -> Result<u8, 
         line_error(&format!("would apply {fixes}; {left}"));
         return Ok(match fixed {
             _ if args.fail_on == FailOn::Never => 0,
-            0 if report.verdict == Verdict::Pass => 0,
-            0 if report.tested() == 0 || !report.warnings.is_empty() => INCONCLUSIVE,
+            0 if report.is_incomplete() => INCONCLUSIVE,
             0 => 0,
             _ => 1,
         });
@@ -38,7 +37,7 @@ pub fn finish(args: &TestArgs, edits: &Edits, mut report: Report) -> Result<u8, 
     let places = if files.is_empty() { String::new() } else { format!(" to {}", files.join(", ")) };
     line_error(&format!("applied {fixes}{places}; {left}"));
     if errors == 0 && report.verdict == Verdict::Fail {
-        report.verdict = Verdict::Pass;
+        report.verdict = if report.is_incomplete() { Verdict::Inconclusive } else { Verdict::Pass };
     }
     Ok(exit_code(args, &report))
 }

@@ -3,6 +3,7 @@
 //! The `explain` and `read_cluster` modules implement the modes that do not start a cluster. The `outputs` module
 //! writes the result files, `old_version` finds what a change is compared with, and `real_images` gets images.
 
+mod destination;
 mod explain;
 mod fixes;
 mod kept_runs;
@@ -15,10 +16,12 @@ use std::path::{Path, PathBuf};
 
 use squall_cluster::own_name;
 use squall_lab::runner::Backend;
-use squall_manifest_test::model::{ANY_NAMESPACE, Context, Model, ProgramPolicy, SharedNamespaces};
+use squall_manifest_test::boundary::NamedPaths;
+use squall_manifest_test::files::FileUses;
+use squall_manifest_test::model::{ANY_NAMESPACE, Context, Model, ProgramPolicy};
 use squall_manifest_test::project::{self, Project};
 use squall_manifest_test::report::{FindingReport, Report, Verdict, visible};
-use squall_manifest_test::sources::{HelmOptions, Request};
+use squall_manifest_test::sources::{self, HelmOptions, Request};
 use squall_manifest_test::target::Skipped;
 use squall_manifest_test::{Check, Edits, Options, Progress, Repository, shell_word};
 
@@ -50,9 +53,9 @@ async fn test(global: &Global, args: &TestArgs) -> Result<(), Failure> {
     let checks: Vec<Check> = Check::ALL.iter().copied().filter(|check| is_selected(args, *check)).collect();
     let working_directory =
         std::env::current_dir().map_err(|error| usage_error(format!("reading the working directory: {error}")))?;
-    let request = request(args);
+    let request = request(args, &working_directory);
     if args.read_cluster {
-        return read_cluster::run(global, &working_directory).await;
+        return read_cluster::run(global, &working_directory, &request.boundary).await;
     }
     if args.init {
         return explain::init(request).await;
@@ -61,7 +64,8 @@ async fn test(global: &Global, args: &TestArgs) -> Result<(), Failure> {
         text.lines().for_each(line);
         return Ok(());
     }
-    let project = Project::find(&working_directory).map_err(|error| usage_error(format!("{error:#}")))?;
+    let project =
+        Project::find(&working_directory, &request.boundary).map_err(|error| usage_error(format!("{error:#}")))?;
     if let Some(topic) =
         args.explain.as_ref().filter(|topic| topic.is_empty() || (request.paths.is_empty() && project.is_none()))
     {
@@ -73,11 +77,10 @@ async fn test(global: &Global, args: &TestArgs) -> Result<(), Failure> {
         return Err(Failure::usage("test", text));
     }
     let project = project.unwrap_or_default();
-    let outputs = Outputs::prepare(args)?;
+    let outputs = Outputs::prepare(args, &request.boundary)?;
     let repository = Repository::containing(&working_directory);
     let context = context(args, &project, &working_directory)?;
     let found = old_version::discover(global, &args.change, &request, &project, &repository).await?;
-    let context = Context { namespaces: SharedNamespaces::of(&found.targets), ..context };
     let mut models = Vec::new();
     for target in found.targets {
         let mut model = Model::new(target, &context);
@@ -105,7 +108,7 @@ async fn test(global: &Global, args: &TestArgs) -> Result<(), Failure> {
     }
     match (&args.explain, &args.export) {
         (Some(topic), _) => explain::explain(topic, &checks, &models),
-        (None, Some(directory)) => explain::export(directory, &checks, &models),
+        (None, Some(directory)) => explain::export(directory, &checks, &models, &request.boundary),
         (None, None) => {
             let shortfalls = real_images::attach(args, &project, found.base.as_ref(), &mut models).await?;
             let options = Options {
@@ -119,7 +122,7 @@ async fn test(global: &Global, args: &TestArgs) -> Result<(), Failure> {
                 ignores: project.ignore,
                 base: found.base,
             };
-            run_checks(models, &found.skipped, shortfalls, options, &outputs, &repository).await
+            run_checks(models, &found.skipped, found.files, shortfalls, options, &outputs, &repository).await
         }
     }
 }
@@ -150,6 +153,7 @@ fn backend(requested: TestBackend, models: &[Model]) -> Result<Backend, Failure>
 async fn run_checks(
     models: Vec<Model>,
     skipped: &[Skipped],
+    files: FileUses,
     shortfalls: Shortfalls,
     options: Options,
     outputs: &Outputs<'_>,
@@ -166,6 +170,7 @@ async fn run_checks(
     let mut outcome = squall_manifest_test::test(models, &options, show_progress).await;
     outcome.warnings.splice(0..0, shortfalls.warnings);
     outcome.untested = shortfalls.untested;
+    outcome.files = files;
     outputs.apply_baseline(&mut outcome, repository)?;
     let mut report = Report::new(&outcome, skipped, repository);
     let edits = Edits::find(&outcome, repository, outputs.started).await;
@@ -196,8 +201,8 @@ fn is_selected(args: &TestArgs, check: Check) -> bool {
     (args.only.is_empty() || args.only.contains(&check) || is_implied) && !args.skip.contains(&check)
 }
 
-fn request(args: &TestArgs) -> Request {
-    Request {
+fn request(args: &TestArgs, working_directory: &Path) -> Request {
+    let request = Request {
         paths: args.paths.iter().chain(&args.filename).cloned().collect(),
         namespace: args.namespace.clone(),
         helm: HelmOptions {
@@ -211,9 +216,18 @@ fn request(args: &TestArgs) -> Request {
         variables: args.variables.iter().cloned().collect(),
         exclude: args.exclude.clone(),
         tool: args.change.deploy_tool,
-        is_offline: args.offline,
         ..Request::default()
-    }
+    };
+    let values =
+        HelmOptions { values: [args.values.as_slice(), &args.change.from_values].concat(), ..HelmOptions::default() };
+    let named = NamedPaths {
+        manifests: [request.paths.as_slice(), &args.change.from].concat(),
+        files: values.values_files(),
+        allowed: args.allow_path.clone(),
+    };
+    let mut boundary = sources::boundary(working_directory, &named);
+    boundary.is_offline = args.offline;
+    Request { boundary, ..request }
 }
 
 fn context(args: &TestArgs, project: &Project, working_directory: &Path) -> Result<Context, Failure> {
@@ -233,7 +247,6 @@ fn context(args: &TestArgs, project: &Project, working_directory: &Path) -> Resu
             Some(standard) => [(ANY_NAMESPACE.to_owned(), standard)].into(),
             None => project.pod_security.clone(),
         },
-        namespaces: SharedNamespaces::default(),
     })
 }
 
@@ -250,9 +263,7 @@ fn exit_code(args: &TestArgs, report: &Report) -> u8 {
     };
     match fails {
         true if report.verdict != Verdict::Inconclusive => 1,
-        // A change that touches no workload passes without a test.
-        _ if report.verdict == Verdict::Pass && report.change.is_some() => 0,
-        _ if report.tested() == 0 || !report.warnings.is_empty() => INCONCLUSIVE,
+        _ if report.is_incomplete() => INCONCLUSIVE,
         _ => 0,
     }
 }

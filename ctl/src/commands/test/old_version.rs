@@ -4,10 +4,11 @@ use anyhow::Context as _;
 use squall_api::{Kind, Object};
 use squall_client::{Error, Reason, ResourceRef};
 use squall_manifest_test::Repository;
-use squall_manifest_test::project::Project;
+use squall_manifest_test::project::{FILE_NAME, Project};
 use squall_manifest_test::report::visible;
 use squall_manifest_test::sources::running::{self, Collection, Listings};
-use squall_manifest_test::sources::{self, Discovery, OldTree, Request, Role};
+use squall_manifest_test::sources::{self, Discovery, OldTree, OldVersion, Request, Role};
+use squall_manifest_test::target::{Location, Skipped};
 
 use super::usage_error;
 use crate::cli::{Global, OldVersionArgs};
@@ -38,21 +39,24 @@ async fn from_files(
     project: &Project,
     repository: &Repository,
 ) -> anyhow::Result<Discovery> {
-    let requests = project.requests(flags, repository);
+    let (requests, boundary) = (project.requests(flags, repository), &flags.boundary);
     let tree = if let Some(revision) = &args.base {
-        OldTree::at_revision(revision, &requests).await.with_context(|| format!("comparing with {revision}"))?
+        let tree = OldTree::at_revision(revision, &requests, boundary).await;
+        tree.with_context(|| format!("comparing with {revision}"))?
     } else if !args.from.is_empty() {
         let new = if flags.paths.is_empty() { std::slice::from_ref(&project.directory) } else { &flags.paths };
-        OldTree::at_paths(new, &args.from)?
+        OldTree::at_paths(new, &args.from, boundary)?
     } else if !args.from_values.is_empty() || !args.from_set.is_empty() {
-        OldTree::same_files()
+        OldTree::same_files(boundary)
     } else {
         return sources::discover(&requests, Role::Only).await;
     };
-    let old_project = project.old_version(&tree).unwrap_or_else(|error| {
+    let earlier = project.read_old(&tree).unwrap_or_else(|error| {
         line_error(&visible(&format!("warning: {error:#}; both versions use the current project file")));
         project.clone()
     });
+    let mut project = project.clone();
+    let (old_project, dropped) = project.pair_with(&earlier);
     let mut old_requests = tree.relocate(old_project.requests(flags, repository));
     for request in &mut old_requests {
         if !args.from_values.is_empty() {
@@ -60,7 +64,16 @@ async fn from_files(
         }
         request.helm.set.extend(args.from_set.iter().cloned());
     }
-    sources::compare(requests, old_requests, tree).await
+    let old = OldVersion { tree, requests: old_requests, earlier_requests: earlier.requests(flags, repository) };
+    let mut found = sources::compare(project.requests(flags, repository), old).await?;
+    if let Some(base) = &mut found.base {
+        let location = Location { file: project.directory.join(FILE_NAME).display().to_string(), line: 1 };
+        let reason = format!("the change removes its entry from {FILE_NAME}");
+        let skip =
+            |entry| Skipped { what: format!("target {entry}"), location: location.clone(), reason: reason.clone() };
+        base.tolerated.extend(dropped.into_iter().map(skip));
+    }
+    Ok(found)
 }
 
 async fn from_cluster(context: &Context, mut requests: Vec<Request>) -> anyhow::Result<Discovery> {

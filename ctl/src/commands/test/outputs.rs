@@ -1,13 +1,14 @@
 //! The files that a test writes. Each path is checked before the test, so that no result is lost to a typo.
 
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, ErrorKind};
+use std::fs;
 use std::path::Path;
 use std::time::SystemTime;
 
+use squall_manifest_test::boundary::Boundary;
 use squall_manifest_test::report::{self, Report};
 use squall_manifest_test::{Baseline, Outcome, Repository};
 
+use super::destination::{self, Readers};
 use super::{INCONCLUSIVE, usage_error};
 use crate::cli::{TestArgs, TestOutput};
 use crate::failure::Failure;
@@ -23,11 +24,12 @@ pub struct Outputs<'a> {
     pub started: SystemTime,
     /// The known findings from `--baseline`, if that file exists.
     baseline: Option<Baseline>,
+    boundary: &'a Boundary,
 }
 
 impl<'a> Outputs<'a> {
     /// Checks that every file can be written, and reads the baseline.
-    pub fn prepare(args: &'a TestArgs) -> Result<Self, Failure> {
+    pub fn prepare(args: &'a TestArgs, boundary: &'a Boundary) -> Result<Self, Failure> {
         let existing = args.baseline.as_ref().filter(|path| path.exists());
         let new_baseline = args.baseline.iter().filter(|_| existing.is_none());
         for path in [&args.report, &args.junit, &args.sarif, &args.markdown, &args.fixed]
@@ -35,7 +37,8 @@ impl<'a> Outputs<'a> {
             .flatten()
             .chain(new_baseline)
         {
-            check_writable(path).map_err(|error| usage_error(format!("cannot write {}: {error}", path.display())))?;
+            destination::check(path, boundary)
+                .map_err(|error| usage_error(format!("cannot write {}: {error}", path.display())))?;
         }
         if let Some(path) = args.fixed.as_ref().filter(|path| path.is_file())
             && !fs::read(path).is_ok_and(|old| old.is_empty() || old.starts_with(FIXED_MARK.as_bytes()))
@@ -46,12 +49,13 @@ impl<'a> Outputs<'a> {
             )));
         }
         let baseline = existing.map(|path| {
-            let text = squall_client::files::text(path).map_err(|error| error.to_string());
+            let real = boundary.check_named(path).map_err(std::io::Error::other);
+            let text = real.and_then(|_| squall_client::files::text(path)).map_err(|error| error.to_string());
             text.and_then(|text| Baseline::parse(&text))
                 .map_err(|error| usage_error(format!("reading {}: {error}", path.display())))
         });
         let started = squall_platform::time::system_time();
-        Ok(Self { args, started, baseline: baseline.transpose()? })
+        Ok(Self { args, started, baseline: baseline.transpose()?, boundary })
     }
 
     /// Marks the findings that the baseline file lists as known. If the file does not exist, creates it from the
@@ -61,7 +65,7 @@ impl<'a> Outputs<'a> {
             (Some(baseline), _) => baseline.apply(outcome, repository),
             (None, Some(path)) if outcome.warnings.is_empty() => {
                 let baseline = Baseline::of(outcome, repository);
-                write(path, &baseline.to_text())?;
+                self.write_file(path, &baseline.to_text())?;
                 line_error(&format!("wrote {} findings to {}", baseline.count(), path.display()));
                 baseline.apply(outcome, repository);
             }
@@ -91,33 +95,21 @@ impl<'a> Outputs<'a> {
             args.markdown.as_ref().map(|path| (path, render(TestOutput::Markdown))),
             args.fixed.as_ref().map(|path| (path, Ok(fixed()))),
         ];
-        let results = files
-            .into_iter()
-            .flatten()
-            .map(|(path, contents)| write(path, &contents?).map(|()| line_error(&format!("wrote {}", path.display()))));
+        let results = files.into_iter().flatten().map(|(path, contents)| {
+            self.write_file(path, &contents?).map(|()| line_error(&format!("wrote {}", path.display())))
+        });
         let failures: Vec<Failure> = results.filter_map(Result::err).collect();
         if !args.diff {
             text(&args.output.map_or_else(|| Ok(report::text(report)), render)?);
         }
         Failure::all(failures).map_err(|failure| failure.with_code(INCONCLUSIVE))
     }
-}
 
-/// Checks that a file can be written, without modifying it or leaving a new file behind.
-fn check_writable(path: &Path) -> io::Result<()> {
-    match fs::metadata(path) {
-        Ok(metadata) if metadata.is_file() || metadata.is_dir() => OpenOptions::new().append(true).open(path).map(drop),
-        // Do not open pipes or devices. Opening a pipe would block until it has a reader, and closing it would send EOF
-        // to that reader.
-        Ok(_) => Ok(()),
-        Err(error) if error.kind() == ErrorKind::NotFound && path.is_symlink() => Ok(()),
-        Err(_) => File::create_new(path).and_then(|_| fs::remove_file(path)),
+    fn write_file(&self, path: &Path, contents: &str) -> Result<(), Failure> {
+        let readers = if self.args.fixed.as_deref() == Some(path) { Readers::Owner } else { Readers::Usual };
+        destination::write(path, contents, readers, self.boundary)
+            .map_err(|error| usage_error(format!("writing {}: {error}", path.display())).with_code(INCONCLUSIVE))
     }
-}
-
-fn write(path: &Path, contents: &str) -> Result<(), Failure> {
-    fs::write(path, contents)
-        .map_err(|error| Failure::error(format!("writing {}: {error}", path.display())).with_code(INCONCLUSIVE))
 }
 
 fn json(value: &impl serde::Serialize) -> Result<String, Failure> {

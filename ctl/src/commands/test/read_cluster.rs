@@ -1,6 +1,5 @@
 //! `squall test --read-cluster`: describes a real cluster in the project file. It only lists objects.
 
-use std::io::Write;
 use std::path::Path;
 
 use anyhow::Context as _;
@@ -8,10 +7,12 @@ use serde_json::Value;
 use squall_api::core::v1::{Node, Pod};
 use squall_api::{Kind, Object};
 use squall_client::{Api, Client, Error, Reason, ResourceRef};
+use squall_manifest_test::boundary::Boundary;
 use squall_manifest_test::model::ClusterShape;
 use squall_manifest_test::project::{self, FILE_NAME};
 use squall_manifest_test::report::visible;
 
+use super::destination::{self, Readers};
 use super::usage_error;
 use crate::cli::Global;
 use crate::context::Context;
@@ -20,7 +21,7 @@ use crate::output::{line, line_error};
 
 /// Reads the cluster of the kubeconfig, and replaces the `cluster` block of the closest project file. Creates the file
 /// in the working directory if there is none.
-pub async fn run(global: &Global, working_directory: &Path) -> Result<(), Failure> {
+pub async fn run(global: &Global, working_directory: &Path, boundary: &Boundary) -> Result<(), Failure> {
     let context = Context::find(global).await?;
     let client = &context.client;
     let nodes = Api::<Node>::new(client.clone(), "").list("", "").await?;
@@ -40,14 +41,13 @@ pub async fn run(global: &Global, working_directory: &Path) -> Result<(), Failur
     let existing = project::locate(working_directory).map(|directory| directory.join(FILE_NAME));
     let path = existing.clone().unwrap_or_else(|| FILE_NAME.into());
     let name = path.display().to_string();
-    let text = existing.map(squall_client::files::text).transpose().with_context(|| format!("reading {name}"))?;
+    let text = existing
+        .map(|path| boundary.with([working_directory]).text(&path))
+        .transpose()
+        .with_context(|| format!("reading {name}"))?;
     let updated = project::with_cluster(text.as_deref().unwrap_or_default(), &name, shape)
         .map_err(|error| usage_error(format!("{error:#}")))?;
-    match text {
-        Some(_) => replace(&path, &updated),
-        None => std::fs::File::create_new(&path).and_then(|mut file| file.write_all(updated.as_bytes())),
-    }
-    .with_context(|| format!("writing {name}"))?;
+    destination::write(&path, &updated, Readers::Usual, boundary).with_context(|| format!("writing {name}"))?;
     line(&visible(&format!("wrote the cluster to {name} ({summary})")));
     Ok(())
 }
@@ -67,14 +67,4 @@ fn if_allowed<T>(result: Result<T, Error>, objects: &str, left_out: &str) -> Res
         }
         result => result.map(Some),
     }
-}
-
-/// Replaces the contents of a file atomically. Keeps its permissions, and follows a symbolic link.
-fn replace(path: &Path, text: &str) -> std::io::Result<()> {
-    let path = path.canonicalize()?;
-    let mut file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(&path))?;
-    file.write_all(text.as_bytes())?;
-    file.as_file().set_permissions(path.metadata()?.permissions())?;
-    file.as_file().sync_all()?;
-    file.persist(&path).map(drop).map_err(|failure| failure.error)
 }

@@ -66,13 +66,13 @@ struct Task<'a> {
 impl<'a> Search<'a> {
     /// Reads a chart, and renders it once to learn which fields are random.
     pub async fn new(target: &'a Target, input: &'a ChartInput, fixes: &[VerifiedFix<'_>]) -> Result<Self> {
-        let renderer = ChartRenderer { input, namespace: &target.namespace };
+        let renderer = ChartRenderer { input, target };
         let settings = settings::parse(&input.options.set);
         let mut user_values = json!({});
         renderer.user_values()?.iter().for_each(|layer| merge(&mut user_values, layer));
         let user_values =
             change::applied(&user_values, &settings.iter().filter_map(Setting::change).collect::<Vec<_>>());
-        let catalog = Catalog::new(&ChartParts::read(&input.path).context("reading the chart")?, &user_values);
+        let catalog = Catalog::new(&ChartParts::read(&input.copy).context("reading the chart")?, &user_values);
 
         let documents = renderer.render(&json!({}), input.options.set.clone()).await?.map_err(anyhow::Error::msg)?;
         let templates = documents.iter().map(|it| (it.title(), it.file.clone())).collect();
@@ -242,8 +242,7 @@ impl<'a> Search<'a> {
         let kept = self.settings.iter().filter(|setting| overrides.pointer(&setting.pointer).is_none());
         let kept = kept.map(|setting| setting.text.to_owned()).collect();
         self.runs += 1;
-        let documents =
-            ChartRenderer { input: self.input, namespace: &self.target.namespace }.render(&overrides, kept).await?;
+        let documents = ChartRenderer { input: self.input, target: self.target }.render(&overrides, kept).await?;
         let rendering =
             documents.map(|documents| Rc::new(self.original.pair(documents.into_iter().map(|it| it.json).collect())));
         self.cache.push_front((overrides, rendering.clone()));

@@ -17,6 +17,6 @@ mod tools;
 mod tests;
 
 pub use extract::{MARKERS, lacks_values, take_releases};
-pub use release::{ChartSource, Release, Values};
+pub use release::{ChartSource, Release, Values, release_name};
 pub use rendering::render;
-pub use tools::{UntestedSync, infer_tools};
+pub use tools::{UntestedSync, infer_tools, is_sync};

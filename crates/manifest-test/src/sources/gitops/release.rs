@@ -67,7 +67,7 @@ pub enum Values {
 impl Release {
     /// Returns the name of the release's target, such as `apps/staging (HelmRelease web)`.
     pub fn target_name(&self) -> String {
-        format!("{} ({})", self.parent, self.object.title())
+        release_name(&self.parent, &self.object)
     }
 
     /// Returns a name that also has the namespace, for releases that have the same name.
@@ -82,6 +82,11 @@ impl Release {
             ChartSource::Remote(_) => None,
         }
     }
+}
+
+/// Returns the name of the target of a release object in the target `parent`.
+pub fn release_name(parent: &str, object: &Document) -> String {
+    format!("{parent} ({})", object.title())
 }
 
 /// Returns a string, a number or a boolean as text. An empty string counts as absent.

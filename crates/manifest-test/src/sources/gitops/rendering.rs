@@ -8,7 +8,7 @@ use squall_api::manifest;
 use super::release::{ChartSource, Installation, Release, Values, scalar};
 use crate::sources::contents::Contents;
 use crate::sources::entry::Entry;
-use crate::sources::program::Rendered;
+use crate::sources::rendered::Rendered;
 use crate::sources::request::{Request, Role};
 use crate::sources::workspace::Workspace;
 use crate::sources::{helm, paths, template, workload};
@@ -17,7 +17,7 @@ use crate::target::{Document, Input, Skipped, Target};
 /// Renders the chart of a release. Of the user's options, only those that describe the cluster apply.
 pub async fn render(release: Release, request: &Request, role: Role, workspace: &Workspace) -> Rendered {
     match render_chart(&release, request, role, workspace).await {
-        Ok(target) => Rendered::Target(target),
+        Ok(target) => Rendered::Target(Box::new(target)),
         Err(error) => Rendered::Skipped(Skipped {
             what: format!("{} in {}", release.object.title(), release.parent),
             location: release.object.location(""),
@@ -45,14 +45,16 @@ async fn render_chart(
     helm.kube_version = helm.kube_version.or_else(|| request.helm.kube_version.clone());
     helm.api_versions.extend(request.helm.api_versions.iter().cloned());
     let namespace = Some(installation.namespace.clone());
-    let request = Request { namespace, helm, tool: Some(installation.tool), ..Request::default() };
+    let downloaded = matches!(installation.chart, ChartSource::Remote(_)).then_some(&path);
+    let boundary = request.boundary.with(downloaded);
+    let request = Request { namespace, helm, boundary, tool: Some(installation.tool), ..Request::default() };
     let without_temporary_paths = |text: &str| {
         text.replace(&paths::display(&path), &chart_name).replace(&format!("{}/", directory.display()), "")
     };
 
     let chart = Entry { path: path.clone(), real: path.clone(), is_named: true };
     let mut target = match helm::render(chart, &request, role, workspace).await? {
-        Rendered::Target(target) => target,
+        Rendered::Target(target) => *target,
         Rendered::Skipped(skipped) | Rendered::NotInstalled(skipped) => bail!(without_temporary_paths(&skipped.reason)),
         Rendered::Nothing => bail!("its chart cannot be installed"),
     };
@@ -80,7 +82,7 @@ async fn render_chart(
 /// Returns a file for each layer of values. The layers that are not files yet are written to `directory`.
 fn write_values(installation: &Installation, chart: &Path, directory: &Path) -> anyhow::Result<Vec<PathBuf>> {
     let needs_archive = installation.values.iter().any(|values| matches!(values, Values::Packaged { .. }));
-    let archive = if needs_archive { Contents::read_chart(chart)? } else { Contents::default() };
+    let archive = if needs_archive { Contents::read_copy(chart)? } else { Contents::default() };
     let mut files = Vec::new();
     for (number, values) in (1..).zip(&installation.values) {
         let bytes = match values {
@@ -124,7 +126,7 @@ fn locate_at(object: &Document, target: &mut Target) {
 }
 
 fn version_of(archive: &Path) -> Option<String> {
-    let definition = Contents::read_chart(archive).ok()?.files.remove(Path::new(helm::CHART_FILE))?;
+    let definition = Contents::read_copy(archive).ok()?.files.remove(Path::new(helm::CHART_FILE))?;
     scalar(&manifest::parse(str::from_utf8(&definition).ok()?).ok()?["version"])
 }
 

@@ -1,8 +1,9 @@
-//! Resolves what a release refers to: other objects, and paths. A path never leads out of the repository.
+//! Resolves what a release refers to: other objects, and paths. A path never leaves the [`Boundary`].
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
+use crate::boundary::Boundary;
 use crate::sources::request::Request;
 use crate::sources::{helm, paths};
 use crate::target::{Document, Target};
@@ -26,7 +27,10 @@ pub struct Scope<'a> {
 }
 
 /// The directories that may be the root of the repository, in the order in which they are tried.
-pub struct Roots(Vec<PathBuf>);
+pub struct Roots {
+    directories: Vec<PathBuf>,
+    boundary: Boundary,
+}
 
 impl<'a> Catalog<'a> {
     /// Lists the objects of the targets.
@@ -62,7 +66,8 @@ impl Roots {
         let first = request.paths.first();
         let repository = first.and_then(|path| repository_of(path)).or_else(|| repository_of(Path::new(".")));
         let named = first.filter(|path| path.is_dir()).cloned();
-        Self(named.into_iter().chain([repository.unwrap_or_else(|| ".".into())]).collect())
+        let directories = named.into_iter().chain([repository.unwrap_or_else(|| ".".into())]).collect();
+        Self { directories, boundary: request.boundary.clone() }
     }
 
     /// Returns the chart at a path that is relative to the root.
@@ -77,16 +82,15 @@ impl Roots {
 
     /// Returns the values file at a path that is relative to the root.
     pub fn values_file(&self, path: &str) -> Option<PathBuf> {
-        // Helm would split the path at a comma, download a URL, and read `-` from standard input.
-        self.candidates(path).find(|file| file.is_file() && !path.contains([',', ':']) && !file.ends_with("-"))
+        // Helm parses the path as CSV, and downloads a URL.
+        let is_plain = |file: &Path| !file.to_string_lossy().contains([',', ':', '"', '\n', '\r']);
+        self.candidates(path).find(|file| file.is_file() && is_plain(file) && !file.ends_with("-"))
     }
 
     fn candidates(&self, path: &str) -> impl Iterator<Item = PathBuf> {
-        self.0.iter().filter_map(move |root| {
+        self.directories.iter().filter_map(move |root| {
             let candidate = paths::normalize(&root.join(path.trim_start_matches('/')));
-            let real = candidate.canonicalize().ok()?;
-            let inside = real.strip_prefix(root.canonicalize().ok()?).ok()?;
-            inside.iter().all(|part| part != ".git").then_some(candidate)
+            (candidate.exists() && self.boundary.permits(&candidate)).then_some(candidate)
         })
     }
 }

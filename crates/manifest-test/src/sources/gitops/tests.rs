@@ -6,8 +6,9 @@ use std::sync::Arc;
 use expect_test::expect;
 
 use super::{ChartSource, take_releases};
+use crate::boundary::Boundary;
 use crate::sources::tests::{Tree, deployment, target};
-use crate::sources::{Role, discover};
+use crate::sources::{Request, Role, discover};
 use crate::versions::DeployTool;
 
 const HELM_RELEASE: &str = "apiVersion: helm.toolkit.fluxcd.io/v2\nkind: HelmRelease\nmetadata: {name: web}";
@@ -25,7 +26,8 @@ fn installations(header: &str, specs: &[&str]) -> String {
     let files = ["repo/.git/config", "repo/web/Chart.yaml", "repo/web/prod.yaml", "outside/Chart.yaml"];
     let tree = Tree::new(&files.map(|file| (file, "")));
     std::os::unix::fs::symlink(tree.path("outside"), tree.path("repo/link")).unwrap();
-    let requests = HashMap::from([("apps".to_owned(), Arc::new(tree.request(&["repo"])))]);
+    let request = Request { boundary: Boundary::default().with([tree.path("repo")]), ..tree.request(&["repo"]) };
+    let requests = HashMap::from([("apps".to_owned(), Arc::new(request))]);
     let describe = |spec: &&str| {
         let mut targets = [target("apps", &format!("{header}\nspec: {{{spec}}}")), target("sources", SOURCES)];
         let line = take_releases(&mut targets, &requests).remove(0).installation.map(|it| {

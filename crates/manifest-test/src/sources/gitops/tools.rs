@@ -75,7 +75,8 @@ pub fn infer_tools(
     untested
 }
 
-fn is_sync(document: &Document) -> bool {
+/// Returns whether an object makes Flux or Argo CD apply a directory.
+pub fn is_sync(document: &Document) -> bool {
     argo::is_application(document)
         || document.kind() == "Kustomization" && document.group() == "kustomize.toolkit.fluxcd.io"
 }

@@ -10,14 +10,14 @@ use squall_client::files;
 
 use super::origin::SOURCE_MARKER;
 use super::{command, hooks};
-use crate::sources::program::{self, Outcome};
 use crate::sources::request::Request;
-use crate::target::{ChartInput, Document, HelmOptions};
+use crate::sources::tool::Outcome;
+use crate::target::{ChartInput, Document, HelmOptions, Target};
 
 /// A chart with the options that it was tested with.
 pub struct ChartRenderer<'a> {
     pub input: &'a ChartInput,
-    pub namespace: &'a str,
+    pub target: &'a Target,
 }
 
 impl ChartRenderer<'_> {
@@ -41,8 +41,8 @@ impl ChartRenderer<'_> {
         file.write_all(manifest::to_yaml(values).as_bytes()).context("writing a values file")?;
         let mut helm = HelmOptions { set, ..self.input.options.clone() };
         helm.values.push(file.path().to_owned());
-        let request = Request { helm, namespace: Some(self.namespace.to_owned()), ..Request::default() };
-        match program::run(command::template(&self.input.path, command::release(&request.helm), &request)).await {
+        let request = Request::repeating(self.target, helm);
+        match command::template(&self.input.copy, command::release(&request.helm), &request).run().await {
             Outcome::Failed(message) => Ok(Err(message)),
             Outcome::Succeeded(output) => Ok(documents(&output)),
             Outcome::Aborted(reason) => bail!(reason),
@@ -53,7 +53,8 @@ impl ChartRenderer<'_> {
 
 impl HelmOptions {
     /// Returns each values file. Helm accepts several in one flag, separated by commas.
-    pub(crate) fn values_files(&self) -> Vec<PathBuf> {
+    #[must_use]
+    pub fn values_files(&self) -> Vec<PathBuf> {
         let split = |flag: &PathBuf| flag.to_string_lossy().split(',').map(PathBuf::from).collect::<Vec<_>>();
         self.values.iter().flat_map(split).collect()
     }

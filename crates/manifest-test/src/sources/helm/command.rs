@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use anyhow::ensure;
+use anyhow::{bail, ensure};
 use squall_api::Kind;
-use tokio::process::Command;
 
-use crate::sources::paths;
 use crate::sources::request::{HelmOptions, Request};
+use crate::sources::tool::{Invocation, Network, Tool};
+use crate::sources::{download, paths};
 
 /// The release name, unless the user chooses another one.
 const DEFAULT_RELEASE: &str = "test";
@@ -20,42 +20,56 @@ pub fn release(options: &HelmOptions) -> &str {
     options.release.as_deref().unwrap_or(DEFAULT_RELEASE)
 }
 
-/// Fails if a values file does not exist. This is checked up front, so that the error is not blamed on a chart.
-pub fn check_values_files(options: &HelmOptions) -> anyhow::Result<()> {
-    for file in &options.values {
-        // Helm also accepts URLs, and several files separated by commas.
-        let is_one_file = !file.to_string_lossy().contains([':', ',']);
-        ensure!(!is_one_file || file.exists(), "the values file {file:?} does not exist");
+/// Fails if a values file does not exist, or may not be read. This is checked up front, so that the error is not blamed
+/// on a chart.
+pub fn check_values_files(request: &Request) -> anyhow::Result<()> {
+    for file in request.helm.values_files() {
+        check_values_source(&file, request)?;
+        ensure!(has_scheme(&file) || file.exists(), "the values file {file:?} does not exist");
     }
     Ok(())
 }
 
-/// Returns the command that renders a chart as a release.
-pub fn template(chart: &Path, release: &str, request: &Request) -> Command {
+/// Fails if Helm may not read values from a file or a URL.
+pub fn check_values_source(file: &Path, request: &Request) -> anyhow::Result<()> {
+    let name = file.to_string_lossy();
+    if download::is_url(&name) {
+        ensure!(!request.boundary.is_offline, "the values at {name} are not downloaded, because --offline is set");
+    } else if has_scheme(file) {
+        // A plugin decides what such a URL reads.
+        ensure!(request.boundary.is_typed(file), "only --values can name the values {file:?}, which need a plugin");
+    } else if name.contains(['"', '\n', '\r']) {
+        // Helm parses the flag as CSV, and would read another file than the one that was checked.
+        bail!("Helm cannot read the values file {file:?}; remove quotes and line breaks from its name");
+    } else {
+        request.boundary.check(file)?;
+    }
+    Ok(())
+}
+
+fn has_scheme(file: &Path) -> bool {
+    file.to_string_lossy().contains("://")
+}
+
+/// Returns the command that renders a chart as a release. `chart` must be a copy that has been checked.
+pub fn template(chart: &Path, release: &str, request: &Request) -> Invocation {
     let options = &request.helm;
-    let mut command = Command::new("helm");
-    command.args(["template", "--include-crds", "--skip-tests", "--namespace", request.default_namespace()]);
-    command.args(["--kube-version", options.kube_version.as_deref().unwrap_or(KUBERNETES_VERSION)]);
+    let mut command = Invocation::new(Tool::Helm, Network::unless_offline(request.boundary.is_offline))
+        .args(["template", "--include-crds", "--skip-tests", "--namespace", request.default_namespace()])
+        .args(["--kube-version", options.kube_version.as_deref().unwrap_or(KUBERNETES_VERSION)]);
     for version in served_api_versions().iter().chain(&options.api_versions) {
-        command.args(["--api-versions", version]);
+        command = command.args(["--api-versions", version]);
     }
-    for file in &options.values {
-        command.arg("--values").arg(file);
-    }
-    for value in &options.set {
-        command.args(["--set", value]);
-    }
-    for value in &options.set_string {
-        command.args(["--set-string", value]);
-    }
-    command.args(options.is_upgrade.then_some("--is-upgrade"));
-    command.args(["--", release]).arg(paths::as_argument(chart));
-    // The result must not depend on the cluster that the user happens to be connected to.
-    command.env("KUBECONFIG", "/nonexistent/kubeconfig");
-    for variable in ["HELM_NAMESPACE", "HELM_KUBECONTEXT", "HELM_KUBEAPISERVER", "HELM_DEBUG"] {
-        command.env_remove(variable);
+    for file in options.values_files() {
+        command = command.arg("--values").arg(if has_scheme(&file) { file } else { paths::as_argument(&file) });
     }
     command
+        .args(options.set.iter().flat_map(|value| ["--set", value]))
+        .args(options.set_string.iter().flat_map(|value| ["--set-string", value]))
+        .args(options.is_upgrade.then_some("--is-upgrade"))
+        .args(options.skips_schema.then_some("--skip-schema-validation"))
+        .args(["--", release])
+        .arg(paths::as_argument(chart))
 }
 
 /// Returns the values of `.Capabilities.APIVersions` during a real installation, such as `policy/v1` and
@@ -73,7 +87,7 @@ mod tests {
     fn helm_gets_the_same_capabilities_as_an_installation() {
         let helm = HelmOptions { api_versions: vec!["example.com/v1".to_owned()], ..HelmOptions::default() };
         let command = template(Path::new("-web"), "test", &Request { helm, ..Request::default() });
-        let args: Vec<_> = command.as_std().get_args().map(|word| word.to_string_lossy()).collect();
+        let args: Vec<_> = command.arguments.iter().map(|word| word.to_string_lossy()).collect();
         let line = args.join(" ");
         for expected in [
             "--include-crds --skip-tests --namespace default --kube-version 1.",

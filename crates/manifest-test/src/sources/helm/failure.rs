@@ -1,5 +1,6 @@
 //! Interprets the error output of Helm 3 and 4.
 
+use crate::sources::paths;
 use crate::sources::request::HelmOptions;
 
 /// Why a library chart is not tested.
@@ -19,10 +20,16 @@ pub struct Position {
 pub fn reason_to_skip(output: &str, chart: &str, options: &HelmOptions) -> Option<String> {
     let rest_of_line = |marker: &str| output.split_once(marker).and_then(|(_, rest)| rest.lines().next());
     if let Some(names) = rest_of_line("missing in charts/ directory: ") {
+        let chart = paths::as_shell_argument(chart);
         return Some(format!("its dependencies are not downloaded ({names}); run `helm dependency build {chart}`"));
     }
     if let Some(constraint) = rest_of_line("chart requires kubeVersion: ").filter(|_| options.kube_version.is_none()) {
         return Some(format!("it requires Kubernetes {constraint}; choose a version with --kube-version"));
+    }
+    if output.contains("unknown flag: --skip-schema-validation") {
+        return Some(
+            "its values schema refers to a file or a URL that may not be read; install Helm 3.16 or later".into(),
+        );
     }
     output.contains("library charts are not installable").then(|| LIBRARY.to_owned())
 }
@@ -37,11 +44,6 @@ pub fn needs_values(output: &str, options: &HelmOptions) -> bool {
 /// Whether a chart failed to render because its values do not match its schema.
 pub fn violates_schema(output: &str) -> bool {
     output.contains("values don't meet the specifications")
-}
-
-/// Removes the line that Helm logs for each symbolic link in a chart.
-pub fn without_link_notes(output: &str) -> String {
-    output.lines().filter(|line| !line.contains("found symbolic link in path")).collect::<Vec<_>>().join("\n")
 }
 
 /// Returns the first template that an error names. In a chain of `include` calls, that is the outermost one.

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 
 use squall_api::location::SourceLocation;
 use squall_api::manifest;
-use squall_client::files;
 
 use super::failure::Position;
-use crate::sources::{paths, template};
+use crate::boundary::Boundary;
+use crate::sources::{paths, separators, template};
 use crate::target::{Document, Location, ReadError, Target};
 
 /// What Helm prints before the output of each template.
@@ -20,6 +20,7 @@ pub struct Origins {
     /// The path of `Chart.yaml`, or of the chart's archive. It serves as the location of templates that are not files
     /// on disk, such as the templates of packaged subcharts.
     definition: PathBuf,
+    boundary: Boundary,
     templates: HashMap<String, Template>,
 }
 
@@ -40,15 +41,16 @@ struct Candidates {
 
 impl Origins {
     /// Returns the origins of the chart at a path.
-    pub fn new(chart: PathBuf, definition: PathBuf) -> Self {
-        Self { chart, definition, templates: HashMap::new() }
+    pub fn new(chart: PathBuf, definition: PathBuf, boundary: Boundary) -> Self {
+        Self { chart, definition, boundary, templates: HashMap::new() }
     }
 
     /// Adds the objects in the output of `helm template` to a target.
     pub fn read(&mut self, output: &str, target: &mut Target) {
         for (number, chunk) in output.split(SOURCE_MARKER).enumerate() {
             let (source, text) = if number == 0 { ("", chunk) } else { chunk.split_once('\n').unwrap_or((chunk, "")) };
-            let (documents, errors) = manifest::located_documents_lenient(text);
+            let (documents, mut errors) = manifest::located_documents_lenient(text);
+            errors.extend(separators::missing(text));
             let template = self.template(source);
             for (json, _) in documents {
                 let mut document = Document { json, file: template.file.clone(), ..Document::default() };
@@ -72,16 +74,18 @@ impl Origins {
 
     fn file_of(&self, source: &str) -> Option<PathBuf> {
         // The first component is the name of the chart, which may differ from that of its directory.
-        source.split_once('/').map(|(_, inner)| self.chart.join(inner)).filter(|file| file.is_file())
+        // A template can print any source line, so the path is untrusted.
+        let file = source.split_once('/').map(|(_, inner)| self.chart.join(inner));
+        file.filter(|file| file.is_file() && self.boundary.permits(file))
     }
 
     fn template(&mut self, source: &str) -> &mut Template {
         let file = self.file_of(source);
         self.templates.entry(source.to_owned()).or_insert_with(|| match file {
-            Some(file) => Template::new(paths::display(&file), &files::text(&file).unwrap_or_default()),
+            Some(file) => Template::new(paths::display(&file), &self.boundary.text(&file).unwrap_or_default()),
             None => {
                 let subchart = source.split('/').nth(2).unwrap_or_default();
-                let text = files::text(&self.definition).unwrap_or_default();
+                let text = self.boundary.text(&self.definition).unwrap_or_default();
                 let declares = |line: &str| {
                     let line = line.trim_start_matches([' ', '-']);
                     ["name", "alias"].iter().any(|key| template::top_level_value(line, key) == Some(subchart))
@@ -140,7 +144,7 @@ mod tests {
         let sources = ["templates/a.yaml", "templates/a.yaml", "templates/b.yaml", "charts/redis/templates/c.yaml"];
         let output = sources.map(|source| format!("---\n# Source: shop/{source}\nkind: A\nspec: 1\n")).concat();
         let mut target = Target::default();
-        Origins::new(tree.path(""), tree.path("Chart.yaml")).read(&output, &mut target);
+        Origins::new(tree.path(""), tree.path("Chart.yaml"), tree.boundary()).read(&output, &mut target);
         let locations: Vec<_> =
             target.documents.iter().map(|document| tree.short(document.location("/spec"))).collect();
         assert_eq!(locations, ["templates/a.yaml:3", "templates/a.yaml:7", "templates/b.yaml:1", "Chart.yaml:3"]);

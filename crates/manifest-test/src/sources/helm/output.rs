@@ -5,13 +5,14 @@ use std::path::{Path, PathBuf};
 
 use super::origin::Origins;
 use super::{command, hooks};
+use crate::boundary::Boundary;
+use crate::sources::background;
 use crate::sources::request::Request;
-use crate::sources::{background, program};
 use crate::target::{Document, Target};
 
 /// Renders a chart, and returns its objects in the order in which Helm applies them.
 pub async fn documents(chart: &Path, request: &Request) -> anyhow::Result<Vec<Document>> {
-    let output = program::output(command::template(chart, command::release(&request.helm), request)).await?;
+    let output = command::template(chart, command::release(&request.helm), request).output().await?;
     background::run(move || parse(&output)).await
 }
 
@@ -27,7 +28,7 @@ pub fn has_other_objects(installation: &str, upgrade: &str) -> bool {
 
 fn parse(output: &str) -> Vec<Document> {
     let mut target = Target::default();
-    Origins::new(PathBuf::from("/nonexistent"), PathBuf::new()).read(output, &mut target);
+    Origins::new(PathBuf::from("/nonexistent"), PathBuf::new(), Boundary::default()).read(output, &mut target);
     hooks::arrange(&mut target.documents);
     target.documents
 }

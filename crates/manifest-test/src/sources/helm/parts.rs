@@ -8,7 +8,7 @@ use serde_json::Value;
 use squall_api::manifest;
 use squall_client::files;
 
-use super::render::CHART_FILE;
+use super::copy::CHART_FILE;
 use crate::sources::contents::Contents;
 
 /// The maximum nesting of subcharts.
@@ -29,9 +29,9 @@ pub struct ChartParts {
 }
 
 impl ChartParts {
-    /// Reads the chart in a directory or an archive.
+    /// Reads the copy of a chart, which is a directory or an archive.
     pub fn read(path: &Path) -> Result<Self> {
-        let contents = Contents::read_chart(path)?;
+        let contents = Contents::read_copy(path)?;
         let files = contents.files.iter().filter_map(|(path, bytes)| Some((path.to_str()?, bytes.as_slice())));
         Self::from_files(files.collect(), 0)
     }

@@ -9,10 +9,9 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use ring::digest::{SHA256, digest};
 use serde_json::Value;
-use tokio::process::Command;
 
-use crate::sources::program;
 use crate::sources::request::Request;
+use crate::sources::tool::{Invocation, Network, Tool};
 use crate::sources::workspace::Workspace;
 
 /// How long the cached chart for a range of versions is used before the repository is asked again.
@@ -74,12 +73,12 @@ impl RemoteChart {
         let cached = cache_directory().map(|cache| cache.join(self.cache_key()));
         let copy = directory.join("chart.tgz");
         let is_usable = |file: &&PathBuf| {
-            self.is_pinned() || request.is_offline || age(file).is_some_and(|age| age < RANGE_LIFETIME)
+            self.is_pinned() || request.boundary.is_offline || age(file).is_some_and(|age| age < RANGE_LIFETIME)
         };
         if cached.as_ref().filter(is_usable).is_some_and(|cached| fs::copy(cached, &copy).is_ok()) {
             return Ok(copy);
         }
-        ensure!(!request.is_offline, "--offline is set, and the chart is not in the cache");
+        ensure!(!request.boundary.is_offline, "--offline is set, and the chart is not in the cache");
         workspace.with_download_timeout(self.download(arguments, &directory)).await??;
         fs::rename(fs::read_dir(&directory)?.next().context("helm wrote no file")??.path(), &copy)?;
         if let Some(cached) = cached {
@@ -98,9 +97,8 @@ impl RemoteChart {
     }
 
     async fn repository_alias(&self) -> Option<String> {
-        let mut command = Command::new("helm");
-        command.args(["repo", "list", "--output=json"]);
-        let known: Vec<Value> = serde_json::from_str(&program::output(command).await.ok()?).ok()?;
+        let command = Invocation::new(Tool::Helm, Network::Allowed).args(["repo", "list", "--output=json"]);
+        let known: Vec<Value> = serde_json::from_str(&command.output().await.ok()?).ok()?;
         let is_same = |url: &str| url.trim_end_matches('/') == self.repository;
         known.iter().find(|entry| entry["url"].as_str().is_some_and(is_same))?["name"].as_str().map(str::to_owned)
     }
@@ -136,9 +134,8 @@ impl RemoteChart {
 }
 
 async fn pull(arguments: Vec<String>, directory: &Path) -> anyhow::Result<()> {
-    let mut command = Command::new("helm");
-    command.arg("pull").arg("--destination").arg(directory).args(arguments).env_remove("HELM_DEBUG");
-    program::output(command).await.map(drop)
+    let command = Invocation::new(Tool::Helm, Network::Allowed).args(["pull", "--destination"]).arg(directory);
+    command.args(arguments).output().await.map(drop)
 }
 
 fn cache_directory() -> Option<PathBuf> {

@@ -28,9 +28,8 @@ pub async fn stabilize(target: &Target, other: &mut Target) -> anyhow::Result<()
     if other.documents.is_empty() || have_same_objects(target, other) {
         return Ok(());
     }
-    let request =
-        Request { namespace: Some(target.namespace.clone()), helm: chart.options.clone(), ..Request::default() };
-    let documents = output::documents(&chart.path, &request).await.context("rendering the chart again")?;
+    let request = Request::repeating(target, chart.options.clone());
+    let documents = output::documents(&chart.copy, &request).await.context("rendering the chart again")?;
     copy_volatile(target, &Target { documents, namespace: target.namespace.clone(), ..Target::default() }, other);
     Ok(())
 }

@@ -1,29 +1,17 @@
 //! Turns a kustomization into a target.
 
-use std::collections::HashSet;
-use std::path::Path;
+use std::collections::BTreeMap;
 
 use squall_api::manifest;
-use tokio::process::Command;
 
 use super::file::Kustomization;
 use super::origin;
 use super::select::Overlay;
-use crate::sources::placeholders;
-use crate::sources::program::{self, Outcome, Rendered};
+use crate::sources::rendered::Rendered;
 use crate::sources::request::Request;
-use crate::sources::{background, paths};
+use crate::sources::tool::Outcome;
+use crate::sources::{background, paths, placeholders};
 use crate::target::{Document, Input, Location, ReadError, Skipped, Target, TargetKind};
-
-/// A command that builds a kustomization.
-struct Builder {
-    program: &'static str,
-    subcommand: &'static str,
-}
-
-/// The commands to try, in order.
-const BUILDERS: [Builder; 2] =
-    [Builder { program: "kustomize", subcommand: "build" }, Builder { program: "kubectl", subcommand: "kustomize" }];
 
 /// Builds a kustomization.
 pub async fn build(overlay: Overlay, request: &Request) -> anyhow::Result<Rendered> {
@@ -36,10 +24,19 @@ pub async fn build(overlay: Overlay, request: &Request) -> anyhow::Result<Render
         kind: TargetKind::Kustomization,
         namespace: request.default_namespace().to_owned(),
         input: Input::Overlay(overlay.path.clone()),
+        boundary: request.boundary.clone(),
         ..Target::default()
     };
-    Ok(match run(&overlay.path).await {
+    let included = overlay.included();
+    // kustomize only gets kustomizations that Squall can parse.
+    let unreadable = included.iter().find_map(|it| it.errors.first().filter(|_| it.json.is_null()));
+    let outcome = match unreadable {
+        Some(error) => Outcome::Failed(error.message.clone()),
+        None => overlay.inputs(&request.boundary).build(BTreeMap::new()).await?,
+    };
+    Ok(match outcome {
         Outcome::Succeeded(output) => {
+            target.errors.extend(included.iter().flat_map(|it| it.merged_objects.iter().cloned()));
             let request = request.clone();
             let read = move || {
                 read(&output, &overlay, &location, &mut target);
@@ -47,39 +44,25 @@ pub async fn build(overlay: Overlay, request: &Request) -> anyhow::Result<Render
                 target.assumptions.extend(assumed.describe());
                 target
             };
-            Rendered::Target(background::run(read).await?)
+            Rendered::Target(Box::new(background::run(read).await?))
         }
         Outcome::Failed(output) => {
-            let included = overlay.graph.visit([overlay.real.as_path()], &mut HashSet::new());
             if let Some(reason) = reason_to_skip(&output, &name, &included) {
                 return Ok(Rendered::Skipped(skipped(reason)));
             }
             let syntax_error = included.iter().find_map(|kustomization| kustomization.errors.first());
+            let syntax_error = syntax_error.or_else(|| included.iter().find_map(|it| it.merged_objects.first()));
             target.errors.push(ReadError {
                 location: syntax_error.map_or(location, |error| error.location.clone()),
                 message: format!("kustomize cannot build {name}:\n{output}"),
             });
-            Rendered::Target(target)
+            Rendered::Target(Box::new(target))
         }
         Outcome::NotInstalled => Rendered::NotInstalled(skipped(
             "it needs kustomize or kubectl, which is not installed here; install one of them".to_owned(),
         )),
         Outcome::Aborted(reason) => Rendered::Skipped(skipped(reason)),
     })
-}
-
-/// Runs kustomize on a directory.
-pub async fn run(directory: &Path) -> Outcome {
-    for builder in &BUILDERS {
-        let mut command = Command::new(builder.program);
-        // git must not ask for a password for a remote base.
-        command.arg(builder.subcommand).arg(paths::as_argument(directory)).env("GIT_TERMINAL_PROMPT", "0");
-        let outcome = program::run(command).await;
-        if !matches!(outcome, Outcome::NotInstalled) {
-            return outcome;
-        }
-    }
-    Outcome::NotInstalled
 }
 
 fn read(output: &str, overlay: &Overlay, location: &Location, target: &mut Target) {
@@ -99,6 +82,10 @@ fn read(output: &str, overlay: &Overlay, location: &Location, target: &mut Targe
 /// Returns a reason to skip the kustomization, which says what the user has to do. Returns `None` if the kustomization
 /// itself is at fault.
 fn reason_to_skip(output: &str, name: &str, included: &[&Kustomization]) -> Option<String> {
+    let name = paths::as_shell_argument(name);
+    if output.contains("proxyconnect") && output.contains(":0: ") {
+        return Some("it fetches a remote file, and --offline is set".to_owned());
+    }
     let mut remotes = included.iter().flat_map(|kustomization| &kustomization.remotes);
     if let Some(remote) = remotes.find(|remote| output.contains(remote.as_str())) {
         return Some(format!(

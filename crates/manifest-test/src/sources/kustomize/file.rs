@@ -1,41 +1,40 @@
-//! Reads what a kustomization file refers to.
+//! Reads what a kustomization file refers to, as far as the [`Boundary`] permits.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 use squall_api::manifest;
 use squall_client::files;
 
+use crate::boundary::{self, Boundary, Outside};
 use crate::sources::workload::items;
-use crate::sources::{paths, template};
+use crate::sources::{paths, separators, template};
 use crate::target::{Document, Location, ReadError};
 
 /// The files that make a directory a kustomization.
-const FILE_NAMES: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
+pub const FILE_NAMES: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 /// The fields that list files and directories with objects.
 const RESOURCE_FIELDS: [&str; 3] = ["resources", "bases", "components"];
-/// The fields that list other input files and directories. Each item is a path, or an object with a `path` field.
-const INPUT_FIELDS: [&str; 9] = [
-    "patches",
-    "patchesStrategicMerge",
-    "patchesJson6902",
-    "replacements",
-    "crds",
-    "configurations",
-    "generators",
-    "transformers",
-    "validators",
-];
+/// The fields whose entries can name files in ways that Squall does not follow.
+const PLUGIN_FIELDS: [&str; 5] =
+    ["generators", "helmChartInflationGenerator", "helmCharts", "transformers", "validators"];
+/// The keys below the top level whose values are paths. As in kustomize, their case does not matter.
+const PATH_KEYS: [&str; 6] = ["additionalValuesFiles", "env", "envs", "files", "path", "valuesFile"];
 
 /// A kustomization file and the resource files that it lists.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub struct Kustomization {
     /// The path of the file.
     pub file: PathBuf,
+    /// The content of the file.
+    pub json: Value,
     /// Whether it is a component, which only changes the kustomizations that include it.
     pub is_component: bool,
     /// Whether the file is itself a template.
     pub is_template: bool,
+    /// Whether it configures plugins, which may read any file below its directory.
+    pub has_plugins: bool,
     /// The `namePrefix`.
     pub prefix: String,
     /// The `nameSuffix`.
@@ -44,14 +43,20 @@ pub struct Kustomization {
     pub namespace: String,
     /// The directories that it includes.
     pub directories: Vec<Directory>,
-    /// The canonical paths of all files that the kustomization reads.
+    /// The canonical paths of all files that the kustomization lists.
     pub inputs: Vec<PathBuf>,
+    /// The canonical path of each listed path that passes through a symbolic link.
+    pub links: BTreeMap<PathBuf, PathBuf>,
     /// The resources that are fetched from the network.
     pub remotes: Vec<String>,
+    /// The listed paths that were not read.
+    pub refused: Vec<Outside>,
     /// The objects that its resource files and generators define. Only their kind, name and namespace are kept.
     pub objects: Vec<Document>,
     /// The syntax errors in the file and in its resource files.
     pub errors: Vec<ReadError>,
+    /// The resource files in which an object overwrites another one.
+    pub merged_objects: Vec<ReadError>,
 }
 
 /// An included directory.
@@ -66,83 +71,132 @@ pub struct Directory {
 /// Returns the kustomization file of a directory.
 pub fn file_in(directory: &Path) -> Option<PathBuf> {
     let file = FILE_NAMES.iter().map(|name| directory.join(name)).find(|file| file.is_file())?;
-    // Flux has a custom resource called Kustomization, which is often in a file of the same name.
-    let text = files::text(&file).unwrap_or_default();
+    // Flux has a custom resource called Kustomization, which is often in a file of the same name. A link may lead
+    // anywhere, so it is not read here.
+    let text = if file.is_symlink() { String::new() } else { files::text(&file).unwrap_or_default() };
     let version = text.lines().find_map(|line| template::top_level_value(line, "apiVersion"));
     let is_flux = version.is_some_and(|version| version.starts_with("kustomize.toolkit.fluxcd.io/"));
     (!is_flux).then(|| paths::normalize(&file))
 }
 
 /// Returns the canonical paths of the files that the kustomization in a directory lists, if there is one.
-pub fn inputs_of(directory: &Path) -> Vec<PathBuf> {
-    Kustomization::read(directory).map(|kustomization| kustomization.inputs).unwrap_or_default()
+pub fn inputs_of(directory: &Path, boundary: &Boundary) -> Vec<PathBuf> {
+    Kustomization::read(directory, boundary).map(|kustomization| kustomization.inputs).unwrap_or_default()
+}
+
+/// Returns the kustomizations that the one in a canonical directory includes, directly or not, without following a
+/// link.
+pub fn bases_of(directory: &Path) -> Vec<PathBuf> {
+    let mut found = vec![directory.to_owned()];
+    let mut next = 0;
+    while let Some(directory) = found.get(next).cloned() {
+        next += 1;
+        let Some(own) = Kustomization::read(&directory, &Boundary::default().with([&directory])) else { continue };
+        for Outside { path } in own.refused {
+            if boundary::resolve(&path) == path && file_in(&path).is_some() && !found.contains(&path) {
+                found.push(path);
+            }
+        }
+    }
+    found
+}
+
+/// Reads one kustomization.
+struct Reader<'a> {
+    directory: Directory,
+    boundary: &'a Boundary,
+    result: Kustomization,
 }
 
 impl Kustomization {
-    /// Reads the kustomization in a directory. Unreadable inputs are skipped, because kustomize reports them.
-    pub fn read(directory: &Path) -> Option<Self> {
-        let file = file_in(directory)?;
-        let mut kustomization = Self { file: file.clone(), ..Self::default() };
-        let config = kustomization.parse(&file).into_iter().next().unwrap_or_default();
-        kustomization.is_template =
-            !kustomization.errors.is_empty() && files::text(&file).is_ok_and(|text| text.contains("{{"));
-        kustomization.is_component = config.kind() == "Component";
-        config.text("/namePrefix").clone_into(&mut kustomization.prefix);
-        config.text("/nameSuffix").clone_into(&mut kustomization.suffix);
-        config.text("/namespace").clone_into(&mut kustomization.namespace);
-        let list = |field: &str| items(&config.json, &format!("/{field}"));
-        for entry in RESOURCE_FIELDS.into_iter().flat_map(list).filter_map(Value::as_str) {
-            if let Some(file) = kustomization.add_input(directory, entry) {
-                let objects = kustomization.parse(&file);
-                kustomization.objects.extend(objects.into_iter().map(identity_only));
-            }
+    /// Reads the kustomization in a directory. Missing inputs are skipped, because kustomize reports them.
+    pub fn read(directory: &Path, boundary: &Boundary) -> Option<Self> {
+        let directory = Directory { path: directory.to_owned(), real: boundary.check(directory).ok()? };
+        let file = file_in(&directory.path)?;
+        let mut reader = Reader { directory, boundary, result: Self { file: file.clone(), ..Self::default() } };
+        if reader.locate(&file.file_name()?.to_string_lossy()).is_none() {
+            return Some(reader.result);
         }
-        for entry in INPUT_FIELDS.into_iter().flat_map(list) {
-            if let Some(path) = entry.as_str().or(entry["path"].as_str()) {
-                kustomization.add_input(directory, path);
-            }
-        }
-        for (field, kind) in [("configMapGenerator", "ConfigMap"), ("secretGenerator", "Secret")] {
-            for (number, generator) in list(field).iter().enumerate() {
-                let entries = items(generator, "/files").iter().chain(items(generator, "/envs"));
-                for entry in entries.filter_map(Value::as_str) {
-                    kustomization.add_input(directory, entry.split_once('=').map_or(entry, |(_key, path)| path));
+        let config = reader.parse(&file).into_iter().next().unwrap_or_default();
+        reader.result.is_template =
+            !reader.result.errors.is_empty() && boundary.text(&file).is_ok_and(|text| text.contains("{{"));
+        reader.add_entries(&config.json);
+        reader.result.objects.extend(generated_objects(&config));
+        let has = |field: &&str| config.json.as_object().is_some_and(|all| all.keys().any(|it| is_key(it, &[field])));
+        Some(Self {
+            is_component: config.kind() == "Component",
+            has_plugins: PLUGIN_FIELDS.iter().any(has),
+            prefix: config.text("/namePrefix").to_owned(),
+            suffix: config.text("/nameSuffix").to_owned(),
+            namespace: config.text("/namespace").to_owned(),
+            json: config.json,
+            ..reader.result
+        })
+    }
+}
+
+impl Reader<'_> {
+    /// Records the entries of all fields. Any string in a top-level list counts as a path, whatever the field is called.
+    fn add_entries(&mut self, config: &Value) {
+        for (field, value) in config.as_object().into_iter().flatten() {
+            for entry in items(value, "").iter().filter_map(Value::as_str) {
+                if let Some(file) = self.add_input(entry).filter(|_| is_key(field, &RESOURCE_FIELDS)) {
+                    let objects = self.parse(&file);
+                    self.result.objects.extend(objects.into_iter().map(identity_only));
                 }
-                kustomization.objects.push(Document {
-                    json: json!({"kind": kind, "metadata": {"name": generator["name"]}}),
-                    symbolic: None,
-                    is_from_crds: false,
-                    file: config.file.clone(),
-                    position: template::position_at(config.position.line(&format!("/{field}/{number}"))),
-                });
+            }
+            let settings = items(value, "").iter().chain(Some(value).filter(|_| is_key(field, &["openapi"])));
+            for (key, value) in settings.filter_map(Value::as_object).flatten().filter(|it| is_key(it.0, &PATH_KEYS)) {
+                for entry in items(value, "").iter().chain([value]).filter_map(Value::as_str) {
+                    let named = entry.split_once('=').filter(|_| is_key(key, &["files"]));
+                    self.add_input(named.map_or(entry, |(_name, path)| path));
+                }
             }
         }
-        Some(kustomization)
     }
 
     /// Records a file, directory or remote resource that the kustomization lists. Returns the path if the entry is a
     /// file.
-    fn add_input(&mut self, directory: &Path, entry: &str) -> Option<PathBuf> {
-        let path = paths::normalize(&directory.join(entry));
-        match path.canonicalize() {
-            Ok(real) if real.is_dir() => self.directories.push(Directory { path, real }),
-            Ok(real) if real.is_file() => {
-                self.inputs.push(real);
-                return Some(path);
-            }
-            Err(_) if is_remote(entry) => self.remotes.push(entry.to_owned()),
-            Ok(_) | Err(_) => {}
+    fn add_input(&mut self, entry: &str) -> Option<PathBuf> {
+        let listed = boundary::clean(&self.directory.real.join(entry));
+        if is_remote(entry, &listed) {
+            self.result.remotes.push(entry.to_owned());
+            return None;
         }
-        None
+        let real = self.locate(entry)?;
+        let path = Some(paths::normalize(&self.directory.path.join(entry)));
+        let path = path.filter(|path| boundary::resolve(path) == real).unwrap_or(listed);
+        if real.is_dir() {
+            self.result.directories.push(Directory { path, real });
+            return None;
+        }
+        real.is_file().then(|| self.result.inputs.push(real)).map(|()| path)
+    }
+
+    /// Returns the canonical path of an entry, if it is permitted. As in kustomize, `..` cancels the name before it
+    /// even if that is a link.
+    fn locate(&mut self, entry: &str) -> Option<PathBuf> {
+        let listed = boundary::clean(&self.directory.real.join(entry));
+        let real = self.boundary.check(&listed).map_err(|outside| self.result.refused.push(outside)).ok()?;
+        if real != listed && real.exists() {
+            self.result.links.insert(listed, real.clone());
+        }
+        Some(real)
     }
 
     fn parse(&mut self, path: &Path) -> Vec<Document> {
         let file = paths::display(path);
-        let (documents, errors) = manifest::located_documents_lenient(&files::text(path).unwrap_or_default());
-        self.errors.extend(errors.into_iter().map(|error| ReadError {
+        let locate = |error: manifest::SyntaxError| ReadError {
             location: Location { file: file.clone(), line: error.line },
             message: error.message,
-        }));
+        };
+        let text = self.boundary.text(path).unwrap_or_else(|error| {
+            self.result.errors.push(locate(manifest::SyntaxError { line: 1, message: error.to_string() }));
+            String::new()
+        });
+        let (documents, errors) = manifest::located_documents_lenient(&text);
+        self.result.errors.extend(errors.into_iter().map(locate));
+        self.result.merged_objects.extend(separators::missing(&text).into_iter().map(locate));
         documents
             .into_iter()
             .map(|(json, position)| Document { json, file: file.clone(), position, ..Document::default() })
@@ -150,14 +204,41 @@ impl Kustomization {
     }
 }
 
+fn is_key(key: &str, known: &[&str]) -> bool {
+    known.iter().any(|known| known.eq_ignore_ascii_case(key))
+}
+
+fn generated_objects(config: &Document) -> Vec<Document> {
+    let mut objects = Vec::new();
+    for (field, kind) in [("/configMapGenerator", "ConfigMap"), ("/secretGenerator", "Secret")] {
+        objects.extend(items(&config.json, field).iter().enumerate().map(|(number, generator)| Document {
+            json: json!({"kind": kind, "metadata": {"name": generator["name"]}}),
+            file: config.file.clone(),
+            position: template::position_at(config.position.line(&format!("{field}/{number}"))),
+            ..Document::default()
+        }));
+    }
+    objects
+}
+
 fn identity_only(document: Document) -> Document {
     let metadata = json!({"name": document.name(), "namespace": document.namespace_or("")});
     Document { json: json!({"kind": document.kind(), "metadata": metadata}), ..document }
 }
 
-fn is_remote(entry: &str) -> bool {
-    let is_host = |first: &str| first.contains('.') && !first.starts_with('.');
-    !entry.contains('\n') && (entry.contains("://") || entry.split_once('/').is_some_and(|(first, _)| is_host(first)))
+/// Returns whether kustomize would fetch an entry. `local` is the path that the entry would otherwise mean.
+fn is_remote(entry: &str, local: &Path) -> bool {
+    let is_word = |text: &str| !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "+-:".contains(c));
+    let starts_with_word_and = |sign: &str| entry.split_once(sign).is_some_and(|(start, _)| is_word(start));
+    let lowercase = entry.to_lowercase();
+    // kustomize prefers a repository to a local directory of the same name, but not to a file.
+    let is_repository = starts_with_word_and("@") || lowercase.trim_start_matches("git::").starts_with("github.com");
+    let is_host = |first: &str| first.contains('.') && !first.starts_with('.') && !first.contains(char::is_whitespace);
+    starts_with_word_and("://")
+        || (is_repository && entry.contains(['/', ':']) && !local.is_file())
+        || (entry.split_once('/').is_some_and(|(first, _)| is_host(first))
+            && !entry.starts_with(['{', '['])
+            && !local.exists())
 }
 
 #[cfg(test)]
@@ -168,13 +249,18 @@ mod tests {
     fn remote_resources_are_recognized() {
         for (entry, expected) in [
             ("https://example.com/a.yaml", true),
+            ("git::SSH://example.com/org/repo", true),
+            ("file:///srv/repo", true),
             ("example.com/org/repo//base?ref=v1", true),
             ("git@example.com:org/repo.git", true),
+            ("GitHub.com:org/repo", true),
             ("../base", false),
             ("missing.yaml", false),
+            ("worker@prod.yaml", false),
             ("base/missing.yaml", false),
+            ("kind: Ingress\nurl: https://example.com/a", false),
         ] {
-            assert_eq!(is_remote(entry), expected, "{entry}");
+            assert_eq!(is_remote(entry, Path::new("/nonexistent")), expected, "{entry}");
         }
     }
 }

@@ -2,11 +2,12 @@
 
 mod again;
 mod build;
+mod copy;
 mod file;
 mod origin;
 mod select;
 
 pub use again::OverlayFiles;
 pub use build::build;
-pub use file::{file_in, inputs_of};
+pub use file::{bases_of, file_in, inputs_of};
 pub use select::{Overlay, select};

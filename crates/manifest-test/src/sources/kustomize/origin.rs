@@ -105,7 +105,10 @@ mod tests {
             ("base/web.yaml", "kind: Service\nmetadata: {name: web}\n---\nkind: Service\nmetadata: {name: test-web}\n"),
             ("prod/kustomization.yaml", "resources: [../base]\nnamePrefix: test-\n"),
         ]);
-        let selection = kustomize::select(&walk::walk(&tree.request(&["prod"])).unwrap().kustomizations);
+        let selection = kustomize::select(
+            &walk::walk(&tree.request(&["prod"]), &HashSet::new()).unwrap().kustomizations,
+            &tree.boundary(),
+        );
         for (kind, name, expected) in [
             ("Service", "test-web", "base/web.yaml:2"),
             ("Service", "test-test-web", "base/web.yaml:5"),

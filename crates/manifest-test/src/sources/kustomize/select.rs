@@ -4,10 +4,13 @@ use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::copy::Inputs;
 use super::file::{Directory, Kustomization};
+use crate::boundary::Boundary;
+use crate::files::{FileUse, FileUses};
 use crate::sources::entry::Entry;
 use crate::sources::{paths, workload};
-use crate::target::Skipped;
+use crate::target::{Document, Skipped};
 
 /// The kustomizations that were found, and all kustomizations that they include. The key is the canonical path of the
 /// directory.
@@ -33,25 +36,31 @@ pub struct Selection {
     /// The kustomizations that cannot be tested: unrendered templates, and components that have workloads but that no
     /// overlay includes.
     pub skipped: Vec<Skipped>,
+    /// The uses of the files of the kustomizations that no tested one includes.
+    pub files: FileUses,
     inputs: HashSet<PathBuf>,
     inputs_of_named: HashSet<PathBuf>,
 }
 
 impl Overlay {
-    /// Returns the directories of the kustomization and of all kustomizations that it includes.
-    pub fn directories(&self) -> Vec<&Path> {
-        let included = self.graph.visit([self.real.as_path()], &mut HashSet::new());
-        let directories = included.into_iter().flat_map(|it| &it.directories).map(|it| it.real.as_path());
-        [self.real.as_path()].into_iter().chain(directories).collect()
+    /// Returns the kustomization and all kustomizations that it includes.
+    pub(super) fn included(&self) -> Vec<&Kustomization> {
+        self.graph.visit([self.real.as_path()], &mut HashSet::new())
     }
 
-    /// Returns [`Self::directories`], and the files outside of them that the kustomizations name, as Flux allows.
-    pub fn inputs(&self) -> Vec<&Path> {
-        let directories = self.directories();
-        let included = self.graph.visit([self.real.as_path()], &mut HashSet::new());
-        let files = included.into_iter().flat_map(|it| &it.inputs).map(PathBuf::as_path);
-        let outside = files.filter(|file| !directories.iter().any(|directory| file.starts_with(directory)));
-        directories.iter().copied().chain(outside).collect()
+    /// Returns everything that the kustomization is built from.
+    pub fn inputs(&self, boundary: &Boundary) -> Inputs {
+        Inputs::new(&self.real, &self.included(), boundary)
+    }
+
+    /// Returns the kustomization files, and the files that they list.
+    pub fn listed_files(&self) -> impl Iterator<Item = &PathBuf> {
+        self.included().into_iter().flat_map(|it| it.inputs.iter().chain([&it.file]))
+    }
+
+    /// Returns the kinds of the objects in the resource files.
+    pub fn kinds(&self) -> impl Iterator<Item = &str> {
+        self.included().into_iter().flat_map(|it| &it.objects).map(Document::kind)
     }
 }
 
@@ -64,8 +73,9 @@ impl Selection {
 }
 
 /// Chooses the kustomizations to test among the directories that have a kustomization file.
-pub fn select(found: &[Entry]) -> Selection {
-    let graph = Arc::new(Graph::read(found));
+pub fn select(found: &[Entry], boundary: &Boundary) -> Selection {
+    let directory = |entry: &Entry| Directory { path: entry.path.clone(), real: entry.real.clone() };
+    let graph = Arc::new(Graph::read(found.iter().rev().map(directory).collect(), boundary));
     let is_deployable = |entry: &&Entry| graph.get(&entry.real).is_some_and(|it| !it.is_component && !it.is_template);
     let deployable = || found.iter().filter(is_deployable);
     let children = deployable().filter_map(|entry| graph.get(&entry.real)).flat_map(|it| &it.directories);
@@ -84,6 +94,14 @@ pub fn select(found: &[Entry]) -> Selection {
     }
 
     let uncovered = found.iter().filter(|entry| !covered.contains(entry.real.as_path()));
+    let (mut unused, mut files) = (Vec::new(), FileUses::default());
+    for (entry, kustomization) in uncovered.filter_map(|entry| Some((entry, graph.get(&entry.real)?))) {
+        let skipped = skipped(entry, kustomization);
+        let no_effect = FileUse::NoEffect("it belongs to a component that no kustomization includes");
+        let usage = skipped.as_ref().map_or(no_effect, |skipped| FileUse::Skipped(skipped.reason.clone()));
+        kustomization.inputs.iter().chain([&kustomization.file]).for_each(|file| files.record(file, usage.clone()));
+        unused.extend(skipped);
+    }
     let named = found.iter().filter(|entry| entry.is_named).map(|entry| entry.real.as_path());
     let overlay = |root: &Entry| Overlay {
         path: root.path.clone(),
@@ -93,7 +111,8 @@ pub fn select(found: &[Entry]) -> Selection {
     };
     Selection {
         overlays: roots.into_iter().map(overlay).collect(),
-        skipped: uncovered.filter_map(|entry| skipped(entry, graph.get(&entry.real)?)).collect(),
+        skipped: unused,
+        files,
         inputs: graph.0.values().flat_map(|it| it.inputs.iter().cloned()).collect(),
         inputs_of_named: graph.visit(named, &mut HashSet::new()).iter().flat_map(|it| it.inputs.clone()).collect(),
     }
@@ -115,13 +134,12 @@ fn skipped(entry: &Entry, kustomization: &Kustomization) -> Option<Skipped> {
 }
 
 impl Graph {
-    fn read(found: &[Entry]) -> Self {
+    /// Reads the kustomizations in some directories, the last one first, and all that they include.
+    pub fn read(mut pending: Vec<Directory>, boundary: &Boundary) -> Self {
         let mut graph = Self::default();
-        let directory = |entry: &Entry| Directory { path: entry.path.clone(), real: entry.real.clone() };
-        let mut pending: Vec<Directory> = found.iter().rev().map(directory).collect();
         while let Some(Directory { path, real }) = pending.pop() {
             if !graph.0.contains_key(&real)
-                && let Some(kustomization) = Kustomization::read(&path)
+                && let Some(kustomization) = Kustomization::read(&path, boundary)
             {
                 pending.extend(kustomization.directories.iter().cloned());
                 graph.0.insert(real, kustomization);
@@ -179,8 +197,8 @@ mod tests {
         for (paths, expected) in
             [(vec![""], vec!["dev", "prod", "loop/a"]), (vec!["", "base"], vec!["base", "dev", "prod", "loop/a"])]
         {
-            let found = walk::walk(&tree.request(&paths)).unwrap();
-            let selection = select(&found.kustomizations);
+            let found = walk::walk(&tree.request(&paths), &HashSet::new()).unwrap();
+            let selection = select(&found.kustomizations, &tree.boundary());
             let overlays: Vec<_> = selection.overlays.iter().map(|it| tree.short(it.path.display())).collect();
             assert_eq!(overlays, expected);
             let plain = found.files.iter().filter(|file| !selection.uses(file));

@@ -12,11 +12,44 @@ use serde_json::Value;
 use squall_api::manifest;
 
 use super::tree::OldTree;
+use crate::boundary::{self, Boundary};
 use crate::sources::contents::Contents;
 use crate::sources::helm::{CHART_FILE, RemoteChart};
 use crate::sources::paths;
 use crate::sources::request::Request;
 use crate::sources::workload::items;
+
+/// A `file://` dependency of a chart.
+pub struct LocalDependency {
+    /// The chart that declares it.
+    pub user: PathBuf,
+    /// The canonical path of the directory that it names.
+    pub source: PathBuf,
+    name: String,
+}
+
+impl LocalDependency {
+    /// Returns whether the chart has no copy of the source in `charts`, or one that differs from it.
+    pub fn is_outdated(&self, boundary: &Boundary) -> bool {
+        subcharts(&self.user, &self.name, boundary).iter().all(|copy| is_stale(copy, &self.source, boundary))
+    }
+}
+
+/// Returns the `file://` dependencies of a chart, and theirs in turn.
+pub fn local(chart: &Path, boundary: &Boundary) -> Vec<LocalDependency> {
+    let mut found: Vec<LocalDependency> = Vec::new();
+    let mut visited = HashSet::from([boundary::resolve(chart)]);
+    let mut pending = vec![chart.to_owned()];
+    while let Some(user) = pending.pop() {
+        for RemoteChart { repository, name, .. } in declared(&user, boundary) {
+            let source = repository.strip_prefix("file://").and_then(|path| boundary.check(&user.join(path)).ok());
+            let Some(source) = source else { continue };
+            pending.extend(visited.insert(source.clone()).then(|| paths::shorten(&source)));
+            found.push(LocalDependency { user: user.clone(), source, name });
+        }
+    }
+    found
+}
 
 /// Adds the missing subcharts to an exported chart.
 pub async fn restore(chart: &Path, request: &Request, tree: &OldTree) -> anyhow::Result<()> {
@@ -32,26 +65,26 @@ async fn restore_once(
     if !chart.canonicalize().is_ok_and(|real| visited.insert(real)) {
         return Ok(());
     }
-    let current = tree.to_new(chart);
-    let current_dependencies = declared(&current);
-    let mut missing = declared(chart);
-    missing.retain(|dependency| subcharts(chart, &dependency.name).is_empty());
+    let (current, boundary) = (tree.to_new(chart), &tree.boundary);
+    let current_dependencies = declared(&current, boundary);
+    let mut missing = declared(chart, boundary);
+    missing.retain(|dependency| subcharts(chart, &dependency.name, boundary).is_empty());
     for dependency in missing {
         let mut is_unchanged = current_dependencies.contains(&dependency);
         let local = dependency.repository.strip_prefix("file://").map(|path| paths::normalize(&chart.join(path)));
         let local = local.filter(|path| tree.export.as_ref().is_some_and(|export| path.starts_with(export)));
         if let Some(local) = &local {
             Box::pin(restore_once(local, request, tree, visited)).await?;
-            is_unchanged &= have_same_files(local, &tree.to_new(local));
+            is_unchanged &= have_same_files(local, &tree.to_new(local), boundary);
         }
-        let available = subcharts(&current, &dependency.name);
+        let available = subcharts(&current, &dependency.name, boundary);
         let archive = format!("{}-{}.tgz", dependency.name, dependency.version.replace('/', ""));
         if is_unchanged {
             for subchart in available {
                 link(&subchart, chart, &subchart.file_name().unwrap_or_default().to_string_lossy(), tree)?;
             }
         } else if let Some(local) = local {
-            if let Some(stale) = available.iter().find(|copy| is_stale(copy, &tree.to_new(&local))) {
+            if let Some(stale) = available.iter().find(|copy| is_stale(copy, &tree.to_new(&local), boundary)) {
                 anyhow::bail!(
                     "{} lacks the changes to its source; run \"helm dependency build\"",
                     paths::display(stale)
@@ -68,17 +101,29 @@ async fn restore_once(
 }
 
 /// Whether the copy of a subchart differs from its source in a template or in the values.
-fn is_stale(copy: &Path, source: &Path) -> bool {
-    let [Ok(copy), Ok(source)] = [copy, source].map(Contents::read_chart) else { return false };
-    let mut rendered =
-        source.files.iter().filter(|(path, _)| path.starts_with("templates") || **path == Path::new("values.yaml"));
-    rendered.any(|(path, bytes)| copy.files.get(path).is_some_and(|copied| copied != bytes))
+fn is_stale(copy: &Path, source: &Path, boundary: &Boundary) -> bool {
+    let [Ok(copy), Ok(source)] = [copy, source].map(|chart| Contents::read_chart(chart, boundary)) else {
+        return false;
+    };
+    let is_rendered = |path: &&PathBuf| path.iter().any(|name| name == "templates") || path.ends_with("values.yaml");
+    copy.files.keys().chain(source.files.keys()).filter(is_rendered).any(|path| {
+        match (copy.files.get(path), source.files.get(path)) {
+            (Some(copied), Some(original)) => copied != original,
+            // Packaging renames the directories of subcharts, and leaves out hidden files and what `.helmignore` lists.
+            (None, _)
+                if !path.extension().is_some_and(|it| ["yaml", "yml", "tpl"].iter().any(|known| it == *known)) =>
+            {
+                false
+            }
+            _ => path.starts_with("templates") && !path.starts_with("templates/tests"),
+        }
+    })
 }
 
 /// Returns the dependencies of a chart, with the versions of its lock file. Helm reports a file that is unreadable.
-fn declared(chart: &Path) -> Vec<RemoteChart> {
+fn declared(chart: &Path, boundary: &Boundary) -> Vec<RemoteChart> {
     let read = |name: &str| {
-        let text = squall_client::files::text(chart.join(name)).unwrap_or_default();
+        let text = boundary.text(&chart.join(name)).unwrap_or_default();
         items(&manifest::parse(&text).unwrap_or_default(), "/dependencies").to_vec()
     };
     let locked = ["Chart.lock", "requirements.lock"].map(read).concat();
@@ -91,20 +136,21 @@ fn declared(chart: &Path) -> Vec<RemoteChart> {
 }
 
 /// Returns the directories and archives in `charts/` that hold the subchart `name`.
-fn subcharts(chart: &Path, name: &str) -> Vec<PathBuf> {
+fn subcharts(chart: &Path, name: &str, boundary: &Boundary) -> Vec<PathBuf> {
     let is_match = |path: &PathBuf| {
-        if let Ok(text) = squall_client::files::text(path.join(CHART_FILE)) {
+        if let Ok(text) = boundary.text(&path.join(CHART_FILE)) {
             return manifest::parse(&text).is_ok_and(|definition| definition["name"] == name);
         }
         let file = path.file_name().unwrap_or_default().to_string_lossy();
         let rest = file.strip_prefix(name).and_then(|rest| rest.strip_suffix(".tgz"));
         rest.is_some_and(|rest| !rest.trim_start_matches(['-', 'v']).starts_with(char::is_alphabetic))
     };
-    fs::read_dir(chart.join("charts")).into_iter().flatten().flatten().map(|it| it.path()).filter(is_match).collect()
+    let listing = boundary.check(&chart.join("charts")).ok().and_then(|_| fs::read_dir(chart.join("charts")).ok());
+    listing.into_iter().flatten().flatten().map(|it| it.path()).filter(is_match).collect()
 }
 
-fn have_same_files(left: &Path, right: &Path) -> bool {
-    Contents::read(left).is_ok_and(|left| Contents::read(right).is_ok_and(|right| left.files == right.files))
+fn have_same_files(left: &Path, right: &Path, boundary: &Boundary) -> bool {
+    matches!([left, right].map(|it| Contents::read(it, boundary)), [Ok(left), Ok(right)] if left.files == right.files)
 }
 
 fn link(subchart: &Path, chart: &Path, name: &str, tree: &OldTree) -> anyhow::Result<()> {

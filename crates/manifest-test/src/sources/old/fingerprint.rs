@@ -6,20 +6,27 @@ use std::path::{Path, PathBuf};
 
 use ring::digest::{Context, SHA256};
 
+use crate::boundary::{self, Boundary};
 use crate::sources::contents::Contents;
 use crate::sources::gitops::{self, ChartSource, Release, Values};
 use crate::sources::job::{Job, Source};
+use crate::sources::{kustomize, surroundings, workload};
 use crate::target::{Document, HelmOptions};
 
-/// The hash of the input of a job. It does not depend on where the files are.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+/// The input of a job.
+#[derive(Debug, Clone, Default)]
 pub struct Fingerprint {
-    hash: Vec<u8>,
+    /// The hash of the input. It does not depend on where the files are.
+    pub hash: Vec<u8>,
+    /// The canonical paths of the input files.
+    pub files: Vec<PathBuf>,
     /// Whether the input may define Flux or Argo CD objects, which affect other targets.
     pub affects_others: bool,
+    /// Whether the input may define objects that apply to the workloads of other targets.
+    pub may_offer: bool,
 }
 
-/// Computes fingerprints. A directory that many overlays share is read once.
+/// Computes fingerprints. A file or a chart that many jobs share is read once.
 #[derive(Default)]
 pub struct Fingerprints(HashMap<PathBuf, Option<Fingerprint>>);
 
@@ -28,35 +35,56 @@ impl Fingerprints {
     pub fn of(&mut self, job: &Job) -> Option<Fingerprint> {
         let request = &job.request;
         let mut print = Fingerprint::default();
-        print.add_setting(&(&request.namespace, &request.variables, &request.helm.api_versions));
+        print.add_setting(&(&request.namespace, &request.variables, &request.helm.api_versions, request.tool));
         job.supplement.iter().for_each(|supplement| print.add_documents(&supplement.documents));
         let paths = match &job.source {
             Source::Chart(chart) => {
                 print.add_setting(&HelmOptions { values: Vec::new(), ..request.helm.clone() });
-                [chart.path.as_path()].into_iter().chain(request.helm.values.iter().map(PathBuf::as_path)).collect()
+                [chart.path.clone()].into_iter().chain(request.helm.values_files()).collect()
             }
-            Source::Overlay(overlay) => overlay.inputs(),
-            Source::Release(release) => print.add_release(release),
+            Source::Overlay(overlay) => print.add_overlay(overlay, &request.boundary),
+            Source::Release(release) => print.add_release(release).into_iter().map(Path::to_owned).collect(),
         };
         for path in paths {
-            let files = self.0.entry(path.to_owned()).or_insert_with(|| Fingerprint::of_files(path)).as_ref()?;
+            let files = self.0.entry(path).or_insert_with_key(|path| Fingerprint::of_files(path, &request.boundary));
+            let files = files.as_ref()?;
             print.add(&files.hash);
+            print.files.extend(files.files.iter().cloned());
             print.affects_others |= files.affects_others;
+            print.may_offer |= files.may_offer;
         }
         Some(print)
     }
 }
 
 impl Fingerprint {
-    fn of_files(path: &Path) -> Option<Self> {
-        let contents = Contents::read(path).ok()?;
+    fn of_files(path: &Path, boundary: &Boundary) -> Option<Self> {
+        let contents = Contents::read_permitted(path, boundary).ok()?;
         let affects_others = gitops::MARKERS.iter().any(|marker| contents.mentions(marker));
-        let mut print = Self { hash: Vec::new(), affects_others };
-        for (path, bytes) in &contents.files {
-            print.add_setting(path);
+        let defines = |kind: &&str| contents.mentions(&format!("\nkind: {kind}"));
+        // The workloads of a chart may also come from its subcharts.
+        let is_app = contents.mentions("containers") || contents.files.keys().any(|file| file.starts_with("charts"));
+        let may_offer = path.is_dir() && (!is_app || surroundings::CLUSTER_KINDS.iter().any(defines));
+        let mut print = Self { affects_others, may_offer, ..Self::default() };
+        print.add_setting(&contents.refused);
+        for (relative, bytes) in &contents.files {
+            print.add_setting(relative);
             print.add(bytes);
+            print.files.push(boundary::resolve(&path.iter().chain(relative).collect::<PathBuf>()));
         }
         Some(print)
+    }
+
+    /// Adds the layout of the files that a kustomization reads, and returns their paths.
+    fn add_overlay(&mut self, overlay: &kustomize::Overlay, boundary: &Boundary) -> Vec<PathBuf> {
+        let inputs = overlay.inputs(boundary);
+        let paths = || inputs.files.iter().chain(inputs.links.iter().flat_map(|(link, real)| [link, real]));
+        let mut directories = inputs.files.first().into_iter().flat_map(|first| first.ancestors().skip(1));
+        let common = directories.find(|directory| paths().all(|path| path.starts_with(directory)));
+        paths().for_each(|path| self.add_setting(&path.strip_prefix(common.unwrap_or(path)).ok()));
+        let is_shared = |kind| surroundings::is_namespace_wide(kind) || surroundings::CLUSTER_KINDS.contains(&kind);
+        self.may_offer = overlay.kinds().any(is_shared) || !overlay.kinds().any(workload::is_workload_kind);
+        inputs.files.into_iter().collect()
     }
 
     /// Adds the settings of a release, and returns the paths that the release reads.

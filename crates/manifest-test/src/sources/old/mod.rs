@@ -1,19 +1,21 @@
 //! Finds the old version of each target, for a test of a change.
 //!
-//! `tree` says where the old files are. For a git revision, `git` exports them, and `dependencies` adds the subcharts
-//! that git ignores. `comparison` renders both versions, except where `fingerprint` shows identical input. `pairing`
-//! then gives each new target its old version. `running` takes the old version from a cluster instead.
+//! `tree` says where the old files are. For a git revision, `dependencies` adds the subcharts that git ignores.
+//! `comparison` renders both versions, except where `fingerprint` shows identical input. `pairing`
+//! then gives each new target its old version, and `changed_files` accounts for each changed file.
+//! `running` takes the old version from a cluster instead.
 
+mod changed_files;
 mod comparison;
 mod dependencies;
 mod fingerprint;
-mod git;
 mod pairing;
+mod removals;
 pub mod running;
 mod tree;
 
 #[cfg(test)]
 mod tests;
 
-pub use comparison::compare;
+pub use comparison::{OldVersion, compare};
 pub use tree::OldTree;

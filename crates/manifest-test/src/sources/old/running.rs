@@ -112,13 +112,16 @@ pub async fn attach(found: &mut Discovery, listings: &Listings) -> anyhow::Resul
             let note = "Secrets are not read from the cluster, so changes to them are not tested";
             target.assumptions.push(note.to_owned());
         }
+        let lenders: BTreeMap<ObjectId, DeployTool> =
+            ObjectId::all(target).zip(&target.documents).filter_map(|(id, it)| Some((id, it.lender?))).collect();
+        documents.iter_mut().for_each(|it| it.lender = lenders.get(&ObjectId::of(it, &target.namespace)).copied());
         let mut running = Target { documents, assumptions: Vec::new(), input: Input::Files, ..target.clone() };
         helm::stabilize(target, &mut running).await?;
         target.other_version = Some(OtherVersion::Running(Arc::new(running)));
     }
     ensure!(is_any_running, "it has none of the objects of the manifests; check --context, --namespace and --release");
     let unchanged = found.targets.extract_if(.., |target| is_applied(target)).map(|target| target.name).collect();
-    found.base = Some(Base { name: "the cluster".to_owned(), unchanged, ..Base::default() });
+    found.base = Some(Base { name: "the cluster".to_owned(), unchanged, is_cluster: true, ..Base::default() });
     Ok(())
 }
 
@@ -158,7 +161,8 @@ fn select<'a>(
         }
         _ => {
             // A shared object, such as a Namespace, may belong to something else.
-            let own = selected.iter().filter(|object| !object.namespace_or("").is_empty());
+            let deployed: HashSet<String> = target.own_documents().map(Document::title).collect();
+            let own = selected.iter().filter(|it| !it.namespace_or("").is_empty() && deployed.contains(&it.title()));
             own.filter_map(|object| owner(object, target.tool)).chain(application).collect()
         }
     };

@@ -1,7 +1,7 @@
 //! Tests of the comparison of two versions. None of them runs Helm or kustomize.
 
 use super::running::{self, Listings};
-use super::{OldTree, compare};
+use super::{OldTree, OldVersion, compare};
 use crate::sources::Discovery;
 use crate::sources::tests::{Tree, deployment, object, service, target};
 use crate::target::{Target, TargetKind};
@@ -21,10 +21,12 @@ fn describe(target: &Target) -> String {
 async fn changes(files: &[(&str, &str)]) -> Vec<String> {
     let tree = Tree::new(files);
     let requests = vec![tree.request(&["new"])];
-    let old = OldTree::at_paths(&[tree.path("new")], &[tree.path("old")]).unwrap();
-    let found = compare(requests.clone(), old.relocate(requests), old).await.unwrap();
-    let unchanged = found.base.unwrap().unchanged.into_iter().map(|name| format!("{name} is unchanged"));
-    let skipped = found.skipped.iter().map(|skipped| format!("{} is skipped", skipped.what));
+    let old = OldTree::at_paths(&[tree.path("new")], &[tree.path("old")], &tree.boundary()).unwrap();
+    let old = OldVersion { requests: old.relocate(requests.clone()), earlier_requests: requests.clone(), tree: old };
+    let found = compare(requests, old).await.unwrap();
+    let base = found.base.unwrap();
+    let unchanged = base.unchanged.iter().map(|name| format!("{name} is unchanged"));
+    let skipped = found.skipped.iter().chain(&base.tolerated).map(|skipped| format!("{} is skipped", skipped.what));
     let lines = found.targets.iter().map(describe).chain(unchanged).chain(skipped);
     lines.map(|line| tree.short(line).replace("new/", "")).collect()
 }

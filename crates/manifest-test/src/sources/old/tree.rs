@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 
-use super::git::Git;
+use crate::boundary::{self, Boundary};
+use crate::sources::git::Git;
 use crate::sources::request::Request;
 use crate::sources::walk::STDIN;
 use crate::sources::workspace::Workspace;
-use crate::sources::{download, kustomize, paths};
+use crate::sources::{appearance, download, kustomize, paths};
 
 /// The files of the old version.
 #[derive(Debug, Default)]
@@ -25,6 +26,10 @@ pub struct OldTree {
     unmatched: Vec<PathBuf>,
     /// The absolute paths that git ignores in the work tree.
     ignored: HashSet<PathBuf>,
+    /// The absolute paths that git reports as changed; `None` unless the old version is a revision.
+    pub(super) touched: Option<HashSet<PathBuf>>,
+    /// What may be read in either version.
+    pub boundary: Boundary,
 }
 
 /// A file or directory in both versions.
@@ -38,8 +43,14 @@ struct Counterpart {
 impl OldTree {
     /// Returns the tree for a change of values, in which both versions have the same files.
     #[must_use]
-    pub fn same_files() -> Self {
-        Self { name: "the old values".to_owned(), ..Self::default() }
+    pub fn same_files(boundary: &Boundary) -> Self {
+        Self { name: "the old values".to_owned(), boundary: boundary.clone(), ..Self::default() }
+    }
+
+    /// Returns whether the old version is a git revision.
+    #[must_use]
+    pub const fn is_revision(&self) -> bool {
+        self.export.is_some()
     }
 
     pub(super) fn is_same_files(&self) -> bool {
@@ -50,7 +61,8 @@ impl OldTree {
     ///
     /// # Errors
     /// If an old path does not exist.
-    pub fn at_paths(new: &[PathBuf], old: &[PathBuf]) -> anyhow::Result<Self> {
+    pub fn at_paths(new: &[PathBuf], old: &[PathBuf], boundary: &Boundary) -> anyhow::Result<Self> {
+        let boundary = boundary.clone();
         for path in old {
             ensure!(is_present(path), "the old version {path:?} does not exist; for a git revision, use --base");
         }
@@ -59,17 +71,17 @@ impl OldTree {
         let name = old.iter().map(|path| path.display().to_string()).collect::<Vec<_>>().join(", ");
         let name = if name == STDIN { "standard input".to_owned() } else { name };
         if new.len() != old.len() {
-            return Ok(Self { name, unmatched: old.to_vec(), ..Self::default() });
+            return Ok(Self { name, boundary, unmatched: old.to_vec(), ..Self::default() });
         }
         let pairs = new.iter().zip(old).map(|(new, old)| Counterpart { new: paths::absolute(new), old: old.clone() });
-        Ok(Self { name, counterparts: pairs.collect(), ..Self::default() })
+        Ok(Self { name, boundary, counterparts: pairs.collect(), ..Self::default() })
     }
 
     /// Exports the commit at which `HEAD` branched off from `revision`, from the repository that the requests name.
     ///
     /// # Errors
     /// If git does not have that commit, or cannot have an old version of a requested path.
-    pub async fn at_revision(revision: &str, requests: &[Request]) -> anyhow::Result<Self> {
+    pub async fn at_revision(revision: &str, requests: &[Request], boundary: &Boundary) -> anyhow::Result<Self> {
         let tested: Vec<&PathBuf> = requests.iter().flat_map(|request| &request.paths).collect();
         let git = Git::containing(tested.first().map_or(Path::new("."), |path| path))?;
         let commit = git.merge_base(revision).await?;
@@ -83,9 +95,14 @@ impl OldTree {
             ensure!(is_in_git && !leads_outside, "git does not track {path:?}; name its old version with --from");
         }
         let named = tested.into_iter().chain(requests.iter().flat_map(|request| &request.helm.values));
-        let named = named.filter(|path| path.is_file()).map(|path| paths::absolute(path)).collect();
+        let touched = git.touched_since(&commit).await?;
+        let named = named.filter(|path| path.is_file()).map(|path| paths::absolute(path));
+        let named = named.chain(touched.iter().filter(|path| appearance::may_be_manifest(path)).cloned()).collect();
         let export = tree.workspace.directory()?;
-        git.export(&commit, &named, &export, &tree.workspace).await?;
+        git.export(&commit, &named, &export, boundary, &tree.workspace).await?;
+        tree.touched = Some(touched);
+        // The parent is the whole workspace, which also has the downloaded subcharts of old charts.
+        tree.boundary = boundary.with(export.parent());
         // Searches for `.gitignore` files, for the project file and for charts end at this directory.
         fs::create_dir(export.join(".git")).context("writing to the temporary directory")?;
         tree.counterparts.push(Counterpart { new: git.root, old: export.clone() });
@@ -97,7 +114,7 @@ impl OldTree {
     /// Copies files such as the `.env` of a `secretGenerator`, without which an old overlay cannot be built.
     fn share_ignored_inputs(&self) -> std::io::Result<()> {
         let ancestors: HashSet<&Path> = self.ignored.iter().flat_map(|path| path.ancestors().skip(1)).collect();
-        let inputs = ancestors.into_iter().flat_map(kustomize::inputs_of);
+        let inputs = ancestors.into_iter().flat_map(|directory| kustomize::inputs_of(directory, &self.boundary));
         for input in inputs.filter(|input| self.is_ignored(input)) {
             // A generated manifest may well have changed, so its current version must not stand in for the old one.
             let is_manifest = squall_client::files::text(&input).is_ok_and(|text| text.contains("containers"));
@@ -143,6 +160,8 @@ impl OldTree {
             request.paths = request.paths.iter().map(relocate).filter(|path| is_present(path)).collect();
             request.left_out = request.left_out.iter().map(relocate).collect();
             request.helm.values = request.helm.values.iter().filter_map(|file| self.old_values(file)).collect();
+            request.boundary = self.boundary.clone();
+            request.is_tracked = self.export.is_some();
             request.working_directory = self.to_old(Path::new(".")).map(|path| paths::absolute(&path));
         }
         requests.retain(|request| !request.paths.is_empty());
@@ -175,6 +194,24 @@ impl OldTree {
     pub fn describe(&self, text: &str) -> String {
         let Some(export) = self.export.as_deref().map(Path::to_string_lossy) else { return text.to_owned() };
         text.replace(&format!("{export}/"), &format!("{}:", self.name)).replace(&*export, &self.name)
+    }
+
+    /// Returns whether a file of the new version differs from its old version, or exists in only one of them.
+    pub(super) fn has_changed(&self, file: &Path) -> bool {
+        let Some(old) = self.to_old(file) else { return true };
+        let is_touched = |touched: &HashSet<PathBuf>| {
+            [paths::absolute(file), boundary::resolve(file)]
+                .iter()
+                .any(|it| it.ancestors().any(|it| touched.contains(it)))
+        };
+        if !self.touched.as_ref().is_none_or(is_touched) {
+            return false;
+        }
+        if !self.boundary.permits(file) || !self.boundary.permits(&old) {
+            return boundary::resolve(file) != boundary::resolve(&old);
+        }
+        let read = |path: &Path| path.is_file().then(|| squall_client::files::bytes(path).ok()).flatten();
+        read(&old).is_none_or(|old| Some(old) != read(file))
     }
 
     fn is_ignored(&self, path: &Path) -> bool {

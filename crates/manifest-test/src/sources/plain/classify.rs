@@ -6,34 +6,15 @@ use serde_json::Value;
 use squall_api::Kind;
 use squall_api::manifest::{self, SyntaxError};
 
-use crate::sources::template::{self, top_level_value};
+use crate::sources::appearance::{self, is_built_in_kind, is_tool_version, resembles_manifest};
 use crate::sources::workload::{self, items};
-use crate::sources::{kustomize, placeholders};
+use crate::sources::{kustomize, placeholders, template};
 use crate::target::Document;
 
 /// The first characters of the files that `squall test` writes.
 const OWN_OUTPUT: &str = "# Written by \"squall test";
-/// The API groups of files that configure tools and are not applied to a cluster. Groups that end in `.config.k8s.io`
-/// are treated the same way.
-const TOOL_GROUPS: [&str; 17] = [
-    "builtin",
-    "skaffold",
-    "kind.x-k8s.io",
-    "kind.sigs.k8s.io",
-    "kubeadm.k8s.io",
-    "audit.k8s.io",
-    "apiserver.k8s.io",
-    "kops.k8s.io",
-    "eksctl.io",
-    "k3d.io",
-    "ctlptl.dev",
-    "kpt.dev",
-    "kuttl.dev",
-    "backstage.io",
-    "chainsaw.kyverno.io",
-    "cli.kyverno.io",
-    "deploy.cloud.google.com",
-];
+
+const PATCH: &str = "it is a patch that no kustomization lists";
 
 /// What a file is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,24 +23,38 @@ pub enum Class {
     Manifest,
     /// It becomes a manifest when a template engine renders it.
     Template,
+    /// It looks like a manifest, but has no effect on a cluster, for this reason.
+    Inert(&'static str),
+    /// Another tool makes workloads from it.
+    Generator,
     /// It is something else.
     Other,
 }
 
 /// Returns whether a file is clearly not a manifest, without parsing it.
 pub fn is_obviously_other(text: &str) -> bool {
-    text.starts_with(OWN_OUTPUT) || !text.contains("kind") && !text.contains("apiVersion")
+    !text.contains("kind") && !text.contains("apiVersion") && !text.contains("releases:")
 }
 
 /// Classifies a file by its path, its text and the result of parsing it.
 pub fn classify(path: &Path, text: &str, documents: &[Document], errors: &[SyntaxError]) -> Class {
     let objects: Vec<&Document> = documents.iter().filter(|document| is_object(document)).collect();
-    if objects.is_empty() && (errors.is_empty() || !resembles_manifest(text)) {
-        Class::Other
+    if text.starts_with(OWN_OUTPUT) {
+        Class::Inert("`squall test --fixed` wrote it")
+    } else if objects.is_empty() && documents.iter().any(is_tool_configuration) {
+        Class::Inert("it configures a tool")
+    } else if objects.is_empty() && (errors.is_empty() || !resembles_manifest(text)) {
+        match appearance::generates_workloads(path, text) {
+            true => Class::Generator,
+            false if resembles_manifest(text) => {
+                Class::Inert("it has neither `metadata` nor the `spec` of a known kind")
+            }
+            false => Class::Other,
+        }
     } else if is_template(text, &objects, errors) {
         Class::Template
     } else if errors.is_empty() && is_patch(path, &objects) {
-        Class::Other
+        Class::Inert(PATCH)
     } else {
         Class::Manifest
     }
@@ -70,15 +65,6 @@ pub fn is_tool_configuration(document: &Document) -> bool {
     let is_local = document.text("/metadata/annotations/config.kubernetes.io~1local-config") == "true";
     let is_function = !document.text("/metadata/annotations/config.kubernetes.io~1function").is_empty();
     is_local || is_function || is_tool_version(document.text("/apiVersion"))
-}
-
-fn is_tool_version(api_version: &str) -> bool {
-    let group = api_version.split('/').next().unwrap_or_default();
-    TOOL_GROUPS.contains(&group) || group.ends_with(".config.k8s.io")
-}
-
-fn is_built_in_kind(kind: &str) -> bool {
-    Kind::ALL.iter().any(|known| known.info().kind == kind)
 }
 
 /// Returns whether a document is meant as an object, even if it lacks one of `apiVersion`, `kind` and `metadata`.
@@ -95,22 +81,6 @@ fn is_object(document: &Document) -> bool {
         }
     };
     is_meant && !is_tool_configuration(document)
-}
-
-/// Returns whether a text that cannot be parsed has the top-level lines of an object.
-pub fn resembles_manifest(text: &str) -> bool {
-    if text.trim_start().strip_prefix('{').is_some_and(|rest| rest.trim_start().starts_with('"')) {
-        let first_key = text.split('"').nth(1).unwrap_or_default();
-        return ["apiVersion", "kind"].contains(&first_key) && text.contains("\"metadata\"");
-    }
-    let value = |key: &str| text.lines().find_map(|line| top_level_value(line, key));
-    let has_metadata = text.lines().any(|line| line.starts_with("metadata:"));
-    match (value("apiVersion"), value("kind")) {
-        (Some(version), Some(_)) => !is_tool_version(version),
-        (Some(version), None) => has_metadata && !is_tool_version(version),
-        (None, Some(kind)) => has_metadata && is_built_in_kind(kind),
-        (None, None) => false,
-    }
 }
 
 /// Returns whether a file is an unrendered template. Directives in ConfigMap data or annotations do not count, because
@@ -211,18 +181,26 @@ mod tests {
             ("quoted.yaml", deployment("'{{ name }}'"), Class::Template),
             ("unquoted.yaml", format!("{HEAD}spec:\n  replicas: {{{{ count }}}}\n"), Class::Template),
             ("jinja.yaml", format!("{HEAD}  {{% if a %}}\n  namespace: a\n  {{% endif %}}\n"), Class::Template),
-            ("replicas.yaml", format!("{HEAD}spec: {{replicas: 3}}\n"), Class::Other),
-            ("image_patch.yaml", format!("{HEAD}{IMAGE}"), Class::Other),
-            ("delete.yaml", format!("{HEAD}$patch: delete\n"), Class::Other),
+            ("replicas.yaml", format!("{HEAD}spec: {{replicas: 3}}\n"), Class::Inert(PATCH)),
+            ("image_patch.yaml", format!("{HEAD}{IMAGE}"), Class::Inert(PATCH)),
+            ("delete.yaml", format!("{HEAD}$patch: delete\n"), Class::Inert(PATCH)),
             ("operations.yaml", "- op: add\n  path: /kind\n  value: a\n".to_owned(), Class::Other),
             ("values.yaml", "kind: Deployment\nreplicas: 3\n".to_owned(), Class::Other),
             ("package.json", r#"{"name": "a", "kind": "b"}"#.to_owned(), Class::Other),
-            ("kubeconfig.yaml", "apiVersion: v1\nkind: Config\n".to_owned(), Class::Other),
-            ("skaffold.yaml", "apiVersion: skaffold/v4\nkind: Config\nmetadata: {name: a}\n".to_owned(), Class::Other),
+            (
+                "kubeconfig.yaml",
+                "apiVersion: v1\nkind: Config\n".to_owned(),
+                Class::Inert("it has neither `metadata` nor the `spec` of a known kind"),
+            ),
+            (
+                "skaffold.yaml",
+                "apiVersion: skaffold/v4\nkind: Config\nmetadata: {name: a}\n".to_owned(),
+                Class::Inert("it configures a tool"),
+            ),
             (
                 "eks.yaml",
                 "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {}\n".to_owned(),
-                Class::Other,
+                Class::Inert("it configures a tool"),
             ),
         ] {
             let (located, errors) = manifest::located_documents_lenient(&text);

@@ -1,6 +1,6 @@
 //! Reads one file.
 
-use std::io::{self, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use squall_client::files;
@@ -10,7 +10,7 @@ use crate::sources::entry::Entry;
 use crate::sources::placeholders::{self, Assumed};
 use crate::sources::request::Request;
 use crate::sources::walk::STDIN;
-use crate::sources::{download, paths, template, workload};
+use crate::sources::{appearance, download, paths, separators, template, workload};
 use crate::target::{Document, Location, ReadError, Skipped};
 
 /// The name of standard input in reports.
@@ -37,6 +37,8 @@ pub enum Content {
     Manifests(ManifestFile),
     /// Something that may contain workloads and cannot be tested.
     Skipped(Skipped),
+    /// Something that looks like a manifest but has no effect, for this reason.
+    Inert(&'static str),
     /// Something else.
     Other,
 }
@@ -44,6 +46,9 @@ pub enum Content {
 /// Reads a file. Everything in a file that the user named counts as a manifest.
 pub fn read(entry: &Entry, request: &Request) -> Content {
     let file = if entry.path == Path::new(STDIN) { STDIN_NAME.to_owned() } else { entry.path.display().to_string() };
+    if !entry.is_named && !appearance::has_manifest_extension(&entry.path) {
+        return unrendered(file, &appearance::sample(&entry.path));
+    }
     let text = match read_text(entry) {
         Ok(text) => text,
         Err(error) => return unreadable(entry, file, &error),
@@ -51,7 +56,7 @@ pub fn read(entry: &Entry, request: &Request) -> Content {
     if !entry.is_named && classify::is_obviously_other(&text) {
         return Content::Other;
     }
-    let (located, errors) = placeholders::parse_with_placeholders(&text);
+    let (located, mut errors) = placeholders::parse_with_placeholders(&text);
     let mut documents: Vec<Document> = located
         .into_iter()
         .map(|(json, position)| Document { json, file: file.clone(), position, ..Document::default() })
@@ -59,10 +64,14 @@ pub fn read(entry: &Entry, request: &Request) -> Content {
     if !entry.is_named {
         match classify::classify(&entry.path, &text, &documents, &errors) {
             Class::Manifest => documents.retain(|document| !classify::is_tool_configuration(document)),
-            Class::Template => return unrendered(file, &text),
+            Class::Template | Class::Generator => return unrendered(file, &text),
+            // The last object of a document hides the others.
+            Class::Inert(_) if !separators::missing(&text).is_empty() => documents.clear(),
+            Class::Inert(reason) => return Content::Inert(reason),
             Class::Other => return Content::Other,
         }
     }
+    errors.extend(separators::missing(&text));
     let assumed = placeholders::fill(&mut documents, request);
     let errors = errors
         .into_iter()
@@ -87,7 +96,7 @@ fn read_text(entry: &Entry) -> io::Result<String> {
 fn unreadable(entry: &Entry, file: String, error: &io::Error) -> Content {
     let message = format!("the file cannot be read: {error}");
     let is_bad_content = matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::FileTooLarge);
-    if entry.is_named || is_bad_content && begins_like_manifest(&entry.path) {
+    if entry.is_named || is_bad_content && appearance::resembles_manifest(&appearance::sample(&entry.path)) {
         let errors = vec![ReadError { location: Location { file: file.clone(), line: 1 }, message }];
         Content::Manifests(ManifestFile { path: PathBuf::from(file), errors, ..ManifestFile::default() })
     } else if is_bad_content {
@@ -101,20 +110,18 @@ fn unreadable(entry: &Entry, file: String, error: &io::Error) -> Content {
     }
 }
 
-fn begins_like_manifest(path: &Path) -> bool {
-    const SAMPLE_BYTES: u64 = 64 << 10;
-    let mut sample = Vec::new();
-    let read = std::fs::File::open(path).and_then(|file| file.take(SAMPLE_BYTES).read_to_end(&mut sample));
-    read.is_ok() && classify::resembles_manifest(&String::from_utf8_lossy(&sample))
-}
-
+/// Skips a file that only another tool can turn into objects.
 fn unrendered(file: String, text: &str) -> Content {
     let is_workload = |line: &str| template::top_level_value(line, "kind").is_some_and(workload::is_workload_kind);
-    let Some(index) = text.lines().position(is_workload) else { return Content::Other };
-    Content::Skipped(Skipped {
-        what: format!("template {file}"),
-        location: Location { file, line: index as u64 + 1 },
-        reason: "it has a workload, but is an unrendered template; render it and pass the result to `squall test -`"
-            .to_owned(),
-    })
+    let line = text.lines().position(is_workload).map_or(1, |index| index as u64 + 1);
+    let (documents, errors) = placeholders::parse_with_placeholders(text);
+    let is_readable =
+        errors.is_empty() && !text.contains("{{") && documents.iter().any(|(it, _)| it["kind"].is_string());
+    let reason = if is_readable && !appearance::has_manifest_extension(Path::new(&file)) {
+        let name = paths::as_shell_argument(&file);
+        format!("its name does not end in .yaml, .yml or .json; run `squall test {name}`, or list it in squall.yaml")
+    } else {
+        "another tool has to render it; pass the result to `squall test -`, or exclude the file".to_owned()
+    };
+    Content::Skipped(Skipped { what: format!("template {file}"), location: Location { file, line }, reason })
 }

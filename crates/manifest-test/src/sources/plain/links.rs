@@ -8,8 +8,8 @@ use std::path::Path;
 use serde_json::Value;
 use squall_api::Kind;
 
-use super::references::{self, Reference};
 use super::unit::Unit;
+use crate::sources::references::{self, Reference};
 use crate::target::Document;
 
 /// The number of definitions that are considered before and after a unit, with units sorted by path. Nearby directories

@@ -4,7 +4,6 @@ mod classify;
 mod file;
 mod group;
 mod links;
-mod references;
 mod targets;
 mod unit;
 

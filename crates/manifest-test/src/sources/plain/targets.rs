@@ -7,6 +7,7 @@ use anyhow::ensure;
 use super::file::{self, Content};
 use super::group::{self, Group};
 use super::unit::{self, Unit};
+use crate::files::{FileUse, FileUses};
 use crate::sources::paths;
 use crate::sources::placeholders::Assumed;
 use crate::sources::request::Request;
@@ -25,8 +26,8 @@ pub struct Manifests {
     pub targets: Vec<Target>,
     /// The files that may contain workloads and cannot be tested.
     pub skipped: Vec<Skipped>,
-    /// The number of files that are not manifests.
-    pub other_files: usize,
+    /// The files that look like manifests but have no effect.
+    pub files: FileUses,
 }
 
 /// Reads and groups the files that a walk found.
@@ -42,7 +43,8 @@ pub fn read(found: &Found, request: &Request) -> anyhow::Result<Manifests> {
                 if entry.is_named { &mut named } else { &mut unnamed }.push(file);
             }
             Content::Skipped(skipped) => manifests.skipped.push(skipped),
-            Content::Other => manifests.other_files += 1,
+            Content::Inert(reason) => manifests.files.record(&entry.path, FileUse::NoEffect(reason)),
+            Content::Other => {}
         }
         ensure!(
             total_bytes <= MAX_TOTAL_BYTES,

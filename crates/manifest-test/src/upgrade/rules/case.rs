@@ -82,7 +82,7 @@ impl Case<'_> {
     /// Returns who deletes an old object, as the start of a sentence such as `Helm deletes`.
     pub fn deletes(&self, old: &Item<'_>) -> String {
         match self.transition.fate(old) {
-            Fate::Deleted => format!("{} deletes", self.transition.tool.title()),
+            Fate::Deleted => format!("{} deletes", self.transition.tool_of(old).title()),
             Fate::Abandoned | Fate::Continued | Fate::Spared => "a deploy that prunes would delete".to_owned(),
         }
     }
@@ -90,7 +90,7 @@ impl Case<'_> {
     /// Lowers a finding about the deletion of an old object to advice, if the tool does not delete it.
     pub fn if_deleted(&self, old: &Item<'_>, mut finding: Finding) -> Finding {
         let is_abandoned = self.transition.fate(old) == Fate::Abandoned;
-        let tool = self.transition.tool.title();
+        let tool = self.transition.tool_of(old).title();
         let hint = || format!("{tool} leaves {} in the cluster; if you deploy otherwise, set --deploy-tool", old.key);
         finding.details.extend(is_abandoned.then(hint));
         finding.advice_if(is_abandoned)

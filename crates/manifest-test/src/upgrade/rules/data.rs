@@ -17,8 +17,8 @@ const CLAIM: &str = "PersistentVolumeClaim";
 /// Reports the deletion of claims, of Namespaces and of definitions. All definitions share one finding.
 pub fn deleted(case: &Case<'_>) -> Vec<Finding> {
     let transition = case.transition;
-    let removed =
-        |kind: &'static str| transition.old.items().filter(move |old| old.key.is(kind) && transition.removes(old));
+    let own = || transition.old.items().filter(|old| old.document.lender.is_none());
+    let removed = |kind: &'static str| own().filter(move |old| old.key.is(kind) && transition.removes(old));
     let mut findings = Vec::new();
     for claim in removed(CLAIM) {
         let mounts = |old: &Workload| {

@@ -15,7 +15,8 @@ pub fn foreign_objects(case: &Case<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let tool = transition.tool;
     let is_foreign = |new: &&Item<'_>| {
-        let old = transition.old.definitions(&new.key);
+        let mut old = transition.old.definitions(&new.key);
+        old.retain(|old| old.document.lender.is_none());
         let is_adoptable =
             |old: &&Item<'_>| tool.manages(old) || !old.annotation("meta.helm.sh/release-name").is_empty();
         tool.manages(new) && old.iter().any(|old| tool.leaves_in_place(old)) && !old.iter().any(is_adoptable)

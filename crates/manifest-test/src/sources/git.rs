@@ -1,14 +1,16 @@
-//! Exports the manifests of a git revision to a temporary directory. The work tree and the index are only read.
+//! Asks git which files it tracks and which have changed, and exports the manifests of a revision to a temporary
+//! directory. The work tree and the index are only read.
 
 use std::collections::HashSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
-use tokio::process::Command;
 
-use crate::sources::workspace::Workspace;
-use crate::sources::{paths, program};
+use super::paths;
+use super::tool::{Invocation, Network, Tool};
+use super::workspace::Workspace;
+use crate::boundary::{self, Boundary};
 
 /// The number of paths in one command line.
 const PATHS_PER_COMMAND: usize = 1_000;
@@ -24,6 +26,8 @@ const SETTINGS: [&str; 5] = [
     "index.sparse=false",
     "submodule.recurse=false",
 ];
+/// The settings with which Git LFS uses only the files that it has. A repository can name any server in `.lfsconfig`.
+const OFFLINE_SETTINGS: [&str; 2] = ["lfs.url=file:///nonexistent", "lfs.skipdownloaderrors=true"];
 const FETCH_HISTORY: &str = "run `git fetch --unshallow`, or set `fetch-depth: 0` for actions/checkout";
 
 /// A git repository with a work tree.
@@ -74,6 +78,30 @@ impl Git {
         Ok(listing.split_terminator('\0').map(|path| self.root.join(path)).collect())
     }
 
+    /// Returns whether anything was ever added to the repository.
+    pub fn has_index(&self) -> bool {
+        let directory = self.root.join(".git");
+        directory.is_file() || directory.join("index").exists()
+    }
+
+    /// Returns the canonical paths of the files that git tracks although they match `.gitignore`.
+    pub async fn tracked_but_ignored(&self) -> anyhow::Result<Vec<PathBuf>> {
+        let arguments = ["ls-files", "-z", "--cached", "--ignored", "--exclude-per-directory=.gitignore"];
+        let root = boundary::resolve(&self.root);
+        Ok(self.run(&arguments).await?.split_terminator('\0').map(|path| root.join(path)).collect())
+    }
+
+    /// Returns the absolute paths of the files that were added, changed or deleted since a commit, or in the work tree.
+    pub async fn touched_since(&self, commit: &str) -> anyhow::Result<HashSet<PathBuf>> {
+        let committed = self.run(&["diff-tree", "-r", "-z", "--name-only", "--no-renames", commit, "HEAD"]).await?;
+        // Unlike `git diff`, `git status` can be told not to refresh the index.
+        let status =
+            ["status", "--porcelain", "-z", "--no-renames", "--untracked-files=all", "--ignore-submodules=none"];
+        let status = self.run(&status).await?;
+        let uncommitted = status.split_terminator('\0').filter_map(|line| line.get("XY ".len()..));
+        Ok(committed.split_terminator('\0').chain(uncommitted).map(|path| self.root.join(path)).collect())
+    }
+
     /// Writes the files of a commit that can affect manifests to `destination`. `named` has the absolute paths of
     /// further files to export.
     pub async fn export(
@@ -81,6 +109,7 @@ impl Git {
         commit: &str,
         named: &HashSet<PathBuf>,
         destination: &Path,
+        boundary: &Boundary,
         workspace: &Workspace,
     ) -> anyhow::Result<()> {
         let listing = self.run(&["ls-tree", "-r", "-z", commit]).await?;
@@ -97,19 +126,16 @@ impl Git {
 
         // A checkout through a separate index converts line endings and decrypts files as in the work tree.
         let index = workspace.directory()?.join("index");
-        let with_index = |arguments: &[&str]| {
-            let mut command = self.command(arguments);
-            command.env("GIT_INDEX_FILE", &index);
-            command
-        };
-        program::output(with_index(&["read-tree", "--no-sparse-checkout", commit])).await?;
+        let settings = OFFLINE_SETTINGS.iter().filter(|_| boundary.is_offline).flat_map(|setting| ["-c", setting]);
+        let with_index =
+            |arguments: &[&str]| self.command().args(settings.clone()).args(arguments).env("GIT_INDEX_FILE", &index);
+        with_index(&["read-tree", "--no-sparse-checkout", commit]).output().await?;
         let prefix = format!("--prefix={}/", destination.display());
         for _ in 0..MAX_LINK_DEPTH {
             let selected: Vec<_> = remaining.extract_if(.., |entry| entry.is_input(&wanted)).collect();
             for chunk in selected.chunks(PATHS_PER_COMMAND) {
-                let mut command = with_index(&["checkout-index", &prefix, "--"]);
-                command.args(chunk.iter().map(|entry| entry.path));
-                program::output(command).await?;
+                let files = chunk.iter().map(|entry| entry.path);
+                with_index(&["checkout-index", &prefix, "--"]).args(files).output().await?;
             }
             wanted.clear();
             for link in selected.iter().filter(|entry| destination.join(entry.path).is_symlink()) {
@@ -123,7 +149,8 @@ impl Git {
             let submodule = Self { root: self.root.join(entry.path) };
             if submodule.root.join(".git").exists() {
                 let exported =
-                    Box::pin(submodule.export(entry.object, named, &destination.join(entry.path), workspace)).await;
+                    Box::pin(submodule.export(entry.object, named, &destination.join(entry.path), boundary, workspace))
+                        .await;
                 exported.with_context(|| format!("reading the submodule {}", entry.path.display()))?;
             }
         }
@@ -142,18 +169,13 @@ impl Git {
     }
 
     async fn run(&self, arguments: &[&str]) -> anyhow::Result<String> {
-        program::output(self.command(arguments)).await
+        self.command().args(arguments).output().await
     }
 
-    fn command(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new("git");
-        command.arg("-C").arg(&self.root).args(SETTINGS.iter().flat_map(|setting| ["-c", setting])).args(arguments);
-        command.env("GIT_TERMINAL_PROMPT", "0").env("GIT_OPTIONAL_LOCKS", "0");
-        // A git hook inherits these variables, with paths that are relative to another directory.
-        for variable in ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"] {
-            command.env_remove(variable);
-        }
-        command
+    /// A partial clone may fetch objects from its own remote, which the user chose and no input can change.
+    fn command(&self) -> Invocation {
+        let settings = SETTINGS.iter().flat_map(|setting| ["-c", setting]);
+        Invocation::new(Tool::Git, Network::Allowed).arg("-C").arg(&self.root).args(settings)
     }
 }
 

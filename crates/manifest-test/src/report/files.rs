@@ -1,0 +1,82 @@
+//! Says of each file whether it was tested.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use super::{FileReport, FileStatus, visible};
+use crate::engine::{Outcome, TargetOutcome};
+use crate::files::{FileUse, has_target};
+use crate::sources::shorten;
+
+/// The number of items that a sentence names.
+const MAX_NAMED: usize = 3;
+const ONLY_VALIDATED: &str = "its objects are valid, but no tested workload uses them";
+
+/// The files of a test, and the sentences that summarize them.
+#[derive(Default)]
+pub struct FileSummary {
+    pub files: Vec<FileReport>,
+    /// The files that were not tested, and that no other sentence names.
+    pub untested: Vec<String>,
+    pub no_effect: Vec<String>,
+}
+
+/// Returns whether a workload of a target finished a check, or the target got an error instead.
+pub fn is_tested(target: &TargetOutcome) -> bool {
+    target.behaviors.iter().any(|behavior| behavior.start_failure.is_some() || !behavior.observations.is_empty())
+        || target.findings.iter().any(|finding| finding.fails())
+}
+
+/// Resolves the use of each file, now that the result of each target is known.
+pub fn summarize(outcome: &Outcome) -> FileSummary {
+    let tested = || outcome.targets.iter().filter(|target| is_tested(target)).map(|target| &target.model.target);
+    let names: BTreeSet<&str> = tested().map(|target| target.name.as_str()).collect();
+    let borrowed: BTreeSet<&Path> =
+        tested().flat_map(|target| &target.documents).map(|document| Path::new(&document.file)).collect();
+    let mut skipped: BTreeMap<&Path, &str> = BTreeMap::new();
+    for model in outcome.targets.iter().map(|target| &target.model) {
+        skipped.extend(model.skipped.iter().map(|it| (Path::new(&it.location.file), it.reason.as_str())));
+    }
+    let with_workloads: BTreeSet<&Path> = (outcome.targets.iter().map(|target| &target.model))
+        .flat_map(|model| model.workloads.iter().map(|it| Path::new(&model.document(it.object.document).file)))
+        .collect();
+
+    let mut summary = FileSummary::default();
+    let mut groups: BTreeMap<(FileStatus, &str), Vec<String>> = BTreeMap::new();
+    for (path, usage) in outcome.files.iter() {
+        let short = shorten(path);
+        let spellings = [short.as_path(), path];
+        let is_in = |files: &BTreeSet<&Path>| spellings.iter().any(|it| files.contains(it));
+        let skip_reason = spellings.iter().find_map(|it| skipped.get(it)).filter(|_| !is_in(&with_workloads));
+        // A reason that is `listed` already has a sentence of its own.
+        let (status, reason, is_listed) = match (usage, skip_reason) {
+            (FileUse::Read(_), Some(reason)) => (FileStatus::NotTested, *reason, true),
+            (FileUse::Read(targets), None) if targets.iter().any(|it| has_target(&names, it)) || is_in(&borrowed) => {
+                (FileStatus::Tested, "", true)
+            }
+            (FileUse::Read(_), None) => (FileStatus::NotTested, ONLY_VALIDATED, outcome.base.is_some()),
+            (FileUse::Skipped(reason), _) => (FileStatus::NotTested, reason.as_str(), true),
+            (FileUse::LeftOut(reason), _) => (FileStatus::NotTested, *reason, false),
+            (FileUse::NoEffect(reason), _) => (FileStatus::NoEffect, *reason, false),
+        };
+        let file = visible(&short.to_string_lossy());
+        if !is_listed {
+            groups.entry((status, reason)).or_default().push(file.clone());
+        }
+        let reason = Some(visible(&reason.split_whitespace().collect::<Vec<_>>().join(" ")));
+        summary.files.push(FileReport { file, status, reason: reason.filter(|_| status != FileStatus::Tested) });
+    }
+    for ((status, reason), files) in groups {
+        let list = if status == FileStatus::NoEffect { &mut summary.no_effect } else { &mut summary.untested };
+        list.push(format!("{} ({reason})", first_few(&files)));
+    }
+    summary
+}
+
+/// Names the first few items, and counts the others.
+pub fn first_few(items: &[String]) -> String {
+    match items.split_at_checked(MAX_NAMED).filter(|(_, others)| others.len() > 1) {
+        Some((named, others)) => format!("{} and {} more", named.join(", "), others.len()),
+        None => items.join(", "),
+    }
+}

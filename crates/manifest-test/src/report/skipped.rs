@@ -1,0 +1,90 @@
+//! The workloads and other objects of a target that were not tested.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::workload::fatal_finding;
+use super::{SkippedReport, visible};
+use crate::engine::TargetOutcome;
+use crate::observation::StartFailure;
+use crate::rule::Rule;
+use crate::target::{Document, Skipped};
+
+/// The kinds that affect API requests on a real cluster, but have no effect on the test cluster.
+const UNENFORCED_KINDS: [&str; 3] = ["APIService", "MutatingAdmissionPolicy", "ValidatingAdmissionPolicy"];
+/// The custom kinds that describe the edge, which the test cluster follows.
+const EDGE_KINDS: [&str; 7] =
+    ["BackendConfig", "GRPCRoute", "Gateway", "GatewayClass", "HTTPRoute", "ReferenceGrant", "TargetGroupBinding"];
+
+/// Returns the entry of something that was skipped.
+pub fn skipped_report(skipped: &Skipped) -> SkippedReport {
+    let reason = visible(&skipped.reason.split_whitespace().collect::<Vec<_>>().join(" "));
+    SkippedReport {
+        file: visible(&skipped.location.file),
+        line: skipped.location.line,
+        what: visible(&skipped.what),
+        reason,
+    }
+}
+
+/// Returns the workloads that were planned but finished no check.
+pub fn unfinished(target: &TargetOutcome) -> Vec<Skipped> {
+    let workloads = target.model.workloads.iter().zip(&target.behaviors).enumerate();
+    let unfinished = workloads
+        .filter(|(_, (workload, _))| !target.model.is_unaffected(workload))
+        .filter(|(index, (_, behavior))| behavior.observations.is_empty() && fatal_finding(target, *index).is_none());
+    let skipped = unfinished.map(|(_, (workload, behavior))| {
+        let reason = match &behavior.start_failure {
+            Some(failure @ StartFailure::NotReady(obstacle)) if failure.is_test_cluster_too_small(workload) => {
+                format!(
+                    "the test nodes cannot schedule its pods: {}",
+                    obstacle.diagnosis.first().unwrap_or(&obstacle.state)
+                )
+            }
+            Some(_) => "its pods do not start".to_owned(),
+            None => "no selected check applies to it, or none finished".to_owned(),
+        };
+        let document = target.model.document(workload.object.document);
+        Skipped { what: document.title(), location: document.location(""), reason }
+    });
+    skipped.collect()
+}
+
+/// Describes the objects other than workloads that were not tested.
+pub fn untested_objects(target: &TargetOutcome) -> Vec<String> {
+    let model = &target.model;
+    let reported: BTreeSet<&str> = target
+        .findings
+        .iter()
+        .filter(|finding| finding.rule == Rule::Selector)
+        .map(|finding| &*finding.cause)
+        .collect();
+    let mut sentences = Vec::new();
+    for service in model.services.iter().filter(|service| !reported.contains(&*service.object.name)) {
+        let is_udp = !service.workloads.is_empty() && service.spec.ports.iter().any(|port| port.protocol != "TCP");
+        let reason = match service.selects_nothing {
+            true => "it selects no pod of these files",
+            false if is_udp => "only TCP is tested",
+            false => continue,
+        };
+        let document = model.document(service.object.document);
+        sentences.push(format!("{} ({}: {reason})", document.title(), document.location("/spec/selector")));
+    }
+    let skipped: BTreeSet<&str> = model.skipped.iter().map(|skipped| skipped.what.as_str()).collect();
+    let custom = model.uninterpreted();
+    let custom = custom
+        .filter(|document| !is_followed(document) && !skipped.contains(document.title().as_str()))
+        .map(Document::kind);
+    let policies = model.objects.iter().map(|object| object.kind_name()).filter(|kind| UNENFORCED_KINDS.contains(kind));
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    custom.chain(policies).for_each(|kind| *counts.entry(kind).or_default() += 1);
+    let kinds: Vec<String> = counts.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
+    sentences.extend(
+        (!kinds.is_empty()).then(|| format!("{} (nothing acts on these kinds in the test cluster)", kinds.join(", "))),
+    );
+    sentences
+}
+
+/// Returns whether the test cluster acts on an object of a custom kind.
+pub fn is_followed(document: &Document) -> bool {
+    EDGE_KINDS.contains(&document.kind()) && !document.text("/apiVersion").starts_with("networking.istio.io/")
+}

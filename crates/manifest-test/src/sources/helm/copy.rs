@@ -1,0 +1,44 @@
+//! Copies a chart into the workspace. Helm renders only such copies, because it would follow any link in the original,
+//! and would let a chart at the root of a repository read `.git`.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use squall_api::{encoding, manifest};
+
+use crate::boundary::Boundary;
+use crate::sources::contents::Contents;
+use crate::sources::{appearance, paths};
+
+/// The file that makes a directory a chart.
+pub const CHART_FILE: &str = "Chart.yaml";
+
+/// A chart without symbolic links.
+pub struct ChartCopy {
+    /// The directory or the archive.
+    pub path: PathBuf,
+    /// The files of the chart and its subcharts.
+    pub unpacked: anyhow::Result<Contents>,
+    /// Whether the chart only provides templates to other charts.
+    pub is_library: bool,
+}
+
+impl ChartCopy {
+    /// Copies a chart into an empty directory.
+    pub fn make(chart: &Path, boundary: &Boundary, directory: &Path) -> anyhow::Result<Self> {
+        let contents = Contents::read(chart, boundary)?;
+        let path = directory.join(if chart.is_dir() { "chart" } else { "chart.tgz" });
+        contents.write(&path).context("copying the chart")?;
+        let text = contents.files.get(Path::new(CHART_FILE)).and_then(|bytes| encoding::text(bytes.clone()).ok());
+        let is_library = text.and_then(|text| manifest::parse(&text).ok()).is_some_and(|it| it["type"] == "library");
+        Ok(Self { path, unpacked: contents.unpacked(), is_library })
+    }
+
+    /// Returns the files of the original chart that look like manifests, without those of subcharts.
+    pub fn manifest_files(&self, original: &Path) -> Vec<PathBuf> {
+        let files = self.unpacked.iter().filter(|_| original.is_dir()).flat_map(|contents| &contents.files);
+        let own = files.filter(|(path, _)| !path.starts_with("charts") && appearance::may_be_manifest(path));
+        let manifests = own.filter(|(_, bytes)| appearance::resembles_manifest(&String::from_utf8_lossy(bytes)));
+        manifests.map(|(path, _)| paths::normalize(&original.join(path))).collect()
+    }
+}

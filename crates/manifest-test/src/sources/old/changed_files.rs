@@ -1,0 +1,125 @@
+//! Decides what became of each file that a change touches.
+
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
+
+use super::dependencies;
+use super::tree::OldTree;
+use crate::boundary::{self, PROJECT_FILE};
+use crate::files::{FileUse, FileUses};
+use crate::sources::request::Request;
+use crate::sources::{appearance, helm, kustomize, paths};
+use crate::target::Skipped;
+
+/// What the two versions do with their files.
+pub struct Uses<'a> {
+    pub tree: &'a OldTree,
+    pub new: &'a FileUses,
+    pub old: &'a FileUses,
+    /// The requests of the new version.
+    pub requests: &'a [Request],
+    /// The requests that the old project file makes, with the paths of the new version.
+    pub earlier_requests: &'a [Request],
+    /// The local charts of the new version.
+    pub charts: &'a [PathBuf],
+}
+
+/// The changed files.
+#[derive(Default)]
+pub struct ChangedFiles {
+    /// The use of each.
+    pub uses: FileUses,
+    /// Those that should have been tested, and that nothing else reports.
+    pub untested: Vec<Skipped>,
+}
+
+impl Uses<'_> {
+    /// Returns the use of each changed file.
+    pub fn of_changed_files(&self) -> ChangedFiles {
+        let mut changed = ChangedFiles::default();
+        let files = self.changed_paths();
+        self.add_outdated_subcharts(&files, &mut changed);
+        for file in files {
+            let old = self.tree.to_old(&file);
+            let known = self.new.of(&file).or_else(|| self.old.of(old.as_ref()?));
+            let usage = match known {
+                Some(usage @ (FileUse::Read(_) | FileUse::Skipped(_) | FileUse::NoEffect(_))) => usage,
+                _ if changed.uses.of(&file).is_some() => continue,
+                _ if file.ends_with(PROJECT_FILE) => FileUse::NoEffect("it only configures the test"),
+                _ if !self.may_be_input(&file) && !old.is_some_and(|old| self.may_be_input(&old)) => {
+                    FileUse::NoEffect("no manifest, chart or kustomization reads it")
+                }
+                _ => self.unread(&file, &mut changed.untested),
+            };
+            changed.uses.insert(file, usage);
+        }
+        changed
+    }
+
+    /// Returns the absolute paths of the changed files in the new version.
+    fn changed_paths(&self) -> Vec<PathBuf> {
+        let candidates: HashSet<PathBuf> = self.tree.touched.clone().unwrap_or_else(|| {
+            let old = self.old.iter().map(|(file, _)| paths::absolute(&self.tree.to_new(file)));
+            self.new.iter().map(|(file, _)| file.clone()).chain(old).collect()
+        });
+        let mut changed: Vec<PathBuf> = candidates.into_iter().filter(|file| self.tree.has_changed(file)).collect();
+        changed.sort();
+        changed
+    }
+
+    /// Reports each chart that would be rendered with an outdated copy of a changed `file://` dependency.
+    fn add_outdated_subcharts(&self, files: &[PathBuf], changed: &mut ChangedFiles) {
+        for chart in self.charts {
+            for dependency in dependencies::local(chart, &self.tree.boundary) {
+                let touched: Vec<&PathBuf> = files.iter().filter(|file| file.starts_with(&dependency.source)).collect();
+                if touched.is_empty() {
+                    continue;
+                }
+                let name = paths::display(chart);
+                let mut usage = FileUse::read_by(&name);
+                if dependency.is_outdated(&self.tree.boundary) {
+                    let reason = format!(
+                        "its subcharts lack the changes to {}; run `helm dependency build {}`",
+                        paths::shorten(&dependency.source).display(),
+                        paths::as_shell_argument(&paths::display(&dependency.user))
+                    );
+                    usage = FileUse::Skipped(reason.clone());
+                    let location = paths::first_line(&chart.join(helm::CHART_FILE));
+                    changed.untested.push(Skipped { what: format!("chart {name}"), location, reason });
+                }
+                touched.into_iter().for_each(|file| changed.uses.insert(file.clone(), usage.clone()));
+            }
+        }
+    }
+
+    /// Returns whether a file that no target reads could belong to a target that the test does not know.
+    fn may_be_input(&self, file: &Path) -> bool {
+        let is_values = |request: &Request| request.helm.values.iter().any(|it| paths::absolute(it) == file);
+        let mut directories = file.ancestors().skip(1).take_while(|it| self.tree.boundary.permits(it));
+        let is_unknown_definition = |directory: &Path| {
+            let definition = kustomize::file_in(directory).unwrap_or_else(|| directory.join(helm::CHART_FILE));
+            let original = paths::absolute(&self.tree.to_new(&definition));
+            definition.is_file() && self.new.of(&original).or(self.old.of(&definition)).is_none()
+        };
+        self.earlier_requests.iter().any(is_values)
+            || (appearance::may_be_manifest(file) && directories.any(is_unknown_definition))
+            || (self.tree.boundary.permits(file) && appearance::describes_objects(file, &appearance::sample(file)))
+    }
+
+    /// Returns the use of a file that may be an input, and that no target reads.
+    fn unread(&self, file: &Path, untested: &mut Vec<Skipped>) -> FileUse {
+        let is_covered = |requests: &[Request]| requests.iter().any(|request| request.covers(file));
+        let reason = match (is_covered(self.requests), is_covered(self.earlier_requests)) {
+            (false, false) => return FileUse::LeftOut("it is excluded, or outside the tested paths"),
+            (false, true) => format!("it changes, and the same change to {PROJECT_FILE} takes it out of the test"),
+            (true, _) => {
+                "it changes, but the search for manifests does not reach it; name it, or exclude it".to_owned()
+            }
+        };
+        let path = paths::shorten(&boundary::clean(file));
+        let skipped = Skipped { what: format!("file {}", path.display()), location: paths::first_line(&path), reason };
+        let usage = FileUse::Skipped(skipped.reason.clone());
+        untested.push(skipped);
+        usage
+    }
+}

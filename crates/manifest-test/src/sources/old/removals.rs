@@ -1,0 +1,71 @@
+//! Finds what a change removes or redirects without leaving a target that could show it.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::path::Path;
+
+use super::pairing::{Pair, Previous, TargetKey};
+use super::tree::OldTree;
+use crate::sources::discovery::Version;
+use crate::sources::identity::ObjectId;
+use crate::sources::{gitops, helm, paths, workload};
+use crate::target::{Document, Input, ReadError, Skipped};
+
+/// Makes it an error if a chart still exists, but renders nothing any more.
+pub fn reject_empty_chart(Pair { new, previous }: &mut Pair) {
+    let (Input::Chart(chart), Previous::Known(old)) = (&new.input, previous) else { return };
+    let Some(main) = workload::main_document(old).filter(|_| new.documents.is_empty() && new.delegated.is_empty())
+    else {
+        return;
+    };
+    let definition = if chart.path.is_dir() { chart.path.join(helm::CHART_FILE) } else { chart.path.clone() };
+    new.errors.push(ReadError {
+        location: chart.release_object.as_ref().map_or_else(|| paths::first_line(&definition), |it| it.location("")),
+        message: format!(
+            "the chart now renders nothing, so an upgrade deletes the whole release, including {}\n\
+             Check the conditions around its templates. To remove the release on purpose, remove the chart.",
+            main.title()
+        ),
+    });
+}
+
+/// Returns the removed inputs that could not be read, and the changes to what Flux and Argo CD apply.
+pub fn untested(new: &Version, old: &Version, tree: &OldTree) -> Vec<Skipped> {
+    let removal = |it: &Skipped| {
+        let mut location = it.location.clone();
+        location.file = tree.describe(&location.file);
+        let reason = format!("the old version cannot be read: {}", tree.describe(&it.reason));
+        Skipped { what: format!("the removal of {}", tree.describe(&it.what)), location, reason }
+    };
+    let is_gone = |it: &&Skipped| tree.to_new(Path::new(&it.location.file)).symlink_metadata().is_err();
+    let names = new.targets.iter().map(|target| &target.name).chain(new.unrendered.keys());
+    let remaining: HashSet<TargetKey> = names.map(|name| TargetKey::of(name)).collect();
+    let unrendered = old.unrendered.iter().filter(|(name, _)| !remaining.contains(&TargetKey::of(name)));
+    let mut all: Vec<Skipped> =
+        unrendered.map(|(_, it)| it).chain(old.skipped.iter().filter(is_gone)).map(removal).collect();
+
+    let (before, after) = (syncs(old), syncs(new));
+    let skip = |change: &str, document: &Document| {
+        let mut location = document.location("");
+        location.file = tree.describe(&location.file);
+        let reason = "Squall tests the files in the work tree, not which of them a cluster gets".to_owned();
+        Skipped { what: format!("{change} {}", document.title()), location, reason }
+    };
+    let reported: BTreeSet<_> = new.skipped.iter().map(|skipped| &skipped.location).collect();
+    for (id, document) in after.iter().filter(|(_, document)| !reported.contains(&document.location(""))) {
+        all.extend(match before.get(id) {
+            Some(old) => (old.json != document.json).then(|| skip("the change to", document)),
+            None => Some(skip("the addition of", document)),
+        });
+    }
+    all.extend(before.iter().filter(|(id, _)| !after.contains_key(id)).map(|(_, it)| skip("the removal of", it)));
+    all
+}
+
+/// Returns the objects that make Flux or Argo CD apply a directory, by their target and their identity.
+fn syncs(version: &Version) -> HashMap<(TargetKey, ObjectId), &Document> {
+    let all = version.targets.iter().flat_map(|target| target.delegated.iter().map(move |it| (target, it)));
+    let is_release =
+        |target: &str, document: &Document| version.requests.contains_key(&gitops::release_name(target, document));
+    let syncs = all.filter(|(target, document)| gitops::is_sync(document) && !is_release(&target.name, document));
+    syncs.map(|(target, it)| ((TargetKey::of(&target.name), ObjectId::of(it, &target.namespace)), it)).collect()
+}

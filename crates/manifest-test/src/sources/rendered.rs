@@ -1,0 +1,15 @@
+//! The result of rendering a chart or a kustomization.
+
+use crate::target::{Skipped, Target};
+
+/// What became of a chart or a kustomization.
+pub enum Rendered {
+    /// It was rendered, or has an error of its own.
+    Target(Box<Target>),
+    /// It cannot be rendered here.
+    Skipped(Skipped),
+    /// The program that renders it is not installed.
+    NotInstalled(Skipped),
+    /// It is not meant to be deployed.
+    Nothing,
+}

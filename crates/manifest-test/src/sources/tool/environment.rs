@@ -1,0 +1,115 @@
+//! Builds the environment of a tool from a list of the variables that the tool has a use for.
+//!
+//! Nothing else is inherited. In a git hook, for example, `GIT_DIR` and `GIT_INDEX_FILE` would make the git commands
+//! that kustomize runs for a remote base change the user's repository.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+
+/// The variable with which the user lists further variables, separated by commas. A final `*` matches any ending.
+const EXTRA_VARIABLES: &str = "SQUALL_TOOL_ENV";
+
+/// What any program needs in order to start, also behind the shim of a version manager.
+const BASIC: &str = "HOME,LOGNAME,PATH,TMPDIR,TZ,USER,XDG_*,LD_LIBRARY_PATH,NIX_*,SNAP*,CONDA_PREFIX,PYENV_*,PYTHONPATH,\
+                     AQUA_*,ASDF_*,HERMIT_*,MISE_*,PROTO_*,DEVELOPER_DIR";
+/// The places of Helm's configuration. Its other variables select a cluster, or change its output.
+const HELM: &str = "HELM_CACHE_HOME,HELM_CONFIG_HOME,HELM_CONTENT_CACHE,HELM_DATA_HOME,HELM_PLUGINS,HELM_REGISTRY_*,\
+                    HELM_REPOSITORY_*";
+/// The user's configuration of git, as opposed to the variables that select a repository.
+const GIT: &str = "GIT_ASKPASS,GIT_CONFIG_COUNT,GIT_CONFIG_GLOBAL,GIT_CONFIG_KEY_*,GIT_CONFIG_NOSYSTEM,GIT_CONFIG_SYSTEM,\
+                   GIT_CONFIG_VALUE_*,GIT_EXEC_PATH,GIT_SSH*,GIT_SSL_*,SUDO_UID";
+/// Proxies, certificates, and what the usual credential helpers and decrypting filters read.
+const LOGINS: &str = "ALL_PROXY,HTTPS_PROXY,HTTP_PROXY,NO_PROXY,all_proxy,https_proxy,http_proxy,no_proxy,CURL_CA_BUNDLE,\
+                      SSL_CERT_*,SSH_*,NETRC,DBUS_SESSION_BUS_ADDRESS,DOCKER_*,AWS_*,AZURE_*,CLOUDSDK_*,GOOGLE_*,GCM_*,\
+                      GH_*,GITHUB_TOKEN,GITLAB_TOKEN,CI_JOB_TOKEN,GNUPGHOME,SOPS_*";
+/// A proxy that cannot be reached, because nothing can listen on port 0.
+const UNREACHABLE_PROXY: &str = "http://127.0.0.1:0";
+
+/// A program that Squall runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tool {
+    Git,
+    Helm,
+    Kubectl,
+    Kustomize,
+}
+
+/// Whether a tool may open connections.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Network {
+    Allowed,
+    Denied,
+}
+
+impl Tool {
+    /// Returns the name of the program.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Git => "git",
+            Self::Helm => "helm",
+            Self::Kubectl => "kubectl",
+            Self::Kustomize => "kustomize",
+        }
+    }
+}
+
+impl Network {
+    /// Returns the access for a test with or without `--offline`.
+    pub const fn unless_offline(is_offline: bool) -> Self {
+        if is_offline { Self::Denied } else { Self::Allowed }
+    }
+}
+
+/// Returns the whole environment of a tool. `own` is the environment of this process.
+pub fn build(tool: Tool, network: Network, mut own: BTreeMap<OsString, OsString>) -> BTreeMap<OsString, OsString> {
+    let extra = own.remove(&OsString::from(EXTRA_VARIABLES)).unwrap_or_default().to_string_lossy().into_owned();
+    let lists = [
+        BASIC,
+        if tool == Tool::Helm { HELM } else { GIT },
+        if network == Network::Allowed { LOGINS } else { "" },
+        &extra,
+    ];
+    let patterns = || lists.iter().flat_map(|list| list.split(',')).map(str::trim);
+    own.retain(|name, _| {
+        let name = name.to_string_lossy();
+        patterns().any(|pattern| pattern.strip_suffix('*').map_or(name == pattern, |start| name.starts_with(start)))
+    });
+    // The result must not depend on the cluster that the user happens to be connected to, and nobody answers a prompt.
+    let mut fixed =
+        vec![("KUBECONFIG", "/nonexistent/kubeconfig"), ("GIT_TERMINAL_PROMPT", "0"), ("GIT_OPTIONAL_LOCKS", "0")];
+    if network == Network::Denied {
+        // These settings also work where `offline` has no kernel filter.
+        fixed.extend(["HTTP_PROXY", "HTTPS_PROXY"].map(|name| (name, UNREACHABLE_PROXY)));
+        fixed.push(("GIT_ALLOW_PROTOCOL", "none"));
+    }
+    own.extend(fixed.into_iter().map(|(name, value)| (name.into(), value.into())));
+    own
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_listed_variables_are_inherited() {
+        for (name, tool, network, expected) in [
+            ("PATH", Tool::Helm, Network::Denied, true),
+            ("GIT_DIR", Tool::Kustomize, Network::Allowed, false),
+            ("GIT_INDEX_FILE", Tool::Kubectl, Network::Allowed, false),
+            ("GIT_WORK_TREE", Tool::Git, Network::Allowed, false),
+            ("GIT_COMMON_DIR", Tool::Kustomize, Network::Allowed, false),
+            ("GIT_CONFIG_PARAMETERS", Tool::Git, Network::Allowed, false),
+            ("GIT_SSH_COMMAND", Tool::Kustomize, Network::Allowed, true),
+            ("HELM_NAMESPACE", Tool::Helm, Network::Allowed, false),
+            ("HELM_REGISTRY_CONFIG", Tool::Helm, Network::Allowed, true),
+            ("AWS_SECRET_ACCESS_KEY", Tool::Helm, Network::Allowed, true),
+            ("AWS_SECRET_ACCESS_KEY", Tool::Helm, Network::Denied, false),
+            ("DATABASE_PASSWORD", Tool::Helm, Network::Allowed, false),
+            ("VAULT_ADDR", Tool::Helm, Network::Allowed, true),
+        ] {
+            let own = [(name, "own"), (EXTRA_VARIABLES, "OTHER, VAULT_*")].map(|(name, it)| (name.into(), it.into()));
+            let built = build(tool, network, own.into());
+            assert_eq!(built.contains_key(&OsString::from(name)), expected, "{name} {tool:?} {network:?}");
+        }
+    }
+}

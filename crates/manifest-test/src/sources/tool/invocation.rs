@@ -1,0 +1,134 @@
+//! Runs a tool, with limits on time and output.
+
+use std::ffi::{OsStr, OsString};
+use std::io;
+use std::process::Stdio;
+use std::time::Duration;
+
+use anyhow::bail;
+use futures_util::future::BoxFuture;
+use futures_util::{FutureExt, StreamExt, stream};
+use tokio::io::{AsyncRead, AsyncReadExt};
+use tokio::process::{Child, Command};
+
+use super::environment::{self, Network, Tool};
+use super::offline;
+use super::process_group::ProcessGroup;
+use crate::quoted_input::without_quoted_input;
+
+/// The timeout for one run.
+const TIMEOUT: Duration = Duration::from_secs(120);
+/// The maximum size of a program's output.
+const MAX_OUTPUT_BYTES: usize = 64 << 20;
+/// The number of charts and kustomizations that are rendered at the same time.
+const CONCURRENT_JOBS: usize = 4;
+
+/// One run of a tool.
+#[derive(Debug)]
+#[must_use]
+pub struct Invocation {
+    tool: Tool,
+    network: Network,
+    /// The arguments.
+    pub arguments: Vec<OsString>,
+    variables: Vec<(&'static str, OsString)>,
+}
+
+/// The result of running a tool.
+pub enum Outcome {
+    /// It succeeded, with this standard output.
+    Succeeded(String),
+    /// It failed, with this error output.
+    Failed(String),
+    /// It is not on the `PATH`.
+    NotInstalled,
+    /// The program produced no result, for the given reason.
+    Aborted(String),
+}
+
+/// Runs a few jobs at a time, and returns their results in order.
+pub fn run_concurrently<'a, T: Send + 'a>(jobs: Vec<BoxFuture<'a, T>>) -> BoxFuture<'a, Vec<T>> {
+    stream::iter(jobs).buffered(CONCURRENT_JOBS).collect().boxed()
+}
+
+impl Invocation {
+    /// Returns a run without arguments.
+    pub const fn new(tool: Tool, network: Network) -> Self {
+        Self { tool, network, arguments: Vec::new(), variables: Vec::new() }
+    }
+
+    /// Adds an argument.
+    pub fn arg(self, argument: impl AsRef<OsStr>) -> Self {
+        self.args([argument])
+    }
+
+    /// Adds arguments.
+    pub fn args(mut self, arguments: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Self {
+        self.arguments.extend(arguments.into_iter().map(|argument| argument.as_ref().to_owned()));
+        self
+    }
+
+    /// Sets a variable.
+    pub fn env(mut self, name: &'static str, value: impl AsRef<OsStr>) -> Self {
+        self.variables.push((name, value.as_ref().to_owned()));
+        self
+    }
+
+    /// Runs a tool that has to succeed, and returns its standard output. An error has one line.
+    pub async fn output(self) -> anyhow::Result<String> {
+        let program = self.tool.name();
+        match self.run().await {
+            Outcome::Succeeded(output) => Ok(output),
+            Outcome::Failed(reason) | Outcome::Aborted(reason) => {
+                bail!(reason.trim_start_matches("Error: ").replace('\n', " "))
+            }
+            Outcome::NotInstalled => bail!("{program} is not installed"),
+        }
+    }
+
+    /// Runs the tool to completion. Dropping the future kills the tool and its children.
+    pub async fn run(self) -> Outcome {
+        let program = self.tool.name();
+        let (mut child, _group) = match self.spawn() {
+            Ok(started) => started,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Outcome::NotInstalled,
+            Err(error) => return Outcome::Aborted(format!("{program} cannot be started: {error}")),
+        };
+        let stdout = child.stdout.take();
+        let stderr = child.stderr.take();
+        let finished = async { tokio::try_join!(read(stdout), read(stderr), child.wait()) };
+        match tokio::time::timeout(TIMEOUT, finished).await {
+            Ok(Ok((output, _, status))) if status.success() => Outcome::Succeeded(output),
+            Ok(Ok((_, errors, status))) if status.code().is_some() && !errors.trim().is_empty() => {
+                Outcome::Failed(without_quoted_input(errors.trim()))
+            }
+            Ok(Ok((_, _, status))) => Outcome::Aborted(format!("{program} exited with {status}")),
+            Ok(Err(error)) => Outcome::Aborted(format!("reading the output of {program}: {error}")),
+            Err(_) => Outcome::Aborted(format!("{program} did not finish within {} seconds", TIMEOUT.as_secs())),
+        }
+    }
+
+    fn spawn(self) -> io::Result<(Child, ProcessGroup)> {
+        let mut command = Command::new(self.tool.name());
+        command.args(self.arguments).env_clear();
+        command.envs(environment::build(self.tool, self.network, std::env::vars_os().collect())).envs(self.variables);
+        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let group = ProcessGroup::around(&mut command)?;
+        let child = match self.network {
+            Network::Allowed => command.spawn()?,
+            Network::Denied => offline::spawn(&mut command)?,
+        };
+        Ok((child, group))
+    }
+}
+
+async fn read(pipe: Option<impl AsyncRead + Unpin>) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    if let Some(pipe) = pipe {
+        pipe.take(MAX_OUTPUT_BYTES as u64 + 1).read_to_end(&mut bytes).await?;
+    }
+    if bytes.len() > MAX_OUTPUT_BYTES {
+        return Err(io::Error::other(format!("it is larger than {} MiB", MAX_OUTPUT_BYTES >> 20)));
+    }
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}

@@ -1,0 +1,53 @@
+//! Starts a program that cannot open network connections.
+//!
+//! The callers refuse the URLs that they find in charts and kustomizations. That search cannot be complete: kustomize
+//! can assemble a URL from patches, for example. On Linux, the kernel therefore enforces the rule.
+
+use std::io;
+
+use tokio::process::{Child, Command};
+
+/// Starts a program under a seccomp filter that permits only Unix sockets.
+#[cfg(target_os = "linux")]
+pub fn spawn(command: &mut Command) -> io::Result<Child> {
+    if is_snap(command) {
+        return command.spawn();
+    }
+    let filter = filter().map_err(io::Error::other)?;
+    let runtime = tokio::runtime::Handle::current();
+    // A filter applies to one thread and to the processes that it starts, so the other threads keep their access.
+    std::thread::scope(|scope| {
+        let thread = std::thread::Builder::new().spawn_scoped(scope, || {
+            seccompiler::apply_filter(&filter)
+                .map_err(|error| io::Error::other(format!("keeping it off the network for --offline: {error}")))?;
+            let _context = runtime.enter();
+            command.spawn()
+        })?;
+        thread.join().map_err(|_| io::Error::other("the thread that starts it panicked"))?
+    })
+}
+
+/// Starts a program. Only its environment keeps it off the network.
+#[cfg(not(target_os = "linux"))]
+pub fn spawn(command: &mut Command) -> io::Result<Child> {
+    command.spawn()
+}
+
+#[cfg(target_os = "linux")]
+fn filter() -> Result<seccompiler::BpfProgram, seccompiler::BackendError> {
+    use seccompiler::{SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter, SeccompRule};
+
+    let unix = u64::from(libc::AF_UNIX.cast_unsigned());
+    let is_not_unix = SeccompCondition::new(0, SeccompCmpArgLen::Dword, SeccompCmpOp::Ne, unix)?;
+    let rules = [(libc::SYS_socket, vec![SeccompRule::new(vec![is_not_unix])?])].into();
+    let deny = SeccompAction::Errno(libc::ENETUNREACH.cast_unsigned());
+    SeccompFilter::new(rules, SeccompAction::Allow, deny, std::env::consts::ARCH.try_into()?)?.try_into()
+}
+
+/// Returns whether the program is a snap. Its launcher is setuid, and cannot run under a filter.
+#[cfg(target_os = "linux")]
+fn is_snap(command: &Command) -> bool {
+    let directories = std::env::var_os("PATH").unwrap_or_default();
+    let mut candidates = std::env::split_paths(&directories).map(|it| it.join(command.as_std().get_program()));
+    candidates.find_map(|path| path.canonicalize().ok()).is_some_and(|program| program.ends_with("snap"))
+}

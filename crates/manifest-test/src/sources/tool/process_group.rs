@@ -1,0 +1,48 @@
+//! Ends a tool and all its children when this process no longer waits for them, even after SIGKILL.
+
+use std::io;
+use std::process::Stdio;
+
+use rustix::process::{Pid, Signal, kill_process_group};
+use tokio::process::{Child, Command};
+
+/// The script of the group's leader. Its input ends when this process exits, for whatever reason.
+const WATCHDOG: &str = "read -r _; kill -s KILL 0";
+
+/// A process group that is killed on drop.
+pub struct ProcessGroup {
+    /// `None` on a system without a shell. There, only the tool itself is killed, and only on drop.
+    leader: Option<Child>,
+}
+
+impl ProcessGroup {
+    /// Creates a group, and makes `command` start in it.
+    pub fn around(command: &mut Command) -> io::Result<Self> {
+        let mut watchdog = Command::new("/bin/sh");
+        watchdog.args(["-c", WATCHDOG]).env_clear().current_dir("/").process_group(0);
+        let leader = match watchdog.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn() {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            leader => Some(leader?),
+        };
+        let group = Self { leader };
+        if let Some(id) = group.id() {
+            command.process_group(id.as_raw_pid());
+        }
+        command.kill_on_drop(true);
+        Ok(group)
+    }
+
+    fn id(&self) -> Option<Pid> {
+        Pid::from_raw(i32::try_from(self.leader.as_ref()?.id()?).ok()?)
+    }
+}
+
+impl Drop for ProcessGroup {
+    fn drop(&mut self) {
+        // The leader has not been waited for, so its ID cannot belong to another group yet. If the signal fails, the
+        // leader still kills the group, because dropping it closes its input.
+        if let Some(id) = self.id() {
+            kill_process_group(id, Signal::KILL).ok();
+        }
+    }
+}
