@@ -225,7 +225,7 @@ mod tests {
     use super::*;
     use crate::fixtures::{annotated, model};
     use crate::observation::Behavior;
-    use crate::observation::fixtures::{behavior, client_losing, losing};
+    use crate::observation::fixtures::{behavior, client_losing};
     use crate::rules::find;
 
     fn findings(annotations: &str, behavior: Behavior) -> Vec<Finding> {
@@ -237,38 +237,17 @@ mod tests {
     }
 
     #[test]
-    fn severity_follows_what_is_known_about_the_app() {
-        use CauseKind::{CutShort, IdleClosed};
-        use ClientKind::{Kept, Long, Stream};
-        let long = "squall.dev/traffic: '{longestRequest: 2m}'";
-        let impatient = format!("{long}, squall.dev/on-sigterm: immediate");
+    fn idle_close_and_unknown_cause_are_only_notes() {
+        use CauseKind::IdleClosed;
+        use ClientKind::Kept;
         for (annotations, client, cause_kind, expected) in [
-            ("squall.dev/on-sigterm: ignore", Kept, CutShort, (Rule::KeptConnections, Severity::Error, "cut")),
             ("squall.dev/on-sigterm: ignore", Kept, IdleClosed, (Rule::KeptConnections, Severity::Note, "")),
-            ("squall.dev/shutdown-delay: 40s", Kept, CutShort, (Rule::GracePeriod, Severity::Error, "")),
-            (long, Long, CutShort, (Rule::LongRequests, Severity::Error, "grace-period")),
-            (&impatient, Long, CutShort, (Rule::LongRequests, Severity::Error, "app")),
-            (
-                "squall.dev/traffic: '{stream: 5m}'",
-                Stream,
-                CutShort,
-                (Rule::LongRequests, Severity::Error, "grace-period"),
-            ),
             ("", Kept, CauseKind::Unknown, (Rule::LostRequests, Severity::Note, "rollout/unknown")),
         ] {
             let found = findings(annotations, rollout(client, cause_kind));
             let found: Vec<_> = found.iter().map(|finding| (finding.rule, finding.severity, &*finding.cause)).collect();
             assert_eq!(found, [expected], "{annotations}");
         }
-    }
-
-    #[test]
-    fn unknown_app_gets_a_note_with_the_behaviors_that_lose_requests() {
-        let mut behavior = behavior([(Check::Rollout, losing(CauseKind::Gap, 0))]);
-        behavior.by_shutdown.insert(Shutdown::Immediate, client_losing(ClientKind::Kept, CauseKind::CutShort, 2));
-        behavior.by_shutdown.insert(Shutdown::Drain, losing(CauseKind::Gap, 0));
-        let [note] = findings("", behavior).try_into().unwrap();
-        assert!(note.severity == Severity::Note && note.message.contains("if your app exits at once on"), "{note:?}");
     }
 
     #[test]

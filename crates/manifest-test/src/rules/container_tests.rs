@@ -48,23 +48,17 @@ fn each_rule_names_the_container() {
         (&[APP], "container-exits-early app fix"),
         (&[APP, UNPROBED], ""),
         (&[NO_HOOK], ""),
-        (&[PROXY, APP], "container-exits-early app fix"),
         (&[NO_HOOK, PROXY, APP, SQL], "container-exits-early app,sql fix"),
-        (&[PROXY, APP, UNPROBED], "container-starts-late app fix"),
         (
             &[PROXY, APP, UNPROBED, ["image: a,", "image: a, command: [gunicorn],"]],
             "container-starts-late app decision",
         ),
-        (&[PROXY, APP, UNPROBED, ["{tcpSocket: {port: 8080}}", "{httpGet: {path: /, port: 8080}}"]], ""),
-        (&[LINKERD], "container-exits-early linkerd-proxy fix"),
         (&[ISTIO], ""),
         (&[ISTIO, NO_HOOK], ""),
-        (&[[HOOK, "{exec: {command: [sh, -c, sleep, '9']}}"]], "hook-program web fix"),
         (&[[HOOK, "{exec: {command: [sh, -c, sleep 9 /web drain]}}"]], "hook-program web decision"),
         (&[DISTROLESS], ""),
         (&[[HOOK, "{exec: {command: [sh, -c, sleep 9]}}"]], ""),
         (&[DISTROLESS, [HOOK, "{exec: {command: [/web, drain]}}"]], ""),
-        (&[DISTROLESS, [HOOK, "{exec: {command: [sh, -c, sleep 9]}}"]], "hook-program web fix"),
         (&[DISTROLESS, [HOOK, "{exec: {command: [sh, -c, sleep 9; /web drain]}}"]], "hook-program web decision"),
     ];
     for (edits, expected) in cases {
@@ -78,8 +72,7 @@ fn each_rule_names_the_container() {
 }
 
 #[test]
-fn assumed_mesh_proxy_is_advice_and_a_missing_hook_stays_pre_stop() {
-    assert_eq!(findings(&model(&edited(&[LINKERD])))[0].severity, Severity::Advice);
+fn missing_hook_behind_a_mesh_proxy_stays_pre_stop() {
     for mesh in [ISTIO, LINKERD] {
         let model = model(&edited(&[mesh, NO_HOOK]));
         let found = rules::find(&model, &worst_behaviors(&model));

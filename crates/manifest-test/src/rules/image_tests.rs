@@ -85,7 +85,6 @@ fn program_is_missing_only_if_nothing_can_supply_it() {
     let probe = |command: &str| format!("livenessProbe: {{exec: {{command: [{command}]}}}}");
     let mount = |path: &str| format!("volumeMounts: [{{name: v, mountPath: {path}}}]");
     for (fields, expected) in [
-        ("command: [serve]".to_owned(), "missing-program"),
         ("command: [/etc/passwd]".to_owned(), "missing-program"),
         ("command: [/windows.sh]".to_owned(), "missing-program"),
         ("command: [./server], workingDir: /bin".to_owned(), ""),
@@ -96,7 +95,6 @@ fn program_is_missing_only_if_nothing_can_supply_it() {
         (format!("command: [/tools/run], {}", mount("/tools/")), ""),
         (format!("command: [/tools/run], {}", mount("/tool")), "missing-program"),
         (format!("{}, {}", probe("/usr/bin/curl"), mount("/bin/curl")), ""),
-        (probe("curl"), "missing-program"),
         (probe("sh, -c, 'curl localhost || exit 1'"), "missing-program"),
         (probe("sh, -c, 'curl localhost || server'"), ""),
         (probe("sh, -c, 'test -e /ready'"), ""),
@@ -113,16 +111,13 @@ fn program_is_missing_only_if_nothing_can_supply_it() {
 #[test]
 fn security_context_is_checked_against_user_and_file_capabilities() {
     for (user, context, expected) in [
-        ("", "runAsNonRoot: true", "run-as-non-root"),
         ("0:5", "runAsNonRoot: true", "run-as-non-root"),
-        ("app", "runAsNonRoot: true", "run-as-non-root"),
         ("1000:app", "runAsNonRoot: true", ""),
         ("", "runAsNonRoot: true, runAsUser: 7", ""),
         ("", "runAsNonRoot: false", ""),
         ("", "capabilities: {drop: [all]}", "file-capability"),
         ("", "capabilities: {drop: [NET_BIND_SERVICE]}", "file-capability"),
         ("", "capabilities: {drop: [NET_RAW]}", ""),
-        ("", "capabilities: {drop: [ALL], add: [NET_BIND_SERVICE]}", ""),
         ("", "capabilities: {drop: [ALL]}, privileged: true", ""),
     ] {
         let config = format!("Entrypoint: [/execs.sh], Cmd: [server], User: '{user}'");

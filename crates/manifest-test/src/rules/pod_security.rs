@@ -79,8 +79,6 @@ mod tests {
     #[test]
     fn label_takes_precedence_over_the_stated_level() {
         for (label, stated, expected) in [
-            ("enforce: restricted", "{}", Some(Severity::Error)),
-            ("warn: restricted", "{}", Some(Severity::Advice)),
             ("enforce: baseline", "{'*': restricted}", None),
             ("audit: restricted", "{'*': restricted}", Some(Severity::Error)),
             ("audit: restricted", "{'*': restricted, default: baseline}", None),

@@ -1,4 +1,4 @@
-//! Each case is a change to careful manifests, with exactly the findings that it must have.
+//! Tests the variants of changes that the `cases` directories of the rules do not cover, without a simulation.
 
 use crate::check::Check;
 use crate::finding::{Finding, Severity, Status};
@@ -94,10 +94,6 @@ fn immutable_fields_are_found_with_their_changed_value() {
     let binding = "roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: «a|b»}";
     for (text, detail) in [
         (
-            edited(&[["{app: web}}", "{app: web«|, version: v1»}}"]]),
-            "spec.selector.matchLabels.version: (not set) → v1",
-        ),
-        (
             database("metadata: {name: data, labels: {chart: «a|b»}}"),
             "spec.volumeClaimTemplates[0].metadata.labels.chart: a → b",
         ),
@@ -132,15 +128,12 @@ fn immutable_fields_are_found_with_their_changed_value() {
 fn service_must_fit_the_running_pods_and_keep_its_clients() {
     let selects = |labels: &str| GOOD.replace("selector: {app: web}", &format!("selector: {{app: web{labels}}}"));
     let new_version = selects(", version: v1").replace("version: v1", "version: «v1|v2»");
-    assert_rules(Kubectl, &new_version, "service-change");
     assert_rules(
         Kubectl,
         &new_version.replace("  minReadySeconds: 10", "  strategy: {type: Recreate}"),
         "service-change?",
     );
     assert_rules(Kubectl, &selects("«|, version: v1»"), "");
-    assert_rules(Kubectl, &selects(", version: v1").replace(", version: v1", "«, version: v1|»"), "no-rollback?");
-    assert_rules(Kubectl, &GOOD.replace("8080", "«8080|9090»"), "service-change");
     let renamed_port =
         [["containerPort:", "name: «web|http», containerPort:"], ["targetPort: 8080", "targetPort: «web|http»"]];
     assert_rules(Kubectl, &edited(&renamed_port), "service-change");
@@ -157,11 +150,9 @@ fn configuration_must_outlast_the_pods_that_need_it() {
         let map = object("ConfigMap", &format!("name: {names}"), "data: {a: b}");
         with_container(&format!("envFrom: [{{configMapRef: {{name: {reference}}}}}]")) + &map
     };
-    assert_rules(Helm, &renamed("«a|b»", "«a|b»"), "removed-config");
     assert_rules(Helm, &renamed("«a|b»", "a"), "removed-config");
     assert_rules(Kubectl, &renamed("«a|b»", "«a|b»"), "removed-config?");
     assert_rules(Helm, &renamed("«a|b»", "«a|b», optional: true"), "");
-    assert_rules(Helm, &renamed("«a|b», annotations: {helm.sh/resource-policy: keep}", "«a|b»"), "");
     assert_rules(Argocd, &renamed("a-«5g7k2m9b4c|8h6t4d2f7m»", "a-«5g7k2m9b4c|8h6t4d2f7m»"), "removed-config?");
     let secret = object("Secret", "name: s", "data: {«a|b»: Yw==}");
     assert_rules(Kubectl, &(with_volume("secret: {secretName: s}", "subPath: «a|b»") + &secret), "removed-config");
@@ -175,12 +166,9 @@ fn changed_configuration_must_reach_the_pods() {
     };
     let reloaded = "{name: web, annotations: {reloader.stakater.com/auto: 'true'}}";
     for (workload, expected) in [
-        (reads("a"), "stale-config"),
         (reads("b"), ""),
-        (reads("a").replace("web:1", "web:«1|2»"), ""),
         (reads("a").replacen("{name: web}", reloaded, 1), ""),
         (with_volume("configMap: {name: c}", "subPath: a"), "stale-config"),
-        (with_volume("configMap: {name: c}", ""), "stale-config?"),
         (with_volume("projected: {sources: [{configMap: {name: c, items: [{key: b, path: b}]}}]}", ""), ""),
     ] {
         assert_rules(Kubectl, &(workload + &map), expected);
@@ -194,17 +182,12 @@ fn renames_and_deletions_follow_the_tool() {
         "{name: «web|shop», annotations: {argocd.argoproj.io/sync-options: PruneLast=true}}",
     ]]);
     assert_rules(Helm, &renamed, "renamed-workload");
-    assert_rules(Kubectl, &renamed, "renamed-workload");
-    assert_rules(Argocd, &renamed, "");
     assert_rules(Helm, &format!("«{}", GOOD.replacen("---", "|»---", 1)), "renamed-workload");
-    assert_rules(Helm, &claim("name: «a|b»", "", "1Gi"), "lost-data");
     assert_rules(Kubectl, &claim("name: «a|b»", "", "1Gi"), "lost-data?");
-    assert_rules(Helm, &claim("name: a", "", "«1Gi|2Gi»"), "no-rollback?");
     let set = database("metadata: {name: data}").replacen("{name: db}", "{name: «db|postgres»}", 1);
     assert_rules(Helm, &set, "lost-data renamed-workload?");
     assert_rules(Helm, &GOOD.replace("{name: web}", "{name: web, namespace: «a|b»}"), "renamed-workload");
     assert_rules(Helm, &set.replace("«db|postgres»", "db, namespace: «a|b»"), "lost-data");
-    assert_rules(Helm, &edited(&[["replicas: 3", "«replicas: 3|»"]]), "autoscaled?");
     assert_rules(Helm, &edited(&[["replicas: 3", "replicas: «3|0»"]]), "service-change?");
 }
 
@@ -215,7 +198,6 @@ fn hooks_and_waves_must_be_able_to_finish() {
         |annotations: &str| format!("«|{}»", object("Secret", &format!("name: s, annotations: {{{annotations}}}"), ""));
     let before = "helm.sh/hook: pre-upgrade";
     let wave = "argocd.argoproj.io/sync-wave: '1'";
-    assert_rules(Helm, &(job(before, reads) + &added("")), "blocked-upgrade");
     assert_rules(Helm, &(job(before, reads) + &added(before)), "");
     let temporary = added(&format!("{before}, helm.sh/hook-delete-policy: hook-succeeded"));
     assert_rules(Helm, &(with_container(reads) + &temporary), "removed-config");
@@ -228,7 +210,6 @@ fn hooks_and_waves_must_be_able_to_finish() {
         &(job(before, reads) + &added(&format!("{before}, helm.sh/hook-weight: '5'"))),
         "blocked-upgrade",
     );
-    assert_rules(Helm, &(job("helm.sh/hook: post-upgrade", reads) + &added("")), "");
     assert_rules(Argocd, &(job("argocd.argoproj.io/hook: PreSync", reads) + &added("")), "blocked-upgrade");
     assert_rules(Argocd, &(with_container(&format!("«|{reads}»")) + &added(wave)), "blocked-upgrade");
     assert_rules(Kubectl, &(with_container(&format!("«|{reads}»")) + &added(wave)), "");
@@ -262,7 +243,7 @@ fn hook_that_has_always_hung_is_an_existing_finding() {
 }
 
 #[test]
-fn policy_must_cover_the_pods_of_both_versions() {
+fn policy_that_leaves_the_old_pods_is_advice_without_a_default_deny_policy() {
     let policy = |labels: &str| {
         object(
             "NetworkPolicy",
@@ -270,10 +251,7 @@ fn policy_must_cover_the_pods_of_both_versions() {
             &format!("spec: {{podSelector: {{matchLabels: {{{labels}}}}}, ingress: [{{}}]}}"),
         )
     };
-    let deny = object("NetworkPolicy", "name: deny", "spec: {podSelector: {}}");
     let web = edited(&[["version: v1", "version: «v1|v2»"]]);
-    assert_rules(Helm, &format!("{web}{}{deny}", policy("app: web")), "");
-    assert_rules(Helm, &format!("{web}{}{deny}", policy("version: «v1|v2»")), "policy-change");
     assert_rules(Helm, &format!("{web}{}", policy("version: «v1|v2»")), "policy-change?");
 }
 

@@ -1,0 +1,3 @@
+cluster:
+  nodes:
+  - {count: 2}

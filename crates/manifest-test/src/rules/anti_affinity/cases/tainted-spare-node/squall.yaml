@@ -1,0 +1,4 @@
+cluster:
+  nodes:
+  - {count: 2}
+  - {taints: ['dedicated:NoSchedule']}

@@ -1,0 +1,5 @@
+name: acme/shop:1
+config: {Cmd: [shop]}
+files:
+- {path: /usr/bin/shop}
+- {path: /usr/bin/sleep}

@@ -1,0 +1,4 @@
+name: acme/shop:1
+config: {Cmd: [shop]}
+files:
+- {path: /usr/bin/shop}

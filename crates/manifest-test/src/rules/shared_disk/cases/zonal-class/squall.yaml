@@ -1,0 +1,3 @@
+cluster:
+  storageClasses:
+    standard: {volumes: zonal, default: true}

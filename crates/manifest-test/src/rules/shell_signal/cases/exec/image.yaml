@@ -1,0 +1,6 @@
+name: acme/shop:1
+config: {Cmd: [shop]}
+files:
+- {path: /usr/bin/shop}
+- {path: /usr/bin/dash}
+- {path: /usr/bin/sh, link: dash}
