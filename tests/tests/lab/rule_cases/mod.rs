@@ -83,7 +83,7 @@ fn select(mut cases: Vec<Case>) -> anyhow::Result<Vec<Case>> {
 /// Runs a case. The header is checked first, so that `UPDATE_EXPECT` cannot record a result that contradicts it.
 async fn check(case: &Case) -> anyhow::Result<()> {
     let run = case.run("simulation").await?;
-    let actual = snapshot::render(case, &run);
+    let actual = snapshot::render(case, &run)?;
     check_header(case, &run).map_err(|error| anyhow::anyhow!("{error}\n{actual}"))?;
     snapshot::compare(&case.snapshot, &actual)
 }

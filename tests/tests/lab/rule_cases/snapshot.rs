@@ -7,18 +7,31 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use anyhow::{Context, ensure};
+use regex::Regex;
 use serde_json::Value;
 use similar::TextDiff;
 
 use super::case::{Case, Run};
 
+/// The patterns of values that depend on the timing of the simulation and not on a rule, each with its replacement.
+const MASKS: [(&str, &str); 6] = [
+    (r"([a-z]|retries:) [1-9][0-9]* →", "$1 N →"),
+    (r"[1-9][0-9]* requests", "N requests"),
+    (r"\([0-9]+ s outage\)", "(N s outage)"),
+    (r"deadline is in [0-9a-z]+", "deadline is in TIME"),
+    (r"-[bcdf4-9]{7,10}(-[a-z0-9]{5})?", "-HASH"),
+    (r"first error: .*", "first error: ERROR"),
+];
+
 /// Returns the verdict, every finding, and what was not tested.
-pub fn render(case: &Case, run: &Run) -> String {
+pub fn render(case: &Case, run: &Run) -> anyhow::Result<String> {
     let mut blocks = vec![format!("{}\n", text(&run.report["verdict"]).to_uppercase())];
     blocks.extend(run.list("findings").map(|finding| render_finding(case, finding)));
     blocks.extend(run.list("untested").map(|sentence| format!("NOT TESTED {}\n", text(sentence))));
     blocks.extend(run.list("doubts").map(|sentence| format!("WARNING {}\n", text(sentence))));
-    blocks.join("\n")
+    MASKS.into_iter().try_fold(blocks.join("\n"), |text, (pattern, replacement)| {
+        Ok(Regex::new(pattern)?.replace_all(&text, replacement).into_owned())
+    })
 }
 
 /// Fails with a diff unless the snapshot at `path` is `actual`. With `UPDATE_EXPECT`, writes the snapshot instead.
