@@ -72,7 +72,10 @@ fn result(rule: &str, level: &str, text: &str, source: Source<'_>, files: &Repos
         Some(file) => (Some(file), source.line.max(1), text.to_owned()),
         None => (files.substitute(source), 1, format!("{text}\nSource: {}:{}", source.file, source.line.max(1))),
     };
-    let location = |file: PathBuf| json!({"physicalLocation": {"artifactLocation": {"uri": uri(&file)}, "region": {"startLine": line}}});
+    let location = |file: PathBuf| {
+        let physical = json!({"artifactLocation": {"uri": uri(&file)}, "region": {"startLine": line}});
+        json!({"physicalLocation": physical})
+    };
     json!({"ruleId": rule, "level": level, "message": message(&text), "locations": Vec::from_iter(file.map(location))})
 }
 

@@ -176,7 +176,7 @@ async fn point_to_next(
         })
         .await?;
     steps.complete("template").await;
-    // A pod that is still being created from the old template would miss the label, and outlive the update as an orphan.
+    // A pod that is still being created from the old template would miss the label, and stay as an orphan.
     controllers.wait_until_observed(&old).await?;
     for pod in controllers.pods_of(&old).await? {
         let label = |pod: &mut Pod| drop(pod.metadata.labels.insert(key.to_owned(), value.to_owned()));
