@@ -101,7 +101,10 @@ impl Uses<'_> {
             let original = paths::absolute(&self.tree.to_new(&definition));
             definition.is_file() && self.new.of(&original).or(self.old.of(&definition)).is_none()
         };
+        // git reports a directory only for a submodule, which is empty unless it is checked out.
+        let is_missing_submodule = || !file.is_symlink() && file.read_dir().is_ok_and(|mut it| it.next().is_none());
         self.earlier_requests.iter().any(is_values)
+            || is_missing_submodule()
             || (appearance::may_be_manifest(file) && directories.any(is_unknown_definition))
             || (self.tree.boundary.permits(file) && appearance::describes_objects(file, &appearance::sample(file)))
     }
@@ -112,6 +115,9 @@ impl Uses<'_> {
         let reason = match (is_covered(self.requests), is_covered(self.earlier_requests)) {
             (false, false) => return FileUse::LeftOut("it is excluded, or outside the tested paths"),
             (false, true) => format!("it changes, and the same change to {PROJECT_FILE} takes it out of the test"),
+            (true, _) if file.is_dir() => {
+                "it is a submodule that is not checked out; check it out, or exclude it".to_owned()
+            }
             (true, _) => {
                 "it changes, but the search for manifests does not reach it; name it, or exclude it".to_owned()
             }
