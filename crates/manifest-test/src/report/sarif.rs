@@ -203,7 +203,11 @@ mod tests {
             ("chart", "chart", "k8s/chart/Chart.yaml:1"),
         ] {
             let report = Report {
-                change: Some(ChangeReport { from: "origin/main".to_owned(), unchanged: Vec::new() }),
+                change: Some(ChangeReport {
+                    from: "origin/main".to_owned(),
+                    unchanged: Vec::new(),
+                    ..ChangeReport::default()
+                }),
                 findings: vec![finding(file, target, FindingStatus::New)],
                 skipped: vec![SkippedReport { file: file.into(), line: 7, what: "a".into(), reason: "b".into() }],
                 ..Report::default()
