@@ -26,6 +26,8 @@ const CHANGES: &[(&str, i32, &str)] = &[
     ("sed -i s/:1/:2/ lib/templates/_image.tpl", 4, "helm dependency build chart"),
     ("sed -i s/:1/:2/ plain/shop.yaml; echo 'exclude: [plain]' >>squall.yaml", 4, "takes it out of the test"),
     ("mkdir vendor; git update-index --add --cacheinfo 160000,$(git rev-parse HEAD),vendor", 4, "not checked out"),
+    ("echo 'replicas: 1' >redis.yaml", 0, "redis.yaml (no tested target reads it"),
+    ("cp plain/shop.yaml settings/a.tpl; git add -A; git commit -qm a; echo A=1 >settings/a.env", 0, "a.env (no tested target"),
     ("sed -i /prod/d squall.yaml", 0, "target chart (prod)"),
     ("echo '- {path: chart, name: test, set: [suffix=-test]}' >>squall.yaml", 0, "1 workload tested"),
     ("echo plain/ >>.gitignore; sed -i 's/replicas: 2/replicas: two/' plain/shop.yaml", 1, "plain/shop.yaml"),

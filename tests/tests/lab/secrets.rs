@@ -192,7 +192,7 @@ async fn export_writes_through_no_link() {
         [("a --export one", 0), ("a b --export two", 1), ("a --export three/", 1), ("a --export three/x", 1)]
     {
         let output = ctl.run(&format!("test --only rollout {args}")).await.unwrap();
-        assert!(output.code == code && output.stderr.contains("symbolic link") == (code == 1), "{args}: {output:?}");
+        assert!(output.code == code && output.stderr.contains("cannot export") == (code == 1), "{args}: {output:?}");
         assert_eq!(tree(outside.path()), std::slice::from_ref(&victim), "{args}");
         assert_eq!(fs::read_to_string(&victim).unwrap(), "unchanged", "{args}");
     }

@@ -1,8 +1,6 @@
 //! Tests that a repository cannot make `squall test` read, write, print or contact anything outside of it, and that the
 //! tools that Squall starts leave the user's repository and machine as they were.
 
-#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
-
 use std::fs;
 use std::mem::MaybeUninit;
 use std::net::TcpListener;
@@ -238,7 +236,7 @@ fn commit_hook_leaves_the_repository_alone_with_a_remote_base() {
 #[tokio::test]
 async fn tool_and_its_children_end_when_squall_is_killed() {
     let checkout = Checkout::new();
-    checkout.write("../bin/helm", "#!/bin/sh\ntail -f /dev/null &\n: >started\nwait\n");
+    checkout.write("../bin/helm", "#!/bin/sh\ntail -f /dev/null >/dev/null &\n: >started\nwait\n");
     checkout.shell("chmod +x ../bin/helm");
     let mut squall = checkout.command("PATH=$PWD/../bin:$PATH exec squall test chart").spawn().unwrap();
     wait_for("Helm to start", || async { holds(checkout.path("started").exists(), "it has not") }).await.unwrap();

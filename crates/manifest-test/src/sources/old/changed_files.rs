@@ -39,6 +39,8 @@ impl Uses<'_> {
         let mut changed = ChangedFiles::default();
         let files = self.changed_paths();
         self.add_outdated_subcharts(&files, &mut changed);
+        let skipped = self.new.iter().filter(|(_, usage)| matches!(usage, FileUse::Skipped(_)));
+        let skipped_directories: HashSet<&Path> = skipped.filter_map(|(file, _)| file.parent()).collect();
         for file in files {
             let old = self.tree.to_old(&file);
             let known = self.new.of(&file).or_else(|| self.old.of(old.as_ref()?));
@@ -47,7 +49,7 @@ impl Uses<'_> {
                 _ if changed.uses.of(&file).is_some() => continue,
                 _ if file.ends_with(PROJECT_FILE) => FileUse::NoEffect("it only configures the test"),
                 _ if !self.may_be_input(&file) && !old.is_some_and(|old| self.may_be_input(&old)) => {
-                    FileUse::NoEffect("no manifest, chart or kustomization reads it")
+                    unknown_file(&file, &skipped_directories)
                 }
                 _ => self.unread(&file, &mut changed.untested),
             };
@@ -127,5 +129,18 @@ impl Uses<'_> {
         let usage = FileUse::Skipped(skipped.reason.clone());
         untested.push(skipped);
         usage
+    }
+}
+
+/// Returns the use of a file that is no manifest, and that no target reads. A pipeline may still pass it to a tool: as
+/// the values of a chart from elsewhere, as an encrypted manifest, or as the settings of a template next to it.
+fn unknown_file(file: &Path, skipped_directories: &HashSet<&Path>) -> FileUse {
+    let is_yaml = file.extension().is_some_and(|extension| extension == "yaml" || extension == "yml");
+    // Hidden files and directories configure the repository's own tools.
+    let is_hidden = paths::shorten(file).iter().any(|name| name != ".." && name.as_encoded_bytes().starts_with(b"."));
+    let is_near_template = file.ancestors().skip(1).any(|directory| skipped_directories.contains(directory));
+    match (is_yaml && !is_hidden) || (is_near_template && appearance::may_be_manifest(file)) {
+        true => FileUse::LeftOut("no tested target reads it, but a pipeline may"),
+        false => FileUse::NoEffect("no manifest, chart or kustomization reads it"),
     }
 }
