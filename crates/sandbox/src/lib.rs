@@ -34,6 +34,7 @@ pub use enter::enter;
 pub use helper::{AvailableIds, Helper, remove_dir_all};
 pub use host_ids::subordinate_ids_remedy;
 pub use root::{limit_files, volume_path, write_limits};
+pub use seccomp::deny_network;
 pub use supervisor::run_supervisor;
 pub use system::{SYSTEM_DIRECTORIES, system_files};
 

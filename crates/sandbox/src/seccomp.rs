@@ -109,16 +109,34 @@ pub fn install(faked: CapabilitySet) -> anyhow::Result<()> {
     seccompiler::apply_filter(&program(faked)).context("installing the seccomp filter")
 }
 
-fn program(faked: CapabilitySet) -> Vec<sock_filter> {
+/// Keeps the calling thread, and every process that it starts, from opening sockets other than Unix sockets.
+///
+/// # Errors
+/// If the kernel has no seccomp filters.
+pub fn deny_network() -> anyhow::Result<()> {
     let allow = || finish(libc::SECCOMP_RET_ALLOW);
-    let on_call = |call: c_long, then: &[sock_filter]| when(libc::BPF_JEQ, call as u32, then);
-    let mut program = vec![
+    let unix = when(libc::BPF_JEQ, libc::AF_UNIX.cast_unsigned(), &[allow()]);
+    let family = [vec![load(FIRST_ARGUMENT)], unix, vec![errno(libc::ENETUNREACH)]].concat();
+    let socket = when(libc::BPF_JEQ, libc::SYS_socket as u32, &family);
+    let program = [own_architecture_only(), socket, vec![allow()]].concat();
+    seccompiler::apply_filter(&program).context("installing the seccomp filter")
+}
+
+/// Returns the start of a filter, which ends with the number of the call loaded.
+fn own_architecture_only() -> Vec<sock_filter> {
+    vec![
         load(ARCHITECTURE),
         // The calls of another architecture have other numbers.
         sock_filter { jt: 1, ..instruction(libc::BPF_JMP | libc::BPF_JEQ, arch::AUDIT_ID) },
         finish(libc::SECCOMP_RET_KILL_PROCESS),
         load(CALL_NUMBER),
-    ];
+    ]
+}
+
+fn program(faked: CapabilitySet) -> Vec<sock_filter> {
+    let allow = || finish(libc::SECCOMP_RET_ALLOW);
+    let on_call = |call: c_long, then: &[sock_filter]| when(libc::BPF_JEQ, call as u32, then);
+    let mut program = own_architecture_only();
     program.extend(when(libc::BPF_JGT, LAST_KNOWN_CALL, &[errno(libc::ENOSYS)]));
     // A filter cannot read the flags of `clone3`. C libraries fall back to `clone`.
     program.extend(on_call(libc::SYS_clone3, &[errno(libc::ENOSYS)]));

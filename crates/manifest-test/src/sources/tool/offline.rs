@@ -13,13 +13,12 @@ pub fn spawn(command: &mut Command) -> io::Result<Child> {
     if is_snap(command) {
         return command.spawn();
     }
-    let filter = filter().map_err(io::Error::other)?;
     let runtime = tokio::runtime::Handle::current();
     // A filter applies to one thread and to the processes that it starts, so the other threads keep their access.
     std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().spawn_scoped(scope, || {
-            seccompiler::apply_filter(&filter)
-                .map_err(|error| io::Error::other(format!("keeping it off the network for --offline: {error}")))?;
+            squall_sandbox::deny_network()
+                .map_err(|error| io::Error::other(format!("keeping it off the network for --offline: {error:#}")))?;
             let _context = runtime.enter();
             command.spawn()
         })?;
@@ -31,17 +30,6 @@ pub fn spawn(command: &mut Command) -> io::Result<Child> {
 #[cfg(not(target_os = "linux"))]
 pub fn spawn(command: &mut Command) -> io::Result<Child> {
     command.spawn()
-}
-
-#[cfg(target_os = "linux")]
-fn filter() -> Result<seccompiler::BpfProgram, seccompiler::BackendError> {
-    use seccompiler::{SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter, SeccompRule};
-
-    let unix = u64::from(libc::AF_UNIX.cast_unsigned());
-    let is_not_unix = SeccompCondition::new(0, SeccompCmpArgLen::Dword, SeccompCmpOp::Ne, unix)?;
-    let rules = [(libc::SYS_socket, vec![SeccompRule::new(vec![is_not_unix])?])].into();
-    let deny = SeccompAction::Errno(libc::ENETUNREACH.cast_unsigned());
-    SeccompFilter::new(rules, SeccompAction::Allow, deny, std::env::consts::ARCH.try_into()?)?.try_into()
 }
 
 /// Returns whether the program is a snap. Its launcher is setuid, and cannot run under a filter.
