@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
+pub use squall_objects::pointer::{escape, unescape};
 
 use crate::target::Document;
 
@@ -153,18 +154,6 @@ pub fn applied<'a>(value: &Value, changes: impl IntoIterator<Item = &'a Change>)
     let mut documents = vec![Document { json: value.clone(), ..Document::default() }];
     apply_all(&changes.into_iter().map(|change| change.for_document(0)).collect::<Vec<_>>(), &mut documents);
     documents.swap_remove(0).json
-}
-
-/// Escapes a field name for use in a JSON pointer.
-#[must_use]
-pub fn escape(name: &str) -> String {
-    name.replace('~', "~0").replace('/', "~1")
-}
-
-/// Converts a JSON pointer segment back to a field name.
-#[must_use]
-pub fn unescape(part: &str) -> String {
-    part.replace("~1", "/").replace("~0", "~")
 }
 
 fn entry<'a>(root: &'a mut Value, pointer: &str) -> Option<&'a mut Value> {

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use serde_json::Value;
 use squall_api::location::SourceLocation;
 use squall_api::manifest;
+use squall_objects::ObjectId;
 
 use crate::boundary::Boundary;
 use crate::versions::{DeployTool, OtherVersion};
@@ -44,6 +45,11 @@ pub struct Target {
 }
 
 impl Target {
+    /// Returns the identities of the documents, in order.
+    pub fn ids(&self) -> impl Iterator<Item = ObjectId> {
+        self.documents.iter().map(|document| document.id(&self.namespace))
+    }
+
     /// Returns the documents without those that other targets deploy.
     pub fn own_documents(&self) -> impl Iterator<Item = &Document> {
         self.documents.iter().filter(|document| document.lender.is_none())
@@ -159,6 +165,12 @@ impl Document {
     #[must_use]
     pub fn text(&self, pointer: &str) -> &str {
         self.json.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
+    }
+
+    /// Returns the identity of the object. `default_namespace` applies if the object specifies none.
+    #[must_use]
+    pub fn id(&self, default_namespace: &str) -> ObjectId {
+        ObjectId::of(&self.json, default_namespace)
     }
 
     /// Returns the object's `kind`.

@@ -2,9 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use squall_api::Kind;
-use squall_why::{Action, Diagnosis, Remedy, Target};
-
-use crate::objects::Key;
+use squall_why::{Action, Diagnosis, Reason, Remedy, Target};
 
 /// How the user's commands reach the diagnosed cluster.
 #[derive(Debug, Clone)]
@@ -31,7 +29,7 @@ pub struct Candidate {
     pub steps: Vec<String>,
     pub commands: Vec<Command>,
     /// The existing objects that the commands name.
-    pub targets: Vec<Key>,
+    pub targets: Vec<Target>,
     pub trade_offs: Vec<String>,
     /// Whether the fix gives up the new version.
     pub is_rollback: bool,
@@ -44,8 +42,8 @@ pub struct Candidate {
 /// The part of a [`Diagnosis`] that can be compared between the cluster and its copy.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Finding {
-    /// The name of the root cause, like `HostPort`.
-    pub reason: String,
+    /// The name of the root cause.
+    pub reason: Reason,
     /// The root cause, for display only.
     pub cause: String,
     pub is_reproducible: bool,
@@ -71,17 +69,16 @@ fn quote(word: &str) -> String {
 }
 
 impl Candidate {
-    fn of(remedy: &Remedy, reason: &str) -> Self {
+    fn of(remedy: &Remedy, reason: Reason) -> Self {
         let changes = remedy.actions.iter().filter(|action| !matches!(action, Action::Create { .. }));
-        let targets = changes.filter_map(target).map(|target| Key::new(target.kind, &target.namespace, &target.name));
         Self {
             steps: vec![remedy.summary.clone()],
             commands: remedy.actions.iter().map(Command::of).collect(),
-            targets: targets.collect(),
+            targets: changes.filter_map(target).cloned().collect(),
             trade_offs: remedy.trade_off.iter().cloned().collect(),
             is_rollback: remedy.is_rollback()
                 || remedy.actions.iter().flat_map(Action::arguments).any(|word| word == "--rollback"),
-            replaces_configuration: reason == "Config" && !remedy.is_rollback(),
+            replaces_configuration: reason == Reason::Config && !remedy.is_rollback(),
             writes_configuration: remedy
                 .actions
                 .iter()
@@ -134,7 +131,7 @@ impl Command {
 impl Finding {
     pub fn of(diagnosis: &Diagnosis) -> Self {
         Self {
-            reason: diagnosis.reason.to_owned(),
+            reason: diagnosis.reason,
             cause: diagnosis.chain.first().map(ToString::to_string).unwrap_or_default(),
             is_reproducible: diagnosis.is_reproducible,
             candidates: diagnosis.remedies.iter().map(|remedy| Candidate::of(remedy, diagnosis.reason)).collect(),

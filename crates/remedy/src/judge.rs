@@ -4,13 +4,12 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 use squall_api::{Kind, Object};
+use squall_why::Reason;
 
 use crate::candidate::{Candidate, Finding};
 use crate::copy::ClusterCopy;
 use crate::trial::{Cost, Outcome, Progress};
 
-/// The reason of a StatefulSet that is updated as far as its partition allows. As in kubectl, that ends its rollout.
-pub const PARTITION: &str = "Partition";
 /// The most blockers that one fix may remove.
 const MAX_STEPS: usize = 3;
 
@@ -61,8 +60,10 @@ pub fn verdict(copy: &ClusterCopy, candidate: &Candidate, baseline: &Outcome, ou
         return Verdict::Failed { reason: format!("a command failed: {error}") };
     }
     let next = &outcome.finding;
-    let has_new_blocker = !next.reason.is_empty() && next.reason != baseline.finding.reason;
-    let progress = if has_new_blocker && next.reason == PARTITION { Progress::Complete } else { outcome.progress };
+    let has_new_blocker = next.reason != Reason::Unspecified && next.reason != baseline.finding.reason;
+    // As in kubectl, the rollout of a StatefulSet ends when it is updated as far as its partition allows.
+    let progress =
+        if has_new_blocker && next.reason == Reason::Partition { Progress::Complete } else { outcome.progress };
     if progress > baseline.progress {
         if let Some(verdict) = harm(copy, candidate, outcome.cost) {
             return verdict;
@@ -93,7 +94,7 @@ pub fn verdict(copy: &ClusterCopy, candidate: &Candidate, baseline: &Outcome, ou
 fn harm(copy: &ClusterCopy, candidate: &Candidate, cost: Cost) -> Option<Verdict> {
     if cost.deleted_volumes > 0 {
         let reason = "it deletes a volume, whose data is lost".to_owned();
-        let is_intended = candidate.targets.iter().any(|key| key.kind.starts_with("persistentvolume"));
+        let is_intended = candidate.targets.iter().any(|key| key.kind.info().singular.starts_with("persistentvolume"));
         return Some(if is_intended { Verdict::Unverified { reason } } else { Verdict::Failed { reason } });
     }
     let is_side_effect = candidate.targets.iter().all(|key| copy.subjects.contains(key));
@@ -122,26 +123,26 @@ pub fn combinations(copy: &ClusterCopy, candidate: &Candidate, outcome: &Outcome
 mod tests {
     use super::*;
     use crate::candidate::Command;
-    use crate::objects::Key;
+    use squall_why::Target;
 
     fn candidate(word: &str) -> Candidate {
         let commands = vec![Command { needs_squall: false, input: None, arguments: vec![word.to_owned()] }];
         Candidate { steps: vec![word.to_owned()], commands, ..Candidate::default() }
     }
 
-    fn stuck(reason: &str, repairs: &[&str]) -> Outcome {
+    fn stuck(reason: Reason, repairs: &[&str]) -> Outcome {
         let candidates = repairs.iter().copied().map(candidate).collect();
-        let finding = Finding { reason: reason.to_owned(), candidates, is_reproducible: true, ..Finding::default() };
+        let finding = Finding { reason, candidates, is_reproducible: true, ..Finding::default() };
         Outcome { finding, ..Outcome::default() }
     }
 
     #[test]
     fn baseline_must_be_stuck_for_the_same_reason() {
-        let real = stuck("Scheduling", &["uncordon", "shrink"]);
-        assert_eq!(mismatch(&real.finding, &stuck("Scheduling", &["shrink"])), None);
+        let real = stuck(Reason::Scheduling, &["uncordon", "shrink"]);
+        assert_eq!(mismatch(&real.finding, &stuck(Reason::Scheduling, &["shrink"])), None);
         for baseline in [
-            stuck("Scheduling", &["tolerate"]),
-            stuck("Volumes", &["shrink"]),
+            stuck(Reason::Scheduling, &["tolerate"]),
+            stuck(Reason::Volumes, &["shrink"]),
             Outcome { progress: Progress::Complete, ..real.clone() },
             Outcome { started_pods: 1, ..real.clone() },
         ] {
@@ -151,7 +152,7 @@ mod tests {
 
     #[test]
     fn fix_is_verified_only_if_it_gets_further_than_the_baseline() {
-        let blocked = stuck("Scheduling", &["shrink"]);
+        let blocked = stuck(Reason::Scheduling, &["shrink"]);
         let partial = Outcome { progress: Progress::CompleteOnReadyNodes, ..blocked.clone() };
         let outage = Cost { ready_before: 3, ..Cost::default() };
         let complete = |cost| Outcome { progress: Progress::Complete, cost, ..Outcome::default() };
@@ -159,14 +160,14 @@ mod tests {
             (&blocked, complete(Cost { deleted_volumes: 1, ..outage }), "failed"),
             (&blocked, complete(Cost { disrupts_other_pods: true, ..outage }), "unverified"),
             (&blocked, Outcome { progress: Progress::Complete, ..Outcome::default() }, "verified"),
-            (&blocked, stuck(PARTITION, &["lower"]), "verified"),
+            (&blocked, stuck(Reason::Partition, &["lower"]), "verified"),
             (&blocked, partial.clone(), "verified"),
             (&partial, partial.clone(), "failed"),
             (&blocked, blocked.clone(), "failed"),
             (&blocked, Outcome { command_error: Some("invalid".to_owned()), ..Outcome::default() }, "failed"),
             (&blocked, Outcome { fails_like: Some("web-1".to_owned()), ..blocked.clone() }, "unverified"),
-            (&blocked, stuck("Config", &[]), "unverified"),
-            (&blocked, Outcome { cost: outage, ..stuck("Config", &[]) }, "failed"),
+            (&blocked, stuck(Reason::Config, &[]), "unverified"),
+            (&blocked, Outcome { cost: outage, ..stuck(Reason::Config, &[]) }, "failed"),
         ] {
             let verdict = serde_json::json!(verdict(&ClusterCopy::default(), &candidate("shrink"), baseline, &outcome));
             assert_eq!(verdict["status"], expected, "{outcome:?}");
@@ -175,8 +176,8 @@ mod tests {
 
     #[test]
     fn combinations_repeat_no_command_and_name_only_real_objects() {
-        let mut outcome = stuck("Scheduling", &["resume", "shrink", "delete"]);
-        outcome.finding.candidates[2].targets.push(Key::new(Kind::Pod, "shop", "simulated"));
+        let mut outcome = stuck(Reason::Scheduling, &["resume", "shrink", "delete"]);
+        outcome.finding.candidates[2].targets.push(Target::new(Kind::Pod, "shop", "simulated"));
         let combined = combinations(&ClusterCopy::default(), &candidate("resume"), &outcome);
         assert_eq!(combined, [candidate("resume").followed_by(&candidate("shrink"))]);
     }

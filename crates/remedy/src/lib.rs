@@ -25,7 +25,6 @@ mod text;
 mod trial;
 
 pub use candidate::CommandLine;
-pub use judge::PARTITION;
 pub use report::Report;
 pub use search::{Attempt, skip_verification, verify};
 pub use simulation::trial_job;

@@ -1,9 +1,9 @@
-//! Identifies objects, and reads the fields that all kinds of workloads have in common.
+//! Reads objects, and the fields that all kinds of workloads have in common.
 
-use std::fmt::{self, Display};
+use std::fmt::Display;
 
 use anyhow::Context;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::Value;
 use squall_api::apps::v1::{ControllerRevision, DaemonSet, StatefulSet};
 use squall_api::batch::v1::Job;
@@ -13,39 +13,14 @@ use squall_api::labels::Selector;
 use squall_api::metav1::v1::LabelSelector;
 use squall_api::{Kind, Object, controller_revision};
 use squall_client::{Client, Error, ResourceRef};
+use squall_why::Target;
 
-/// The identity of an object, which is the same in the cluster and in its copy.
-#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Key {
-    /// The resource type, like `deployment.apps`.
-    pub kind: String,
-    pub namespace: String,
-    pub name: String,
-}
-
-impl Key {
-    pub fn new(kind: Kind, namespace: &str, name: &str) -> Self {
-        Self { kind: kind.info().singular_group(), namespace: namespace.to_owned(), name: name.to_owned() }
-    }
-
-    pub fn of(object: &Object) -> Self {
-        Self::new(object.kind(), &object.meta().namespace, &object.meta().name)
-    }
-
-    /// Reads the object. Returns `None` if it does not exist.
-    pub async fn get(&self, client: &Client) -> anyhow::Result<Option<Object>> {
-        let resource = ResourceRef::object(built_in(&self.kind)?, &self.namespace, &self.name);
-        match client.get(&resource, "").await {
-            Ok(any) => Ok(Some(Object::from_any(&any)?)),
-            Err(error) if error.is_not_found() => Ok(None),
-            Err(error) => Err(read_error(error, self)),
-        }
-    }
-}
-
-impl Display for Key {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.kind, self.name)
+/// Reads an object. Returns `None` if it does not exist.
+pub async fn get(client: &Client, target: &Target) -> anyhow::Result<Option<Object>> {
+    match client.get(&target.resource(), "").await {
+        Ok(any) => Ok(Some(Object::from_any(&any)?)),
+        Err(error) if error.is_not_found() => Ok(None),
+        Err(error) => Err(read_error(error, target)),
     }
 }
 

@@ -2,11 +2,10 @@
 
 use schemars::JsonSchema;
 use serde::Serialize;
-use squall_why::Diagnosis;
+use squall_why::{Diagnosis, Target};
 
 use crate::candidate::CommandLine;
 use crate::judge::Verdict;
-use crate::objects::Key;
 use crate::search::Attempt;
 
 /// The explanation of one object. The output has one such JSON object on each line.
@@ -25,9 +24,9 @@ pub struct Report {
     #[schemars(extend("enum" = ["complete", "progressing", "needs-person", "stuck"]))]
     pub(crate) outlook: &'static str,
     /// A one-word name for what blocks the object, like `Scheduling`. Null if nothing does.
-    pub(crate) gate: Option<&'static str>,
+    pub(crate) gate: Option<String>,
     /// A one-word name for the root cause, like `HostPort`. Empty if nothing blocks the object.
-    pub(crate) reason: &'static str,
+    pub(crate) reason: String,
     /// What the object is waiting for, as a sentence without its subject.
     pub(crate) answer: String,
     /// The root cause, followed by its consequences.
@@ -111,13 +110,13 @@ impl Report {
             says: fact.message.clone(),
         });
         Self {
-            object: Key::of(object).to_string(),
+            object: Target::from(object).to_string(),
             namespace: object.meta().namespace.clone(),
             resource_version: object.meta().resource_version.clone(),
             context: context.to_owned(),
             outlook: diagnosis.outlook.as_str(),
-            gate: explanation.gate,
-            reason: diagnosis.reason,
+            gate: explanation.gate.map(|gate| gate.to_string()),
+            reason: diagnosis.reason.to_string(),
             answer: explanation.message.clone(),
             chain: chain.collect(),
             evidence: evidence.collect(),

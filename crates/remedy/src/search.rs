@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use anyhow::bail;
 use squall_api::Object;
-use squall_why::{Clients, Diagnosis, Outlook};
+use squall_why::{Clients, Diagnosis, Outlook, Reason, Target};
 
 use crate::candidate::{Candidate, Finding};
 use crate::copy::{self, ClusterCopy};
 use crate::judge::{self, Verdict};
-use crate::objects::Key;
 use crate::trial::Simulator;
 
 /// No combinations are added beyond this many candidates.
 const MAX_CANDIDATES: usize = 24;
 /// The reasons for which a healthy rollout waits for a while, and its copy forever.
-const EXTERNAL_WAITS: [&str; 5] = ["Autoscaler", "Finalizers", "ReadinessGate", "Scheduler", "SchedulingGates"];
+const EXTERNAL_WAITS: [Reason; 5] =
+    [Reason::Autoscaler, Reason::Finalizers, Reason::ReadinessGate, Reason::Scheduler, Reason::SchedulingGates];
 const NOT_REPRODUCIBLE: &str =
     "the simulation cannot reproduce this cause: it has no containers, registries, webhooks or operators";
 
@@ -73,10 +73,10 @@ impl Search {
             _ => None,
         });
         let mut copy = ClusterCopy::new(originals, events);
-        if diagnosis.reason != "PodSecurity" {
+        if diagnosis.reason != Reason::PodSecurity {
             copy.lift_pod_security();
         }
-        let simulator = Simulator::new(&copy, Key::of(&diagnosis.object))?;
+        let simulator = Simulator::new(&copy, Target::from(&diagnosis.object))?;
         // The first candidate usually works, so its trial runs alongside the baseline.
         let (baseline, mut outcome) = tokio::try_join!(simulator.run(None), simulator.run(self.queue.front()))?;
         if let Some(mismatch) = judge::mismatch(real, &baseline) {

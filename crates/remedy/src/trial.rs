@@ -7,13 +7,13 @@ use anyhow::{Context, ensure};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use squall_api::Object;
+use squall_why::Target;
 use tempfile::TempDir;
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 
 use crate::candidate::{Candidate, Finding};
 use crate::copy::ClusterCopy;
-use crate::objects::Key;
 
 /// The argument that makes the simulator run [`trial_job`](crate::trial_job).
 pub const TRIAL_ARGUMENT: &str = "trial";
@@ -30,9 +30,9 @@ pub struct Request {
     /// The time at which the copy was taken.
     pub unix_seconds: i64,
     /// The object that the user asked about.
-    pub diagnosed: Key,
+    pub diagnosed: Target,
     /// The objects whose rollout must complete.
-    pub subjects: Vec<Key>,
+    pub subjects: Vec<Target>,
     pub knows_secrets: bool,
     /// The fix to try, or `None` for the baseline.
     pub candidate: Option<Candidate>,
@@ -90,7 +90,7 @@ pub struct Simulator {
 }
 
 impl Simulator {
-    pub fn new(copy: &ClusterCopy, diagnosed: Key) -> anyhow::Result<Self> {
+    pub fn new(copy: &ClusterCopy, diagnosed: Target) -> anyhow::Result<Self> {
         let private = std::os::unix::fs::PermissionsExt::from_mode(0o700);
         let dir = tempfile::Builder::new().prefix("squall-why-").permissions(private).tempdir();
         let dir = dir.context("creating a temporary directory")?;

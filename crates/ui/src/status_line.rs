@@ -3,7 +3,7 @@
 //! The status is based on the pods' states first. An explanation from [`stalled`](crate::stalled) is used only
 //! while the workload stays unchanged.
 
-use squall_why::Explanation;
+use squall_why::{Explanation, Reason};
 
 use crate::abbreviation::short_version;
 use crate::environment::Environment;
@@ -13,16 +13,16 @@ use crate::view::{App, PodState, WorkloadPhase};
 
 /// The problems that do not resolve by themselves, as `(gate, description)`. A gate is the name that `squall why` gives
 /// to a problem.
-const CAUSES: [(&str, Text); 9] = [
-    ("Image", ["the image cannot be pulled", "이미지를 가져올 수 없음"]),
-    ("CrashLoop", ["a container keeps crashing", "컨테이너가 계속 비정상 종료됨"]),
-    ("Config", ["a container's configuration is missing", "컨테이너 설정이 없음"]),
-    ("Scheduling", ["a pod fits on no node", "파드를 배치할 노드가 없음"]),
-    ("SchedulingGates", ["a scheduling gate blocks a pod", "스케줄링 게이트에 막힘"]),
-    ("ReplicaFailure", ["its pods are rejected", "파드 생성이 거부됨"]),
-    ("Claim", ["a claim is missing", "PVC가 없음"]),
-    ("EarlierTemplate", ["a broken old pod is not replaced", "고장 난 이전 파드가 교체되지 않음"]),
-    ("NewTemplate", ["a new pod does not become ready", "새 파드가 준비되지 않음"]),
+const CAUSES: [(Reason, Text); 9] = [
+    (Reason::Image, ["the image cannot be pulled", "이미지를 가져올 수 없음"]),
+    (Reason::CrashLoop, ["a container keeps crashing", "컨테이너가 계속 비정상 종료됨"]),
+    (Reason::Config, ["a container's configuration is missing", "컨테이너 설정이 없음"]),
+    (Reason::Scheduling, ["a pod fits on no node", "파드를 배치할 노드가 없음"]),
+    (Reason::SchedulingGates, ["a scheduling gate blocks a pod", "스케줄링 게이트에 막힘"]),
+    (Reason::ReplicaFailure, ["its pods are rejected", "파드 생성이 거부됨"]),
+    (Reason::Claim, ["a claim is missing", "PVC가 없음"]),
+    (Reason::EarlierTemplate, ["a broken old pod is not replaced", "고장 난 이전 파드가 교체되지 않음"]),
+    (Reason::NewTemplate, ["a new pod does not become ready", "새 파드가 준비되지 않음"]),
 ];
 
 /// The severity of a status.
@@ -69,7 +69,7 @@ impl<'a> StatusLine<'a> {
             None => progress(app, language),
         };
         let text = match explanation.and_then(|explanation| explanation.gate) {
-            Some("MinReadySeconds") => {
+            Some(Reason::MinReadySeconds) => {
                 localize!(language, "{text}, held by minReadySeconds", "{text}, minReadySeconds 대기 중")
             }
             _ => text,
@@ -90,7 +90,7 @@ impl<'a> StatusLine<'a> {
     /// Returns the explanation from `squall why` without its countdown, because a countdown would go stale on the
     /// screen.
     pub fn reason(&self) -> Option<&str> {
-        let explanation = self.explanation.filter(|explanation| explanation.gate != Some("MinReadySeconds"))?;
+        let explanation = self.explanation.filter(|explanation| explanation.gate != Some(Reason::MinReadySeconds))?;
         Some(explanation.message_without_countdown())
     }
 
@@ -108,12 +108,12 @@ fn cause(app: &App<'_>, explanation: Option<&Explanation>, language: Language) -
     if let Some((kind, name)) = explanation.and_then(Explanation::missing_dependency) {
         return Some(localize!(language, "{kind} {name} is missing", "{kind} {name} 없음"));
     }
-    let known = CAUSES.iter().find(|(gate, _)| explanation.is_some_and(|explanation| explanation.gate == Some(gate)));
+    let known = CAUSES.iter().find(|(gate, _)| explanation.is_some_and(|explanation| explanation.gate == Some(*gate)));
     let failing = app.pods.iter().find(|pod| pod.state == PodState::Failing && pod.version == app.version());
     match (known, failing) {
         // The `NewTemplate` gate also appears during a normal StatefulSet rollout, so report it only if a pod is
         // failing.
-        (Some((gate, text)), _) if *gate != "NewTemplate" || failing.is_some() => {
+        (Some((gate, text)), _) if *gate != Reason::NewTemplate || failing.is_some() => {
             Some(language.select(*text).to_owned())
         }
         (_, Some(pod)) if app.kind != "Job" => {
@@ -297,8 +297,10 @@ mod tests {
     fn explanation_applies_only_while_fingerprint_matches() {
         let stuck = view(&[1, 1, 1], &json!({}));
         let cause = squall_why::Cause::Reported("configmap \"settings\" not found".to_owned());
-        let explanation =
-            (stuck.apps()[0].fingerprint(), Explanation { gate: Some("Config"), cause, ..Explanation::default() });
+        let explanation = (
+            stuck.apps()[0].fingerprint(),
+            Explanation { gate: Some(Reason::Config), cause, ..Explanation::default() },
+        );
         let env = Environment {
             explanations: Explanations::new([("d".to_owned(), explanation)].into()),
             ..Environment::default()

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use squall_api::Object;
 
 use crate::explanation::Explanation;
+use crate::reason::Reason;
 use crate::remedy::{Remedy, Target};
 use crate::snapshot::{Log, Snapshot, Unread};
 use crate::text::printable;
@@ -18,8 +19,8 @@ pub struct Diagnosis {
     pub object: Object,
     /// What the object is directly waiting for.
     pub explanation: Explanation,
-    /// A one-word name for the root cause, like `HostPort`. Empty if nothing blocks the object.
-    pub reason: &'static str,
+    /// The name of the root cause.
+    pub reason: Reason,
     /// The steps from the root cause, which is first, to the diagnosed object, which is last.
     pub chain: Vec<Link>,
     /// Whether the object will move by itself.

@@ -5,6 +5,7 @@ use std::fmt::{self, Display};
 use squall_api::Object;
 
 use crate::cause::Cause;
+use crate::reason::Reason;
 use crate::text::printable;
 
 /// What an object is waiting for, with evidence.
@@ -12,7 +13,7 @@ use crate::text::printable;
 pub struct Explanation {
     /// A one-word name for what blocks the object, like `Surge`, `Available` or `Scheduling`. `None` if it is not
     /// blocked.
-    pub gate: Option<&'static str>,
+    pub gate: Option<Reason>,
     /// The explanation as a sentence whose subject is left out, such as `is waiting for the scheduler`. The caller puts
     /// the object's name in front.
     pub message: String,
@@ -43,7 +44,7 @@ impl Explanation {
         stripped.unwrap_or(&self.message)
     }
 
-    pub(crate) fn blocked(gate: &'static str, message: impl Into<String>) -> Self {
+    pub(crate) fn blocked(gate: Reason, message: impl Into<String>) -> Self {
         Self { gate: Some(gate), message: message.into(), ..Self::default() }
     }
 
@@ -53,7 +54,7 @@ impl Explanation {
 
     /// Explains an object whose controller should have acted already.
     pub(crate) fn controller_inactive(message: impl Into<String>) -> Self {
-        Self::blocked("Controller", message).caused_by(Cause::ControllerInactive)
+        Self::blocked(Reason::Controller, message).caused_by(Cause::ControllerInactive)
     }
 
     /// Explains an object whose controller has not yet observed its latest generation.
@@ -66,7 +67,7 @@ impl Explanation {
 
     /// Explains a workload whose pods the apiserver rejects with the message `rejection`.
     pub(crate) fn pods_rejected(rejection: &str) -> Self {
-        Self::blocked("ReplicaFailure", format!("cannot create pods: {rejection}"))
+        Self::blocked(Reason::ReplicaFailure, format!("cannot create pods: {rejection}"))
             .caused_by(Cause::Reported(rejection.to_owned()))
     }
 

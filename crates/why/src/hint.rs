@@ -7,6 +7,7 @@
 use crate::cause::{Cause, Termination};
 use crate::explanation::Explanation;
 use crate::images;
+use crate::reason::Reason;
 use crate::text::{between, mentions, printable};
 
 /// The kinds of objects that a pod can depend on, as `(name in kubelet messages, name shown to the user)`.
@@ -39,19 +40,28 @@ impl Explanation {
             return Some(remedy);
         }
         Some(match self.gate? {
-            "Image" | "CrashLoop" | "Claim" | "Controller" | "Unbegun" | "Terminating" => self.cause_remedy()?,
-            "Scheduling" => scheduling_remedy(message)?.to_owned(),
-            "Volumes" => volume_remedy(message)?,
-            "Probe" => "correct the probe, or the endpoint that it checks".to_owned(),
-            "ReadinessGate" => "run the controller that sets the gate's condition, or remove the gate".to_owned(),
-            "Paused" => "resume it with \"rollout resume\"".to_owned(),
-            "Suspended" => "set spec.suspend to false".to_owned(),
-            "ReplicaFailure" => admission_remedy(message)?,
-            "SchedulingGates" => "run the controllers that remove these gates, or remove the gates yourself".to_owned(),
-            "Cordoned" => "make it schedulable with \"uncordon\"".to_owned(),
-            "Silent" | "Node" => "restart its kubelet".to_owned(),
-            "Budget" => "add replicas, or relax the budget".to_owned(),
-            "Finalizers" => "start the controllers that handle the finalizers, or remove the finalizers".to_owned(),
+            Reason::Image
+            | Reason::CrashLoop
+            | Reason::Claim
+            | Reason::Controller
+            | Reason::Unbegun
+            | Reason::Terminating => self.cause_remedy()?,
+            Reason::Scheduling => scheduling_remedy(message)?.to_owned(),
+            Reason::Volumes => volume_remedy(message)?,
+            Reason::Probe => "correct the probe, or the endpoint that it checks".to_owned(),
+            Reason::ReadinessGate => "run the controller that sets the gate's condition, or remove the gate".to_owned(),
+            Reason::Paused => "resume it with \"rollout resume\"".to_owned(),
+            Reason::Suspended => "set spec.suspend to false".to_owned(),
+            Reason::ReplicaFailure => admission_remedy(message)?,
+            Reason::SchedulingGates => {
+                "run the controllers that remove these gates, or remove the gates yourself".to_owned()
+            }
+            Reason::Cordoned => "make it schedulable with \"uncordon\"".to_owned(),
+            Reason::Silent | Reason::Node => "restart its kubelet".to_owned(),
+            Reason::Budget => "add replicas, or relax the budget".to_owned(),
+            Reason::Finalizers => {
+                "start the controllers that handle the finalizers, or remove the finalizers".to_owned()
+            }
             _ => return None,
         })
     }
@@ -96,35 +106,35 @@ impl Explanation {
     /// Returns the fix for a StatefulSet, DaemonSet, Job, CronJob or claim.
     fn workload_remedy(&self) -> Option<String> {
         Some(match self.gate? {
-            "EarlierTemplate" => {
+            Reason::EarlierTemplate => {
                 format!("delete the pod {}: its controller does not replace it before it is ready", self.pod()?)
             }
-            "NewTemplate" => format!(
+            Reason::NewTemplate => format!(
                 "correct or revert the template, and then delete the pod {}: its controller does not replace it \
                  before it is ready",
                 self.pod()?
             ),
-            "OnDelete" => "delete these pods one at a time".to_owned(),
-            "NodeLabels" => "add the required labels to a node, or change the pods' node selector".to_owned(),
-            "Taints" => "add a toleration if the tainted nodes are meant for these pods".to_owned(),
-            "BackOff" => format!("check the output of its last pod with \"logs {}\"", self.pod()?),
-            "BackoffLimit" | "FailedIndexes" | "FailurePolicy" => match self.pod() {
+            Reason::OnDelete => "delete these pods one at a time".to_owned(),
+            Reason::NodeLabels => "add the required labels to a node, or change the pods' node selector".to_owned(),
+            Reason::Taints => "add a toleration if the tainted nodes are meant for these pods".to_owned(),
+            Reason::BackOff => format!("check the output of its last pod with \"logs {}\"", self.pod()?),
+            Reason::BackoffLimit | Reason::FailedIndexes | Reason::FailurePolicy => match self.pod() {
                 Some(pod) => format!("check the output of its last pod with \"logs {pod}\", and recreate the Job"),
                 None => "correct the command of its pods, and recreate the Job".to_owned(),
             },
-            "Deadline" => "recreate the Job with a larger activeDeadlineSeconds, or with less work".to_owned(),
-            "Schedule" => "correct spec.schedule".to_owned(),
-            "TimeZone" => "correct spec.timeZone: it takes names such as Europe/Berlin".to_owned(),
-            "Missed" => {
+            Reason::Deadline => "recreate the Job with a larger activeDeadlineSeconds, or with less work".to_owned(),
+            Reason::Schedule => "correct spec.schedule".to_owned(),
+            Reason::TimeZone => "correct spec.timeZone: it takes names such as Europe/Berlin".to_owned(),
+            Reason::Missed => {
                 "raise spec.startingDeadlineSeconds, or start a Job manually with \"create job --from\"".to_owned()
             }
-            "Concurrency" => "delete that Job, or set spec.concurrencyPolicy to Replace".to_owned(),
-            "Class" => "create the class, or recreate the claim with an existing class".to_owned(),
-            "Consumer" => "create a pod that uses it".to_owned(),
-            "Volume" => "create a matching volume, or use a class that has a provisioner".to_owned(),
-            "Provisioner" => "start the provisioner of its class".to_owned(),
-            "InUse" => "delete the pods that use it".to_owned(),
-            "Lost" => "recreate the claim, and restore its data from a backup".to_owned(),
+            Reason::Concurrency => "delete that Job, or set spec.concurrencyPolicy to Replace".to_owned(),
+            Reason::Class => "create the class, or recreate the claim with an existing class".to_owned(),
+            Reason::Consumer => "create a pod that uses it".to_owned(),
+            Reason::Volume => "create a matching volume, or use a class that has a provisioner".to_owned(),
+            Reason::Provisioner => "start the provisioner of its class".to_owned(),
+            Reason::InUse => "delete the pods that use it".to_owned(),
+            Reason::Lost => "recreate the claim, and restore its data from a backup".to_owned(),
             _ => return None,
         })
     }
@@ -239,7 +249,7 @@ mod tests {
     use super::*;
     use crate::Evidence;
 
-    fn assert_remedy(gate: &'static str, cause: Cause, remedy: &str) {
+    fn assert_remedy(gate: Reason, cause: Cause, remedy: &str) {
         let evidence =
             vec![Evidence { object: "pod/p".to_owned(), resource_version: String::new(), message: String::new() }];
         let explanation = Explanation { gate: Some(gate), cause, evidence, ..Explanation::default() };
@@ -262,53 +272,61 @@ mod tests {
     fn each_gate_has_remedy() {
         for (gate, cause, remedy) in [
             (
-                "Config",
+                Reason::Config,
                 reported("configmap \"settings\" not found"),
                 "create the config map settings, or remove it from the pod",
             ),
             (
-                "Volumes",
+                Reason::Volumes,
                 reported("MountVolume.SetUp failed for volume \"v\" : secret \"key\" not found"),
                 "create the secret key, or remove it from the pod",
             ),
             (
-                "Config",
+                Reason::Config,
                 reported("couldn't find key port in ConfigMap default/settings"),
                 "add the key port to the config map settings, or remove it from the pod",
             ),
             (
-                "Image",
+                Reason::Image,
                 image("Back-off pulling image \"ngnix:1.161\""),
                 "correct the name of the image (did you mean nginx:1.161?), or publish it",
             ),
             (
-                "Image",
+                Reason::Image,
                 image("no program for image \"process:./a\""),
                 "build the program, or correct its path or its entry in the image catalog",
             ),
-            ("CrashLoop", crash(Termination::PostStartHookFailed), "correct its postStart hook"),
-            ("CrashLoop", crash(Termination::Exited), "check its last output with \"logs p -c c --previous\""),
+            (Reason::CrashLoop, crash(Termination::PostStartHookFailed), "correct its postStart hook"),
+            (Reason::CrashLoop, crash(Termination::Exited), "check its last output with \"logs p -c c --previous\""),
             (
-                "Scheduling",
+                Reason::Scheduling,
                 reported("0/3 nodes are available: 3 Insufficient cpu"),
                 "add a node, or reduce the pods' requests",
             ),
             (
-                "EarlierTemplate",
+                Reason::EarlierTemplate,
                 Cause::Unspecified,
                 "delete the pod p: its controller does not replace it before it is ready",
             ),
-            ("Claim", Cause::MissingClaim("data-p".to_owned()), "create the claim data-p, or remove it from the pod"),
             (
-                "Volumes",
+                Reason::Claim,
+                Cause::MissingClaim("data-p".to_owned()),
+                "create the claim data-p, or remove it from the pod",
+            ),
+            (
+                Reason::Volumes,
                 reported("Multi-Attach error for volume \"v\" Volume is already used by pod(s) a"),
                 "delete what uses the volume (a), since it attaches to one node at a time; a Deployment with such a \
              volume needs the Recreate strategy",
             ),
-            ("Unbegun", Cause::NotStarted { node: "n".to_owned() }, "check its node with \"why node/n\""),
-            ("Controller", Cause::ControllerInactive, "start a controller-manager; \"cluster status\" shows them"),
-            ("Controller", Cause::Unspecified, ""),
-            ("Starting", Cause::Unspecified, ""),
+            (Reason::Unbegun, Cause::NotStarted { node: "n".to_owned() }, "check its node with \"why node/n\""),
+            (
+                Reason::Controller,
+                Cause::ControllerInactive,
+                "start a controller-manager; \"cluster status\" shows them",
+            ),
+            (Reason::Controller, Cause::Unspecified, ""),
+            (Reason::Starting, Cause::Unspecified, ""),
         ] {
             assert_remedy(gate, cause, remedy);
         }
@@ -330,21 +348,21 @@ mod tests {
                 "free up resources on the nodes, or add a node",
             ),
         ] {
-            assert_remedy("Scheduling", cause(reasons), remedy);
+            assert_remedy(Reason::Scheduling, cause(reasons), remedy);
         }
     }
 
     #[test]
     fn failures_of_real_clusters_have_remedies() {
         for (gate, cause, remedy) in [
-            ("CrashLoop", crash(Termination::OutOfMemory), "raise its memory limit, or reduce its memory usage"),
+            (Reason::CrashLoop, crash(Termination::OutOfMemory), "raise its memory limit, or reduce its memory usage"),
             (
-                "Image",
+                Reason::Image,
                 image("pull access denied, insufficient_scope: authorization failed"),
                 "add registry credentials to spec.imagePullSecrets, or correct the name of the image",
             ),
             (
-                "ReplicaFailure",
+                Reason::ReplicaFailure,
                 reported(
                     "Internal error occurred: failed calling webhook \"policy.example.com\": failed to \
                  call webhook: Post \"https://10.0.0.9/\": context deadline exceeded",
@@ -352,12 +370,12 @@ mod tests {
                 "start the service of the webhook policy.example.com",
             ),
             (
-                "ReplicaFailure",
+                Reason::ReplicaFailure,
                 reported("pods \"web-\" is forbidden: no PriorityClass with name gold was found"),
                 "create the priority class gold, or remove it from the pod",
             ),
             (
-                "ReplicaFailure",
+                Reason::ReplicaFailure,
                 reported("pods \"web\" is forbidden: maximum memory usage per Container is 128Mi, but limit is 1Gi"),
                 "set resources within the limit range, or change the limit range",
             ),

@@ -13,6 +13,7 @@ mod explanation;
 mod hint;
 mod images;
 mod reader;
+mod reason;
 mod remedy;
 mod root_cause;
 mod snapshot;
@@ -32,13 +33,14 @@ pub use diagnosis::{Diagnosis, Link, Outlook, Survey};
 pub use explanation::{Evidence, Explanation};
 pub use images::correct_image_name;
 pub use reader::Clients;
+pub use reason::Reason;
 pub use remedy::{Action, Remedy, Target};
 pub use snapshot::{Log, Snapshot, Unread};
 pub use survey::explainable_kinds;
 pub use text::printable;
 
 /// The gate of a claim that waits for its first consumer. That is the normal state of an unused claim.
-const UNUSED_CLAIM: Option<&str> = Some("Consumer");
+const UNUSED_CLAIM: Option<Reason> = Some(Reason::Consumer);
 
 /// Returns whether objects of `kind` can be explained.
 #[must_use]
@@ -79,7 +81,9 @@ pub async fn diagnose_all<'a>(
         let objects = [survey::built_in_objects(snapshot, namespace), survey::custom_objects(snapshot, namespace)];
         let all = objects.into_iter().flatten().map(|object| root_cause::diagnose(snapshot, object));
         all.filter(|found| {
-            found.outlook != Outlook::Complete && !found.reason.is_empty() && found.explanation.gate != UNUSED_CLAIM
+            found.outlook != Outlook::Complete
+                && found.reason != Reason::Unspecified
+                && found.explanation.gate != UNUSED_CLAIM
         })
         .collect()
     };

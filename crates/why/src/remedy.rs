@@ -2,11 +2,13 @@
 
 use std::fmt::{self, Display};
 
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use squall_api::kinds::OneKind;
 use squall_api::patch::PatchType;
 use squall_api::{Kind, Object};
 use squall_client::ResourceRef;
+use squall_objects::ObjectId;
 
 use crate::text::{is_unprintable, printable};
 
@@ -46,8 +48,10 @@ pub enum Action {
     Run { arguments: Vec<String> },
 }
 
-/// The identity of an object.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+/// The identity of an object whose kind is known, so that a request can address it. It is serialized as an
+/// [`ObjectId`], which can be read back only for a built-in kind.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(into = "ObjectId", try_from = "ObjectId")]
 pub struct Target {
     /// The kind.
     pub kind: Kind,
@@ -144,7 +148,9 @@ impl Target {
         ResourceRef::object(self.kind, &self.namespace, &self.name)
     }
 
-    pub(crate) fn new(kind: Kind, namespace: &str, name: &str) -> Self {
+    /// Returns the identity of an object. A cluster-scoped kind ignores `namespace`.
+    #[must_use]
+    pub fn new(kind: Kind, namespace: &str, name: &str) -> Self {
         let namespace = if kind.info().is_namespaced() { namespace } else { "" };
         Self { kind, namespace: namespace.to_owned(), name: name.to_owned() }
     }
@@ -163,6 +169,22 @@ impl Target {
 impl From<&Object> for Target {
     fn from(object: &Object) -> Self {
         Self::new(object.kind(), &object.meta().namespace, &object.meta().name)
+    }
+}
+
+impl From<Target> for ObjectId {
+    fn from(Target { kind, namespace, name }: Target) -> Self {
+        let group = if kind.is_custom() { kind.info().group } else { "" };
+        Self { group: group.to_owned(), kind: kind.info().kind.to_owned(), namespace, name }
+    }
+}
+
+impl TryFrom<ObjectId> for Target {
+    type Error = String;
+
+    fn try_from(id: ObjectId) -> Result<Self, String> {
+        let kind = Kind::from_user_name(&id.kind).filter(|_| id.group.is_empty());
+        Ok(Self::new(kind.ok_or_else(|| format!("the kind of {id} is not built in"))?, &id.namespace, &id.name))
     }
 }
 
@@ -185,6 +207,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn targets_of_built_in_kinds_keep_their_name_when_serialized() {
+        for kind in Kind::ALL.iter().filter(|kind| kind.info().kind != "Event") {
+            let target = Target::new(*kind, "shop", "web");
+            assert_eq!(serde_json::from_value::<Target>(json!(target)).unwrap().to_string(), target.to_string());
+        }
+    }
 
     #[test]
     fn patch_is_printable_and_exact() {

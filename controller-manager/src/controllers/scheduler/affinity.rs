@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use squall_api::core::v1::{Affinity, Namespace, Node, Pod, PodAffinityTerm};
 use squall_api::labels::Selector;
-use squall_api::metav1::v1::LabelSelector;
 use squall_api::node_affinity;
+use squall_scheduling::pod_affinity::{Terms, affinity_terms, anti_affinity_terms, is_empty};
 
 use super::node_info::NodeInfo;
 use super::rejection::Rejection;
@@ -30,14 +30,16 @@ pub fn pod_affinity_violation(
     node_infos: &[NodeInfo<'_>],
     existing_anti_affinity: &[(&NodeInfo<'_>, &PodAffinityTerm)],
 ) -> Option<Rejection> {
-    let affinity = pod.spec.affinity.as_ref();
-    let required = affinity.and_then(|a| a.pod_affinity.as_ref()).into_iter();
-    let required = required.flat_map(|a| &a.required_during_scheduling_ignored_during_execution);
-    if !satisfies_pod_affinity(pod, &required.collect::<Vec<_>>(), node_info, node_infos) {
+    let has_companion = |key: &str, domain: Option<&str>| {
+        let is_in_domain =
+            |other: &&NodeInfo<'_>| other.label(key).is_some_and(|value| domain.is_none_or(|domain| domain == value));
+        let mut pods = node_infos.iter().filter(is_in_domain).flat_map(|other| &other.pods);
+        pods.any(|other| Terms::Resolved.is_companion(pod, other))
+    };
+    if Terms::Resolved.unmet_affinity(pod, node_info.node, has_companion).is_some() {
         return Some(Rejection::unresolvable("node(s) didn't match pod affinity rules"));
     }
-    let forbidden = affinity.and_then(|a| a.pod_anti_affinity.as_ref()).into_iter();
-    for term in forbidden.flat_map(|a| &a.required_during_scheduling_ignored_during_execution) {
+    for term in anti_affinity_terms(&pod.spec) {
         if in_domain(term, node_info, node_infos).any(|node_info| has_match(term, pod, node_info)) {
             return Some(Rejection::resolvable("node(s) didn't match pod anti-affinity rules"));
         }
@@ -49,31 +51,6 @@ pub fn pod_affinity_violation(
         .then(|| Rejection::resolvable("node(s) didn't satisfy existing pods anti-affinity rules"))
 }
 
-/// Returns whether the node satisfies the pod's required pod affinity. An existing pod counts only if it matches all
-/// terms.
-fn satisfies_pod_affinity(
-    pod: &Pod,
-    terms: &[&PodAffinityTerm],
-    node_info: &NodeInfo<'_>,
-    node_infos: &[NodeInfo<'_>],
-) -> bool {
-    let matches_all_terms = |candidate: &Pod| terms.iter().all(|term| matches(term, pod, candidate));
-    let has_matching_pod =
-        |node_info: &NodeInfo<'_>| node_info.pods.iter().any(|candidate| matches_all_terms(candidate));
-    let has_topology_label =
-        |node_info: &NodeInfo<'_>, term: &PodAffinityTerm| node_info.label(&term.topology_key).is_some();
-    if !terms.iter().all(|term| has_topology_label(node_info, term)) {
-        return false;
-    }
-    // As in Kubernetes, a pod that matches its own affinity terms can be scheduled anywhere while no other pod matches
-    // them. Otherwise the first pod of such a group could never be scheduled.
-    let counts = |node_info: &NodeInfo<'_>| {
-        terms.iter().any(|term| has_topology_label(node_info, term)) && has_matching_pod(node_info)
-    };
-    terms.iter().all(|term| in_domain(term, node_info, node_infos).any(has_matching_pod))
-        || (matches_all_terms(pod) && !node_infos.iter().any(counts))
-}
-
 /// Returns the anti-affinity terms of existing pods that match the new pod, each with the existing pod's node.
 pub fn existing_anti_affinity<'r, 'a>(
     pod: &Pod,
@@ -82,10 +59,7 @@ pub fn existing_anti_affinity<'r, 'a>(
     let mut existing_anti_affinity = Vec::new();
     for node_info in node_infos {
         for candidate in &node_info.pods_with_anti_affinity {
-            let anti = candidate.spec.affinity.as_ref().and_then(|a| a.pod_anti_affinity.as_ref());
-            let terms = anti.into_iter().flat_map(|a| &a.required_during_scheduling_ignored_during_execution);
-            existing_anti_affinity
-                .extend(terms.filter(|term| matches(term, candidate, pod)).map(|term| (node_info, term)));
+            existing_anti_affinity.extend(Terms::Resolved.repelling(candidate, pod).map(|term| (node_info, term)));
         }
     }
     existing_anti_affinity
@@ -114,9 +88,7 @@ pub fn existing_preferences<'r, 'a>(pod: &Pod, node_infos: &'r [NodeInfo<'a>]) -
     let mut preferences = Vec::new();
     for node_info in node_infos {
         for existing in node_info.pods_with_preferences.iter().copied() {
-            let near = existing.spec.affinity.as_deref().and_then(|affinity| affinity.pod_affinity.as_ref());
-            let required = near.into_iter().flat_map(|a| &a.required_during_scheduling_ignored_during_execution);
-            let terms = weighted_terms(existing).chain(required.map(|term| (term, 1)));
+            let terms = weighted_terms(existing).chain(affinity_terms(&existing.spec).iter().map(|term| (term, 1)));
             let matching = terms.filter(|(term, _)| matches(term, existing, pod));
             preferences.extend(matching.map(|(term, weight)| Preference { node_info, term, weight }));
         }
@@ -158,22 +130,9 @@ fn has_match(term: &PodAffinityTerm, owner: &Pod, node_info: &NodeInfo<'_>) -> b
     node_info.pods.iter().any(|candidate| matches(term, owner, candidate))
 }
 
-/// Returns whether `candidate` matches an affinity term of the pod `owner`. A term without namespaces applies to the
-/// owner's namespace, and an empty namespace selector applies to all namespaces. Other namespace selectors must already
-/// be resolved by [`resolve_namespaces`].
+/// Returns whether `candidate` matches an affinity term of the pod `owner`, after [`resolve_namespaces`].
 fn matches(term: &PodAffinityTerm, owner: &Pod, candidate: &Pod) -> bool {
-    let all_namespaces = term.namespace_selector.as_ref().is_some_and(is_empty);
-    let own_namespace = term.namespaces.is_empty() && term.namespace_selector.is_none();
-    let namespace = all_namespaces
-        || (own_namespace && owner.metadata.namespace == candidate.metadata.namespace)
-        || term.namespaces.contains(&candidate.metadata.namespace);
-    namespace
-        && Selector::from_label_selector(term.label_selector.as_ref())
-            .is_some_and(|selector| selector.matches(&candidate.metadata.labels))
-}
-
-fn is_empty(selector: &LabelSelector) -> bool {
-    selector.match_labels.is_empty() && selector.match_expressions.is_empty()
+    Terms::Resolved.selects(term, &owner.metadata, &candidate.metadata)
 }
 
 /// Resolves the namespace selectors in a pod's affinity terms by adding the matching namespaces to each term's list.

@@ -3,13 +3,13 @@
 use squall_api::core::v1::PodAffinityTerm;
 use squall_api::counts::tally;
 use squall_api::node_affinity;
+use squall_scheduling::taints;
 
 use super::node_info::NodeInfo;
 use super::pod_info::PodInfo;
 use super::rejection::Rejection;
 use super::score::best;
 use super::storage::Storage;
-use super::taints::{has_untolerated_taint, tolerates, unschedulable_taint};
 use super::{affinity, spread};
 
 /// Returns how many feasible nodes to find before scoring. As in Kubernetes, this is a percentage of all nodes that
@@ -118,11 +118,10 @@ impl<'r, 'a> Filter<'r, 'a> {
     /// filter that rejects the node provides the reasons.
     pub fn check(&self, node_info: &NodeInfo<'_>) -> Option<Rejection> {
         let pod = self.pod_info.pod;
-        let spec = &node_info.node.spec;
-        if spec.unschedulable && !tolerates(&pod.spec.tolerations, &unschedulable_taint()) {
+        if taints::is_cordoned_for(&pod.spec, node_info.node) {
             return Some(Rejection::unresolvable("node(s) were unschedulable"));
         }
-        if has_untolerated_taint(node_info.node, pod) {
+        if taints::untolerated(&pod.spec, node_info.node).next().is_some() {
             return Some(Rejection::unresolvable("node(s) had untolerated taint(s)"));
         }
         if !affinity::matches_required_node_affinity(pod, node_info.node) {

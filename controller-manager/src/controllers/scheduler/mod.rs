@@ -1,7 +1,8 @@
 //! The scheduler, which binds each unscheduled pod to the best node that can run it.
 //!
 //! `node_info` tracks a node and its pods, and `pod_info` holds a pod's requirements. `fit` chooses the node, using
-//! `affinity` (node and inter-pod affinity), `spread` (topology spread constraints), `taints` and `storage` (volumes).
+//! `affinity` (node and inter-pod affinity), `spread` (topology spread constraints) and `storage` (volumes). The rules
+//! of the filters are in [`squall_scheduling`].
 //! A pod that fits on no node may evict lower-priority pods (`preemption`).
 
 mod affinity;
@@ -14,7 +15,6 @@ mod round;
 mod score;
 mod spread;
 mod storage;
-mod taints;
 #[cfg(test)]
 mod tests;
 

@@ -4,8 +4,9 @@ use std::collections::{HashMap, HashSet};
 
 use squall_api::core::v1::{Node, Pod};
 use squall_api::quantity::{self, Quantity};
+use squall_scheduling::host_ports::HostPort;
 
-use super::pod_info::{HostPort, PodInfo, owner};
+use super::pod_info::{PodInfo, owner};
 
 /// A Node annotation that overrides allocatable resources, for example `cpu=4,memory=16Gi`. With it, `squall test`
 /// gives simulated nodes the size of the user's nodes.
@@ -33,7 +34,7 @@ pub struct NodeInfo<'a> {
     scoring_requests: [i128; 2],
     /// Number of pods on the node that are not terminating, by the UID of their controller.
     owners: HashMap<&'a str, i64>,
-    ports: HashSet<HostPort>,
+    ports: HashSet<HostPort<'a>>,
 }
 
 impl<'a> NodeInfo<'a> {
@@ -67,7 +68,7 @@ impl<'a> NodeInfo<'a> {
 
     /// Returns the value of a label of the node.
     pub fn label(&self, key: &str) -> Option<&'a str> {
-        self.node.metadata.labels.get(key).map(String::as_str)
+        squall_scheduling::label(self.node, key)
     }
 
     /// Adds a pod to the node.
@@ -81,7 +82,7 @@ impl<'a> NodeInfo<'a> {
             [self.scoring_requests[0].saturating_add(cpu), self.scoring_requests[1].saturating_add(memory)];
         let siblings = self.owners.entry(pod_info.owner).or_default();
         *siblings = siblings.saturating_add(pod_info.pod.metadata.deletion_timestamp.is_none().into());
-        self.ports.extend(pod_info.ports.iter().cloned());
+        self.ports.extend(pod_info.ports.iter().copied());
         if let Some(affinity) = &pod_info.pod.spec.affinity {
             if affinity.pod_anti_affinity.is_some() {
                 self.pods_with_anti_affinity.push(pod_info.pod);
@@ -116,15 +117,9 @@ impl<'a> NodeInfo<'a> {
         reasons
     }
 
-    /// Returns whether a host port that the pod needs is in use. The address 0.0.0.0 conflicts with every address.
+    /// Returns whether a host port that the pod needs is in use.
     pub fn has_port_conflict(&self, pod_info: &PodInfo<'_>) -> bool {
-        let conflicts = |(address, protocol, number): &HostPort| {
-            self.ports.iter().any(|(other, other_protocol, other_number)| {
-                let same_address = address == other || address == "0.0.0.0" || other == "0.0.0.0";
-                same_address && protocol == other_protocol && number == other_number
-            })
-        };
-        pod_info.ports.iter().any(conflicts)
+        pod_info.ports.iter().any(|port| self.ports.iter().any(|taken| port.conflicts_with(taken)))
     }
 
     /// Returns the number of pods on the node with the same controller, or 0 for a pod without a controller.

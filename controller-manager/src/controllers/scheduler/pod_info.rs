@@ -2,17 +2,15 @@
 //! many nodes.
 
 use squall_api::core::v1::Pod;
-use squall_api::kinds::pod_spec::{Totals, is_sidecar, pod_requests};
+use squall_api::kinds::pod_spec::{Totals, pod_requests};
 use squall_api::meta;
 use squall_api::quantity::Milli;
+use squall_scheduling::host_ports::{self, HostPort};
 
 use super::storage::Claims;
 
 /// The requests assumed for a container without requests when scoring nodes (Kubernetes: 100m, 200Mi).
 const DEFAULT_REQUESTS: [(&str, Milli); 2] = [("cpu", Milli(100)), ("memory", Milli(200 * 1024 * 1024 * 1_000))];
-
-/// A host port, as address, protocol and port number.
-pub type HostPort = (String, String, i32);
 
 /// A pod and its scheduling requirements.
 pub struct PodInfo<'a> {
@@ -22,7 +20,7 @@ pub struct PodInfo<'a> {
     pub requests: Totals<'a>,
     /// The CPU and memory requests used for scoring, in milli-units. Includes the default requests.
     pub scoring_requests: [i128; 2],
-    pub ports: Vec<HostPort>,
+    pub ports: Vec<HostPort<'a>>,
     /// The pod's claims. Only set for a pod that is being scheduled.
     pub claims: Claims,
     /// Whether to skip checking the anti-affinity terms of existing pods. Set when no scheduled pod has anti-affinity.
@@ -40,22 +38,11 @@ impl<'a> PodInfo<'a> {
             owner: owner(pod),
             requests,
             scoring_requests,
-            ports: host_ports(pod).collect(),
+            ports: host_ports::of(&pod.spec).collect(),
             claims: Claims::default(),
             skip_existing_anti_affinity: false,
         }
     }
-}
-
-/// Returns the host ports of the pod's regular and sidecar containers.
-fn host_ports(pod: &Pod) -> impl Iterator<Item = HostPort> {
-    let sidecars = pod.spec.init_containers.iter().filter(|container| is_sidecar(container));
-    let ports = pod.spec.containers.iter().chain(sidecars).flat_map(|container| &container.ports);
-    ports.filter(|port| port.host_port > 0).map(|port| {
-        let address = if port.host_ip.is_empty() { "0.0.0.0" } else { &port.host_ip };
-        let protocol = if port.protocol.is_empty() { "TCP" } else { &port.protocol };
-        (address.to_owned(), protocol.to_owned(), port.host_port)
-    })
 }
 
 /// Returns the UID of the pod's controller, or an empty string.

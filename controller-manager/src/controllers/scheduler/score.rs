@@ -4,9 +4,10 @@
 
 use std::cmp::Reverse;
 
+use squall_scheduling::taints::tolerates;
+
 use super::node_info::NodeInfo;
 use super::pod_info::PodInfo;
-use super::taints::tolerates;
 use super::{affinity, spread};
 
 /// The highest score of a plugin.
@@ -22,7 +23,7 @@ pub fn best(feasible: &[usize], node_infos: &[NodeInfo<'_>], pod_info: &PodInfo<
     let each = |score: &dyn Fn(&NodeInfo<'_>) -> i64| candidates.iter().map(|node| score(node)).collect::<Vec<i64>>();
     let untolerated = each(&|node_info| {
         let soft = node_info.node.spec.taints.iter().filter(|taint| taint.effect == "PreferNoSchedule");
-        soft.map(|taint| i64::from(!tolerates(&pod.spec.tolerations, taint))).sum()
+        soft.map(|taint| i64::from(!tolerates(&pod.spec, taint))).sum()
     });
     let of_others = affinity::existing_preferences(pod, node_infos);
     let scores: [(i64, Vec<i64>); 6] = [

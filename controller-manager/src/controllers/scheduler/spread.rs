@@ -3,14 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use squall_api::core::v1::{Pod, TopologySpreadConstraint};
-use squall_api::labels::Selector;
 use squall_api::meta;
+use squall_scheduling::spread::{Spread, hard_constraints};
 
 use super::affinity::matches_required_node_affinity;
 use super::node_info::NodeInfo;
 use super::rejection::Rejection;
 use super::score::{MAX_SCORE, share};
-use super::taints::has_untolerated_taint;
 
 const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
 /// The `maxSkew` of the scheduler's default constraints.
@@ -21,19 +20,13 @@ const SPREAD_OWNERS: [&str; 3] = ["ReplicaSet", "ReplicationController", "Statef
 
 /// Returns why a `DoNotSchedule` constraint excludes the node, in Kubernetes' wording, or `None` if none does.
 pub fn violation(pod: &Pod, node_info: &NodeInfo<'_>, node_infos: &[NodeInfo<'_>]) -> Option<Rejection> {
-    let hard = constraints_with(pod, "DoNotSchedule");
-    for constraint in &hard {
+    for constraint in hard_constraints(&pod.spec) {
         let Some(domain) = node_info.label(&constraint.topology_key) else {
             return Some(Rejection::unresolvable(
                 "node(s) didn't match pod topology spread constraints (missing required label)",
             ));
         };
-        let counts = counts(constraint, &hard, pod, node_infos);
-        let too_few = constraint.min_domains.is_some_and(|min| counts.len() < usize::try_from(min).unwrap_or(0));
-        let min = if too_few { 0 } else { counts.values().min().copied().unwrap_or(0) };
-        let self_match = i64::from(selects(constraint, pod, pod));
-        let in_domain = counts.get(domain).copied().unwrap_or(0);
-        if in_domain.saturating_add(self_match).saturating_sub(min) > i64::from(constraint.max_skew) {
+        if count_pods(pod, constraint, node_infos).excludes(domain) {
             return Some(Rejection::resolvable("node(s) didn't match pod topology spread constraints"));
         }
     }
@@ -65,17 +58,18 @@ pub fn scores(pod: &Pod, candidates: &[&NodeInfo<'_>], node_infos: &[NodeInfo<'_
 
 /// Returns the crowding of each candidate; `None` for a node that lacks a topology key.
 fn stated_crowding(pod: &Pod, candidates: &[&NodeInfo<'_>], node_infos: &[NodeInfo<'_>]) -> Vec<Option<f64>> {
-    let soft = constraints_with(pod, "ScheduleAnyway");
+    let all = pod.spec.topology_spread_constraints.iter();
+    let soft: Vec<_> = all.filter(|constraint| constraint.when_unsatisfiable == "ScheduleAnyway").collect();
     let has_keys = |node_info: &NodeInfo<'_>| soft.iter().all(|one| node_info.label(&one.topology_key).is_some());
     let mut crowding: Vec<Option<f64>> = candidates.iter().map(|node| has_keys(node).then_some(0.0)).collect();
     for constraint in &soft {
-        let counts = counts(constraint, &soft, pod, node_infos);
+        let counts = count_pods(pod, constraint, node_infos).counts;
         let domains: Vec<Option<&str>> =
             candidates.iter().map(|node| node.label(&constraint.topology_key).filter(|_| has_keys(node))).collect();
         let weight = weight(domains.iter().flatten().collect::<BTreeSet<_>>().len());
         for (total, domain) in crowding.iter_mut().zip(domains) {
             let count = domain.and_then(|domain| counts.get(domain)).copied().unwrap_or(0);
-            *total = total.map(|total| total + crowding_of(count, constraint.max_skew, weight));
+            *total = total.map(|total| total + crowding_of(count.into(), constraint.max_skew, weight));
         }
     }
     crowding
@@ -125,51 +119,9 @@ fn f64_of(count: i64) -> f64 {
     count as f64
 }
 
-/// Returns the pod's constraints with the given `whenUnsatisfiable` value.
-fn constraints_with<'p>(pod: &'p Pod, when_unsatisfiable: &str) -> Vec<&'p TopologySpreadConstraint> {
-    let all = pod.spec.topology_spread_constraints.iter();
-    all.filter(|constraint| constraint.when_unsatisfiable == when_unsatisfiable).collect()
-}
-
-/// Counts the pods that a constraint selects in each topology domain that the pod can use. A node counts only if it has
-/// the topology keys of `all_constraints`.
-fn counts<'a>(
-    constraint: &TopologySpreadConstraint,
-    all_constraints: &[&TopologySpreadConstraint],
-    pod: &Pod,
-    node_infos: &[NodeInfo<'a>],
-) -> BTreeMap<&'a str, i64> {
-    let mut counts: BTreeMap<&str, i64> = BTreeMap::new();
-    for node_info in node_infos {
-        let Some(domain) = node_info.label(&constraint.topology_key) else { continue };
-        // As in Kubernetes, skip nodes that the pod's node affinity excludes, unless `nodeAffinityPolicy` is `Ignore`.
-        // Skip nodes with untolerated taints only if `nodeTaintsPolicy` is `Honor`.
-        let matches_affinity = constraint.node_affinity_policy.as_deref() == Some("Ignore")
-            || matches_required_node_affinity(pod, node_info.node);
-        let tolerates_taints =
-            constraint.node_taints_policy.as_deref() != Some("Honor") || !has_untolerated_taint(node_info.node, pod);
-        if !matches_affinity
-            || !tolerates_taints
-            || all_constraints.iter().any(|other| node_info.label(&other.topology_key).is_none())
-        {
-            continue;
-        }
-        let in_domain = node_info.pods.iter().filter(|candidate| {
-            candidate.metadata.deletion_timestamp.is_none()
-                && candidate.metadata.namespace == pod.metadata.namespace
-                && selects(constraint, pod, candidate)
-        });
-        let count = counts.entry(domain).or_default();
-        *count = count.saturating_add(i64::try_from(in_domain.count()).unwrap_or(i64::MAX));
-    }
-    counts
-}
-
-fn selects(constraint: &TopologySpreadConstraint, pod: &Pod, candidate: &Pod) -> bool {
-    let same = |key: &String| {
-        pod.metadata.labels.get(key).is_none_or(|value| candidate.metadata.labels.get(key) == Some(value))
-    };
-    Selector::from_label_selector(constraint.label_selector.as_ref())
-        .is_some_and(|selector| selector.matches(&candidate.metadata.labels))
-        && constraint.match_label_keys.iter().all(same)
+/// Counts the pods that a constraint selects in each topology domain that the pod can use.
+fn count_pods<'a>(pod: &'a Pod, constraint: &'a TopologySpreadConstraint, node_infos: &[NodeInfo<'a>]) -> Spread<'a> {
+    let mut spread = Spread::new(pod, constraint);
+    node_infos.iter().for_each(|node_info| spread.add(node_info.node, &node_info.pods));
+    spread
 }

@@ -12,9 +12,9 @@ mod chart;
 mod overlay;
 mod plain;
 
-mod difference;
 mod edits;
 mod files;
+mod merge;
 mod patch;
 mod rendering;
 mod yaml;

@@ -7,9 +7,11 @@ use anyhow::{Result, ensure};
 use futures_util::future::LocalBoxFuture;
 use serde_json::{Value, json};
 use squall_api::Kind;
+use squall_objects::difference::{Difference, differences};
+use squall_objects::pointer::segments;
 
-use super::difference::{differences, merge, segments};
 use super::files::{FileChanges, Files, real_path, rewrites};
+use super::merge::merge;
 use super::plain::ensure_no_placeholder_is_lost;
 use super::rendering::Original;
 use super::translator::{Step, Translator, VerifiedFix};
@@ -232,14 +234,7 @@ fn can_merge(document: &Document, changes: &[Change]) -> bool {
 fn json_patch(object: &Value, changes: &[Change]) -> Value {
     let mut edited = change::applied(object, changes.iter().filter(|change| !matches!(change, Change::Move { .. })));
     let mut operations = Vec::new();
-    for difference in differences(object, &edited) {
-        let path = &difference.pointer;
-        let operation = if object.pointer(path).is_some() { "replace" } else { "add" };
-        operations.push(match &difference.value {
-            Some(value) => json!({"op": operation, "path": path, "value": value}),
-            None => json!({"op": "remove", "path": path}),
-        });
-    }
+    operations.extend(differences(object, &edited).iter().map(Difference::operation));
     for change in change::moves_in_order(changes) {
         let Change::Move { from, index, to, .. } = change else { continue };
         if edited.pointer(to).is_none_or(Value::is_null) {

@@ -4,8 +4,9 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde_json::{Value, json};
+use squall_objects::difference::differences;
+use squall_objects::pointer::{is_within, segments};
 
-use super::difference::{differences, is_within, segments};
 use crate::change::{self, Change};
 use crate::model::text;
 

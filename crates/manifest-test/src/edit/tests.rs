@@ -170,7 +170,7 @@ fn custom_kind_gets_a_json_patch_and_the_replicas_field_is_edited() {
     let mut project = Project::new();
     fs::write(project.root.join("kustomization.yaml"), "namePrefix: a-\nreplicas:\n- {name: web, count: 3}\n").unwrap();
     let rollout = json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "metadata": {"name": "a-web"}});
-    super::difference::merge(&mut project.model.target.documents[0].json, &rollout);
+    super::merge::merge(&mut project.model.target.documents[0].json, &rollout);
     project.model.target.boundary = crate::boundary::Boundary::default().with([&project.root]);
     let (finding, changes) = (finding(Rule::PreStop), [set(HOOK, 9), set("/spec/replicas", 4)]);
     let fixes = [fix(&finding, &changes)];

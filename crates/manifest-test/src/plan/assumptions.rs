@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use squall_lab::scenario::WorkloadKind;
+use squall_objects::ObjectId;
 
 use super::argo;
-use super::references::{AUTOMATIC, Reference, References, collect_references};
+use super::references::{AUTOMATIC, References, collect_references};
 use super::size::tested_replicas;
 use super::timing::{self, MAX_DELAY_SECONDS};
 use crate::model::{ContainerRole, Dialect, Edge, Measured, Member, Model, PreStop, Role, Shutdown, Workload};
@@ -20,7 +21,7 @@ pub fn assumptions(model: &Model) -> Vec<String> {
     let missing = references.iter().map(|(reference, keys)| {
         let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
         let with = if keys.is_empty() { String::new() } else { format!(", with {}", keys.join(", ")) };
-        format!("{} {} exists{with}", reference.kind, reference.name)
+        format!("{reference} exists{with}")
     });
     let per_workload = model.workloads.iter().flat_map(|workload| {
         workload_assumptions(model, workload).into_iter().map(|assumption| format!("{}: {assumption}", workload.title))
@@ -40,7 +41,7 @@ pub fn assumptions(model: &Model) -> Vec<String> {
 #[must_use]
 pub fn limits_for_real_containers(model: &Model, workload: &Workload) -> Vec<String> {
     let missing = missing_objects(model, std::slice::from_ref(workload));
-    let invented = missing.keys().map(|reference| format!("{} {} is a placeholder", reference.kind, reference.name));
+    let invented = missing.keys().map(|reference| format!("{reference} is a placeholder"));
     let called: BTreeSet<&usize> =
         workload.settings.services.iter().flat_map(|service| &model.services[*service].workloads).collect();
     let simulated = (called.into_iter().map(|index| &model.workloads[*index]))
@@ -60,8 +61,8 @@ pub fn limits_for_real_containers(model: &Model, workload: &Workload) -> Vec<Str
 fn missing_objects(model: &Model, workloads: &[Workload]) -> References {
     let mut references = References::new();
     workloads.iter().for_each(|workload| collect_references(&workload.object.json, &mut references));
-    model.objects.iter().for_each(|object| drop(references.remove(&Reference::to(object))));
-    references.retain(|reference, _| !AUTOMATIC.contains(&[reference.kind, &reference.name]));
+    model.objects.iter().for_each(|object| drop(references.remove(&ObjectId::of(&object.json, &object.namespace))));
+    references.retain(|reference, _| !AUTOMATIC.contains(&[&reference.kind, &reference.name]));
     references
 }
 

@@ -8,8 +8,9 @@ use squall_api::manifest;
 use squall_api::pod_security::LABEL_PREFIX;
 use squall_lab::runner::Backend;
 use squall_lab::scenario::WorkloadKind;
+use squall_objects::ObjectId;
 
-use super::references::{AUTOMATIC, Reference, References, collect_references, with_keys_if_empty};
+use super::references::{AUTOMATIC, References, collect_references, stub, with_keys_if_empty};
 use super::secrets::NeededSecrets;
 use super::size::{self, tested_replicas};
 use super::{Batch, argo, network, placement, pods, timing};
@@ -127,13 +128,13 @@ pub fn supporting_objects(model: &Model, batch: &Batch, workloads: &[Value], sto
     let namespaces: BTreeSet<&str> =
         batch.workloads(model).map(|workload| workload.object.namespace.as_str()).collect();
     let is_only_batch = batch.observed.len() == model.workloads.len() || model.runs_images();
-    storage.iter().for_each(|object| drop(references.remove(&Reference::to_claim(object))));
+    storage.iter().for_each(|object| drop(references.remove(&ObjectId::of(object, ""))));
     let mut objects = storage;
     for object in &model.objects {
         let kind = object.kind_name();
         let is_in_scope = object.namespace.is_empty() || namespaces.contains(object.namespace.as_str());
         if CONFIGURATION_KINDS.contains(&kind) {
-            let keys = references.remove(&Reference::to(object));
+            let keys = references.remove(&ObjectId::of(&object.json, &object.namespace));
             if keys.is_some() || (is_in_scope && is_only_batch) {
                 objects.push(with_keys_if_empty(&object.json, &keys.unwrap_or_default()));
             }
@@ -143,7 +144,7 @@ pub fn supporting_objects(model: &Model, batch: &Batch, workloads: &[Value], sto
             objects.push(without_pod_security(object));
         }
     }
-    let mut all: Vec<Value> = references.iter().map(|(reference, keys)| reference.stub(keys)).collect();
+    let mut all: Vec<Value> = references.iter().map(|(reference, keys)| stub(reference, keys)).collect();
     all.extend(objects);
     all.extend(batch.workloads(model).flat_map(|workload| argo::generated_objects(model, workload)));
     all.extend(defined_custom_resources(model).filter(|_| has_programs));

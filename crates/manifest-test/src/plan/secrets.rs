@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::Value;
+use squall_objects::ObjectId;
 
 use super::objects::PROGRAM_KINDS;
 use super::references::PLACEHOLDER;
 use crate::model::{Model, Object, Program, images};
-use crate::upgrade::Key;
 
 /// The only annotation of a Secret that a cluster reads. Deploy tools keep a copy of the whole object in others.
 const ACCOUNT_ANNOTATION: &str = "kubernetes.io/service-account.name";
@@ -18,7 +18,7 @@ const LAST_APPLIED_ANNOTATION: &str = "kubectl.kubernetes.io/last-applied-config
 const VALUE_FIELDS: [&str; 2] = ["data", "stringData"];
 
 /// The Secrets whose values a run needs.
-pub struct NeededSecrets(BTreeSet<Key>);
+pub struct NeededSecrets(BTreeSet<ObjectId>);
 
 impl NeededSecrets {
     /// Finds the Secrets that real containers can read. During an upgrade, the pods of each version can read the
@@ -37,12 +37,12 @@ impl NeededSecrets {
         };
         let has_values = |secret: &&Object| VALUE_FIELDS.iter().any(|field| secret.json[field].is_object());
         let secrets = versions.iter().flat_map(|model| model.objects_of("Secret")).filter(has_values);
-        Self(secrets.filter(is_read).map(|secret| Key::of(&secret.json, "")).collect())
+        Self(secrets.filter(is_read).map(|secret| ObjectId::of(&secret.json, "")).collect())
     }
 
     /// Returns the names of the needed Secrets among some objects, as `NAMESPACE/NAME`.
     pub fn among<'a>(&self, objects: impl IntoIterator<Item = &'a Value>) -> BTreeSet<String> {
-        let keys = objects.into_iter().map(|object| Key::of(object, "")).filter(|key| self.0.contains(key));
+        let keys = objects.into_iter().map(|object| ObjectId::of(object, "")).filter(|key| self.0.contains(key));
         keys.map(|key| format!("{}/{}", key.namespace, key.name)).collect()
     }
 
@@ -51,7 +51,7 @@ impl NeededSecrets {
     /// `successor` is the same Secret in the new version, with its real values. A value that differs there gets another
     /// placeholder, so that the upgrade still changes the Secret. A hash would allow guessing the value.
     pub fn redact(&self, object: &mut Value, successor: Option<&Value>) {
-        let key = Key::of(object, "");
+        let key = ObjectId::of(object, "");
         if !key.is("Secret") {
             return;
         }
@@ -154,7 +154,7 @@ mod tests {
         let plan = plan(&upgraded(&version("one"), &version("two"), DeployTool::Helm), Check::Upgrade);
         let updates = plan.files.iter().filter(|(name, _)| !name.contains("install"));
         let objects = updates.flat_map(|(_, text)| manifest::documents(text).unwrap());
-        let keys = objects.map(|object| Key::of(&object, "")).filter(|key| key.is("Secret"));
+        let keys = objects.map(|object| ObjectId::of(&object, "")).filter(|key| key.is("Secret"));
         assert_eq!(keys.map(|key| key.name).collect::<Vec<_>>(), ["changing"]);
     }
 

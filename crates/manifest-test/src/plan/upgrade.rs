@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use squall_lab::scenario::{Arm, Condition, Step};
+use squall_objects::ObjectId;
 
 use super::objects::{ClusterManifests, append};
 use super::step::{
@@ -17,7 +18,7 @@ use super::upgrade_objects::{Adapted, Versions, hook_pod, keeps_address};
 use super::{Batch, Parts, Setup, Window, WorkloadArm, clients, timing};
 use crate::check::Check;
 use crate::model::{Strategy, Workload};
-use crate::upgrade::{Fate, Key, Stage, Transition};
+use crate::upgrade::{Fate, Stage, Transition};
 
 /// How long a hook is assumed to run, in seconds.
 const HOOK_SECONDS: u64 = 10;
@@ -51,7 +52,7 @@ pub(super) fn parts(transition: &Transition<'_>, batch: &Batch, check: Check, se
     let deployment = &ClusterManifests::default();
     let prepare = |model, batch| Script { model, batch, check, setup, rate, deployment }.prepare_cluster();
     let mut preparation = [prepare(transition.old.model, &old_batch), prepare(transition.new.model, batch)].concat();
-    let cluster_scoped: BTreeMap<Key, &Adapted> =
+    let cluster_scoped: BTreeMap<ObjectId, &Adapted> =
         in_namespace(&old, "").chain(in_namespace(&new, "")).map(|object| (object.key(), object)).collect();
     preparation.extend(builder.apply("cluster", cluster_scoped.into_values()));
     let namespaces: BTreeSet<&str> = old.iter().chain(&new).map(|object| object.origin.namespace.as_str()).collect();
@@ -86,7 +87,7 @@ fn barrier_applied(check: Check) -> Step {
 }
 
 fn delete(object: &Value) -> Step {
-    let Key { kind, name, .. } = Key::of(object, "");
+    let ObjectId { kind, name, .. } = ObjectId::of(object, "");
     allow_failure(ctl(&["delete", &kind.to_lowercase(), &name, "--wait=false", "--ignore-not-found"]))
 }
 
@@ -217,7 +218,7 @@ impl Deploy<'_> {
     }
 
     /// Returns a step that waits for the new version of a workload; `None` if this deploy starts no rollout of it.
-    fn wait_for(&self, key: &Key) -> Option<Step> {
+    fn wait_for(&self, key: &ObjectId) -> Option<Step> {
         let release = &self.transition.new;
         let object = self.to.iter().find(|object| object.origin == *key && self.update_stage(object).is_some())?;
         let workload = release.model.workloads.iter().find(|workload| release.of(workload).key == *key)?;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
 use squall_api::labels::Selector;
+use squall_objects::ObjectId;
 
 use super::objects::{adapted_workload, supporting_objects};
 use super::references::AUTOMATIC;
@@ -11,7 +12,7 @@ use super::secrets::NeededSecrets;
 use super::{Batch, images, network, placement};
 use crate::check::Check;
 use crate::model::{Model, Shutdown, Workload, items, text};
-use crate::upgrade::{Item, Key, Release, Transition};
+use crate::upgrade::{Item, Release, Transition};
 
 /// What the name of a simulated image of the old version ends with.
 const OLD_SUFFIX: &str = "-old";
@@ -21,7 +22,7 @@ const OLD_SUFFIX: &str = "-old";
 pub struct Adapted {
     pub json: Value,
     /// The object of the manifests that it stands for. The kinds differ for a custom workload.
-    pub origin: Key,
+    pub origin: ObjectId,
 }
 
 /// The objects and the images of both versions.
@@ -37,8 +38,8 @@ pub struct Versions {
 
 impl Adapted {
     /// Returns the object's identity in the test cluster.
-    pub fn key(&self) -> Key {
-        Key::of(&self.json, "")
+    pub fn key(&self) -> ObjectId {
+        ObjectId::of(&self.json, "")
     }
 
     /// Returns the image of a workload's main container.
@@ -98,7 +99,7 @@ impl Versions {
         let mut json = network::adapted_service(new_service);
         json["spec"]["selector"] = json!(old_service.spec.selector);
         json["spec"]["ports"][after.port_index]["targetPort"] = json!(before.port.target_port);
-        let origin = Key::of(&json, "");
+        let origin = ObjectId::of(&json, "");
         self.old.retain(|object| object.origin != origin);
         self.old.push(Adapted { json, origin });
     }
@@ -115,7 +116,7 @@ impl Versions {
     }
 
     /// Gives a workload the same simulated pods in both versions, so that the upgrade restarts none.
-    fn keep_pods(&mut self, key: &Key) {
+    fn keep_pods(&mut self, key: &ObjectId) {
         let new = self.new.iter().find(|object| object.origin == *key);
         if let Some((old, new)) = self.old.iter_mut().find(|object| object.origin == *key).zip(new) {
             old.json["spec"]["template"] = new.json["spec"]["template"].clone();
@@ -157,7 +158,7 @@ fn adapt(release: &Release<'_>, batch: &Batch, check: Check) -> Vec<Adapted> {
     let mut others = supporting_objects(model, batch, &workloads, placement::storage_objects(model, batch, check));
     others.extend(network::objects(model, batch, check));
     let mut objects: Vec<Adapted> =
-        others.into_iter().map(|json| Adapted { origin: Key::of(&json, ""), json }).collect();
+        others.into_iter().map(|json| Adapted { origin: ObjectId::of(&json, ""), json }).collect();
     objects.retain(|object| !AUTOMATIC.contains(&[&object.origin.kind, &object.origin.name]));
     for object in objects.iter_mut().filter(|object| object.origin.is("Secret") || object.origin.is("ConfigMap")) {
         // One version may have a stand-in, which the other must be able to replace.

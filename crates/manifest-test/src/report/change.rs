@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use squall_objects::ObjectId;
+
 use super::files::{first_few, is_tested};
 use super::skipped::{is_followed, skipped_report, unfinished};
 use super::{ChangeReport, visible};
@@ -9,7 +11,7 @@ use crate::check::Check;
 use crate::engine::{Outcome, TargetOutcome};
 use crate::model::{Model, Strategy};
 use crate::target::{Document, Skipped};
-use crate::upgrade::{Fate, Item, Key, Transition};
+use crate::upgrade::{Fate, Item, Transition};
 
 /// Returns the change that a test is about, if it is about one.
 pub fn change_report(outcome: &Outcome, skipped_inputs: &[Skipped]) -> Option<ChangeReport> {
@@ -66,7 +68,7 @@ fn changed_but_skipped(model: &Model) -> Vec<&Skipped> {
     let transition = Transition::of(model);
     let has_changed = |document: &Document| {
         let Some(Transition { old, new, .. }) = &transition else { return true };
-        let differs = |key: &Key| old.get(key).map(Item::json) != new.get(key).map(Item::json);
+        let differs = |key: &ObjectId| old.get(key).map(Item::json) != new.get(key).map(Item::json);
         let item = new.items().find(|item| std::ptr::eq(item.document, document));
         item.is_some_and(|item| differs(&item.key) || item.needs().iter().any(|need| differs(&need.object)))
     };

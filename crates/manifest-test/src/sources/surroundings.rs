@@ -6,7 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use super::identity::ObjectId;
+use squall_objects::ObjectId;
+
 use super::references::{self, Reference};
 use super::workload;
 use crate::target::{DEFAULT_NAMESPACE, Document, Target, TargetKind};
@@ -59,7 +60,7 @@ impl Offers {
                 offers.environments.entry(title).or_default().push(target.name.clone());
             }
             for document in offered(target) {
-                let id = ObjectId::of(document, &target.namespace);
+                let id = document.id(&target.namespace);
                 for key in keys_of_offer(document, &target.namespace) {
                     let document = Document { lender: Some(target.tool), ..document.clone() };
                     let offer = Offer { target: target.name.clone(), id: id.clone(), document };
@@ -72,7 +73,7 @@ impl Offers {
 
     /// Adds the objects that apply to a target, or to `other`, which is another version of it.
     pub fn lend(&self, target: &mut Target, other: &[Document]) {
-        let own: HashSet<ObjectId> = ObjectId::all(target).collect();
+        let own: HashSet<ObjectId> = target.ids().collect();
         let documents: Vec<&Document> = target.documents.iter().chain(other).collect();
         let environments = self.other_environments(target);
         let mut candidates: BTreeMap<&ObjectId, Vec<&Offer>> = BTreeMap::new();

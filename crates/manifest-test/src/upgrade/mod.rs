@@ -17,7 +17,7 @@ mod scope;
 mod tool;
 mod transition;
 
-pub use release::{Item, Key, Release};
+pub use release::{Item, Release};
 pub use scope::{attach, attach_like};
 pub use tool::Stage;
 pub use transition::{Fate, Transition};

@@ -1,14 +1,16 @@
 //! The objects that a pod refers to, and how the pod uses each.
 
+use serde::Deserialize;
 use serde_json::Value;
+use squall_api::core::v1::PodSpec;
+use squall_objects::{ObjectId, PodReference, Usage, pod_references};
 
-use super::release::Key;
-use crate::model::{Workload, items, text};
+use crate::model::{Workload, items};
 
 /// A reference from a pod to a ConfigMap, a Secret, a claim or a ServiceAccount.
 #[derive(Debug, Clone)]
 pub struct Need {
-    pub object: Key,
+    pub object: ObjectId,
     /// The entry of the ConfigMap or the Secret; `None` for the whole object.
     pub key: Option<String>,
     /// Whether the pod starts without it.
@@ -28,48 +30,30 @@ impl Need {
 
 /// Returns the references of a workload's pods.
 pub fn of_workload(workload: &Workload) -> Vec<Need> {
-    of(&workload.object.json["spec"]["template"]["spec"], "/spec/template/spec", &workload.object.namespace)
+    of_spec(workload.pod(), "/spec/template/spec", &workload.object.namespace)
 }
 
-/// Returns the references of a pod spec, which is at `pointer` in its document.
+/// Returns the references of a pod spec, which is at `pointer` in its document. A malformed spec runs no pods, and so
+/// needs nothing.
 pub fn of(pod: &Value, pointer: &str, namespace: &str) -> Vec<Need> {
-    let need = |kind: &str, name: &str, source: &Value, path: &str| Need {
-        object: Key::built_in(kind, namespace, name),
-        key: source["key"].as_str().map(str::to_owned),
-        is_optional: source["optional"] == true,
-        is_read_once: true,
-        pointer: format!("{pointer}{path}"),
+    PodSpec::deserialize(pod).map(|spec| of_spec(&spec, pointer, namespace)).unwrap_or_default()
+}
+
+fn of_spec(spec: &PodSpec, pointer: &str, namespace: &str) -> Vec<Need> {
+    let is_needed = |reference: &PodReference<'_>| match reference.usage {
+        Usage::ServiceAccount => reference.name != "default",
+        // Only the files that containers mount matter.
+        Usage::Volume { .. } => false,
+        Usage::ImagePull | Usage::Claim | Usage::Environment { .. } | Usage::Mount { .. } => true,
     };
-    let account = Some(text(pod, "/serviceAccountName")).filter(|name| *name != "default").unwrap_or_default();
-    let mut needs = vec![need("ServiceAccount", account, &Value::Null, "/serviceAccountName")];
-    let logins = items(pod, "/imagePullSecrets");
-    needs.extend(logins.map(|login| need("Secret", text(login, "/name"), login, "/imagePullSecrets")));
-    for (path, container) in containers(pod) {
-        for (list, field, kind) in [
-            ("/env", "/valueFrom/configMapKeyRef", "ConfigMap"),
-            ("/env", "/valueFrom/secretKeyRef", "Secret"),
-            ("/envFrom", "/configMapRef", "ConfigMap"),
-            ("/envFrom", "/secretRef", "Secret"),
-        ] {
-            for (index, entry) in items(container, list).enumerate() {
-                let Some(source) = entry.pointer(field) else { continue };
-                needs.push(need(kind, text(source, "/name"), source, &format!("{path}{list}/{index}")));
-            }
-        }
-    }
-    for (index, volume) in items(pod, "/volumes").enumerate() {
-        let path = format!("/volumes/{index}");
-        needs.push(need("PersistentVolumeClaim", text(volume, "/persistentVolumeClaim/claimName"), volume, &path));
-        for parent in items(volume, "/projected/sources").chain([volume]) {
-            for (field, kind) in [("configMap", "ConfigMap"), ("secret", "Secret")] {
-                let Some(source) = parent.get(field) else { continue };
-                let name = source["secretName"].as_str().unwrap_or(text(source, "/name"));
-                needs.extend(mounted_files(pod, text(volume, "/name"), source, &need(kind, name, source, &path)));
-            }
-        }
-    }
-    needs.retain(|need| !need.object.name.is_empty());
-    needs
+    let need = |reference: PodReference<'_>| Need {
+        object: reference.object(namespace),
+        key: reference.key.map(str::to_owned),
+        is_optional: reference.is_optional,
+        is_read_once: !matches!(reference.usage, Usage::Mount { is_sub_path: false, .. }),
+        pointer: format!("{pointer}{}", reference.pointer),
+    };
+    pod_references(spec).into_iter().filter(is_needed).map(need).collect()
 }
 
 /// Returns all containers of a pod spec, each with its JSON pointer.
@@ -79,19 +63,37 @@ pub fn containers(pod: &Value) -> impl Iterator<Item = (String, &Value)> {
         .flat_map(|list| items(pod, list).enumerate().map(move |(index, one)| (format!("{list}/{index}"), one)))
 }
 
-/// Narrows the reference of a volume to the entries that containers mount. The kubelet ignores an unmounted volume.
-fn mounted_files(pod: &Value, volume: &str, source: &Value, whole: &Need) -> Vec<Need> {
-    let mounts = containers(pod).flat_map(|(_, container)| items(container, "/volumeMounts"));
-    let mut needs = Vec::new();
-    for sub_path in mounts.filter(|mount| mount["name"] == volume).map(|mount| text(mount, "/subPath")) {
-        let is_read_once = !sub_path.is_empty();
-        let file = |key: Option<&str>| Need { key: key.map(str::to_owned), is_read_once, ..whole.clone() };
-        let listed = items(source, "/items");
-        if listed.len() == 0 {
-            needs.push(file(is_read_once.then_some(sub_path)));
-        }
-        let mounted = listed.filter(|item| text(item, "/path").starts_with(sub_path));
-        needs.extend(mounted.map(|item| file(item["key"].as_str())));
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn template_of_a_custom_kind_needs_no_validation() {
+        let container = json!({"custom": true, "args": null, "resources": {"limits": {"cpu": 1}},
+            "envFrom": [{"secretRef": {"name": "keys"}}]});
+        let needs = of(&json!({"containers": [container]}), "/spec", "shop");
+        let found: Vec<String> = needs.iter().map(|need| format!("{} {}", need.object, need.pointer)).collect();
+        assert_eq!(found, ["Secret keys /spec/containers/0/envFrom/0"]);
     }
-    needs
+
+    #[test]
+    fn sub_path_mounts_only_the_items_at_or_below_it() {
+        let items = ["app", "app.conf", "conf/a", "conf/b", "config"].map(|path| json!({"key": path, "path": path}));
+        for (sub_path, expected) in [
+            ("app", "app"),
+            ("app.conf", "app.conf"),
+            ("conf", "conf/a conf/b"),
+            ("conf/", "conf/a conf/b"),
+            ("con", ""),
+            ("", "app app.conf conf/a conf/b config"),
+        ] {
+            let pod = json!({
+                "containers": [{"name": "web", "volumeMounts": [{"name": "files", "subPath": sub_path}]}],
+                "volumes": [{"name": "files", "configMap": {"name": "settings", "items": items}}]});
+            let keys: Vec<String> = of(&pod, "", "shop").into_iter().filter_map(|need| need.key).collect();
+            assert_eq!(keys.join(" "), expected, "{sub_path}");
+        }
+    }
 }

@@ -1,32 +1,21 @@
 //! The objects of one version of a target, by their identity in a cluster.
 
 use std::collections::{BTreeMap, HashMap};
-use std::fmt::{self, Display};
 
 use serde_json::Value;
 use squall_api::labels::Labels;
-use squall_api::{Kind, manifest};
+use squall_api::manifest;
+use squall_objects::ObjectId;
+pub use squall_objects::ObjectId as Key;
 
 use super::needs::{self, Need};
-use crate::escape::shell_word;
-use crate::model::{Model, Object, Service, Workload, text};
+use crate::model::{Model, Object, Service, Workload};
 use crate::target::Document;
-
-/// What identifies an object in a cluster, whatever its API version.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Key {
-    /// The API group of a custom kind. It is empty for a built-in kind, some of which have moved between groups.
-    pub group: String,
-    pub kind: String,
-    /// Empty for a cluster-scoped built-in kind.
-    pub namespace: String,
-    pub name: String,
-}
 
 /// An object of a [`Release`].
 #[derive(Debug, Clone)]
 pub struct Item<'a> {
-    pub key: Key,
+    pub key: ObjectId,
     /// The index of the document.
     pub index: usize,
     pub document: &'a Document,
@@ -41,54 +30,7 @@ pub struct Release<'a> {
     /// The item of each document.
     all: Vec<Item<'a>>,
     /// The documents that define each object. A chart may define an object both as a hook and as an ordinary object.
-    definitions: BTreeMap<Key, Vec<usize>>,
-}
-
-impl Key {
-    /// Returns the key of an object of a built-in kind.
-    pub fn built_in(kind: &str, namespace: &str, name: &str) -> Self {
-        Self { group: String::new(), kind: kind.to_owned(), namespace: namespace.to_owned(), name: name.to_owned() }
-    }
-
-    /// Returns the key of an object in JSON form.
-    pub fn of(json: &Value, default_namespace: &str) -> Self {
-        let kind = text(json, "/kind");
-        let group = text(json, "/apiVersion").split_once('/').map_or("", |(group, _)| group);
-        let mut infos = Kind::ALL.iter().map(|kind| kind.info());
-        let built_in = infos.find(|info| info.kind == kind && (info.group == group || group == "extensions"));
-        let namespace = match manifest::meta(json, "namespace") {
-            _ if built_in.is_some_and(|info| !info.is_namespaced()) => "",
-            "" => default_namespace,
-            namespace => namespace,
-        };
-        let name = match manifest::meta(json, "name") {
-            "" => manifest::meta(json, "generateName"),
-            name => name,
-        };
-        let group = if built_in.is_some() { "" } else { group };
-        Self { group: group.to_owned(), ..Self::built_in(kind, namespace, name) }
-    }
-
-    /// Whether the object has this built-in kind.
-    pub fn is(&self, kind: &str) -> bool {
-        self.group.is_empty() && self.kind == kind
-    }
-
-    /// Returns the arguments that name the object for kubectl, such as `-n shop secret web`, quoted for the shell.
-    pub fn kubectl_arguments(&self) -> String {
-        let namespace =
-            if self.namespace.is_empty() { String::new() } else { format!("-n {} ", shell_word(&self.namespace)) };
-        // Neither the kind nor the name may become a flag. A role can be named `--all`.
-        let kind = shell_word(self.kind.to_lowercase().trim_start_matches('-'));
-        let separator = if self.name.starts_with('-') { '/' } else { ' ' };
-        format!("{namespace}{kind}{separator}{}", shell_word(&self.name))
-    }
-}
-
-impl Display for Key {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", self.kind, self.name)
-    }
+    definitions: BTreeMap<ObjectId, Vec<usize>>,
 }
 
 impl<'a> Item<'a> {
@@ -160,7 +102,7 @@ impl<'a> Release<'a> {
         let objects: HashMap<usize, &Object> = model.objects.iter().map(|object| (object.document, object)).collect();
         let mut release = Self { model, all: Vec::new(), definitions: BTreeMap::new() };
         for (index, document) in model.target.documents.iter().enumerate() {
-            let key = Key::of(&document.json, &model.target.namespace);
+            let key = ObjectId::of(&document.json, &model.target.namespace);
             let object = objects.get(&index).copied().filter(|object| key.is(object.kind_name()));
             release.definitions.entry(key.clone()).or_default().push(index);
             release.all.push(Item { key, index, document, object });
@@ -175,12 +117,12 @@ impl<'a> Release<'a> {
     }
 
     /// Returns the last definition of an object.
-    pub fn get(&self, key: &Key) -> Option<&Item<'a>> {
+    pub fn get(&self, key: &ObjectId) -> Option<&Item<'a>> {
         self.definitions.get(key)?.last().map(|index| &self.all[*index])
     }
 
     /// Returns all definitions of an object.
-    pub fn definitions(&self, key: &Key) -> Vec<&Item<'a>> {
+    pub fn definitions(&self, key: &ObjectId) -> Vec<&Item<'a>> {
         self.definitions.get(key).into_iter().flatten().map(|index| &self.all[*index]).collect()
     }
 
@@ -195,25 +137,8 @@ impl<'a> Release<'a> {
     }
 
     /// Returns the Service with a key, if it selects pods by label.
-    pub fn service(&self, key: &Key) -> Option<&'a Service> {
+    pub fn service(&self, key: &ObjectId) -> Option<&'a Service> {
         let document = self.get(key)?.index;
         self.model.services.iter().find(|service| service.object.document == document)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn names_become_neither_commands_nor_flags() {
-        for ([kind, namespace, name], expected) in [
-            (["Secret", "shop", "web"], "-n shop secret web"),
-            (["Role", "a b", "web; id"], "-n 'a b' role 'web; id'"),
-            (["ClusterRole", "", "--all"], "clusterrole/--all"),
-            (["--server=$(id)", "", "web"], "'server=$(id)' web"),
-        ] {
-            assert_eq!(Key::built_in(kind, namespace, name).kubectl_arguments(), expected);
-        }
     }
 }

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::Value;
+use squall_objects::ObjectId;
 
 use super::needs;
-use super::release::{Item, Key, Release};
+use super::release::{Item, Release};
 use super::transition::Transition;
 use crate::model::{Context, Model, Upgrade, Workload, repository_name};
 use crate::target::Target;
@@ -125,8 +126,9 @@ fn predecessors(old: &Release<'_>, new: &Release<'_>) -> BTreeMap<usize, usize> 
 fn affected_workloads(transition: &Transition<'_>) -> BTreeSet<usize> {
     let Transition { old, new, .. } = transition;
     let all = 0..new.model.workloads.len();
-    let is_changed = |key: &&Key| old.get(key).map(Item::json) != new.get(key).map(Item::json);
-    let changed: BTreeSet<&Key> = old.items().chain(new.items()).map(|item| &item.key).filter(is_changed).collect();
+    let is_changed = |key: &&ObjectId| old.get(key).map(Item::json) != new.get(key).map(Item::json);
+    let changed: BTreeSet<&ObjectId> =
+        old.items().chain(new.items()).map(|item| &item.key).filter(is_changed).collect();
     // If no object has changed, the target is tested because its settings have.
     if transition.is_version_bump || changed.is_empty() {
         return all.collect();
@@ -136,8 +138,8 @@ fn affected_workloads(transition: &Transition<'_>) -> BTreeSet<usize> {
         keys.extend(transition.predecessor(index).into_iter().flat_map(|workload| related_objects(old, workload)));
         keys
     };
-    let related: Vec<BTreeSet<Key>> = all.clone().map(related).collect();
-    let explained: BTreeSet<&Key> = related.iter().flatten().collect();
+    let related: Vec<BTreeSet<ObjectId>> = all.clone().map(related).collect();
+    let explained: BTreeSet<&ObjectId> = related.iter().flatten().collect();
     let global = changed.iter().filter(|key| !explained.contains(*key) && !LOCAL_KINDS.iter().any(|kind| key.is(kind)));
     let namespaces: BTreeSet<&str> = global.map(|key| key.namespace.as_str()).collect();
     all.filter(|index| {
@@ -155,7 +157,7 @@ fn affected_workloads(transition: &Transition<'_>) -> BTreeSet<usize> {
 }
 
 /// Returns the objects that decide how a workload behaves in the checks.
-fn related_objects(release: &Release<'_>, workload: &Workload) -> BTreeSet<Key> {
+fn related_objects(release: &Release<'_>, workload: &Workload) -> BTreeSet<ObjectId> {
     let model = release.model;
     let services = workload.services.iter().map(|index| &model.services[*index]);
     let budgets = workload.budgets.iter().map(|index| &model.budgets[*index]);

@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use squall_objects::ObjectId;
+
 use super::admission::{self, Rejection};
 use super::difference::overlay;
-use super::release::{Item, Key, Release};
+use super::release::{Item, Release};
 use super::tool::Stage;
 use crate::model::{Model, Workload};
 use crate::versions::{DeployTool, OtherVersion};
@@ -20,9 +22,9 @@ pub struct Transition<'a> {
     /// For the index of each new workload, the index of the old workload that it updates or replaces.
     pub predecessors: BTreeMap<usize, usize>,
     /// The updates that a cluster rejects.
-    pub rejections: BTreeMap<Key, Rejection>,
+    pub rejections: BTreeMap<ObjectId, Rejection>,
     /// The objects that the tool deletes and creates instead of updating them.
-    pub recreated: BTreeSet<Key>,
+    pub recreated: BTreeSet<ObjectId>,
 }
 
 /// What becomes of an object of the old version.

@@ -4,21 +4,22 @@ use serde_json::Value;
 use squall_api::core::v1::{Pod, PodSpec};
 use squall_api::meta::controller_of;
 use squall_api::{Kind, Object};
+use squall_why::Target;
 
 use super::other_pods::AGGREGATE_NAMESPACE;
 use super::reduce::{ABSENT_OWNER, ClusterCopy};
-use crate::objects::{Key, containers, described_pod, field, is_workload, selector};
+use crate::objects::{containers, described_pod, field, is_workload, selector};
 
 impl ClusterCopy {
     /// Returns whether the object exists both in the copy and in the real cluster.
-    pub fn has_original(&self, key: &Key) -> bool {
+    pub fn has_original(&self, key: &Target) -> bool {
         key.namespace != AGGREGATE_NAMESPACE && self.objects.contains_key(key)
     }
 
     /// Returns why a successful trial may not carry over to the real cluster. `changed` is a subject, or an object that
     /// the commands named, as it was at the end of the trial.
     pub fn doubt_about(&self, changed: &Object) -> Option<String> {
-        let key = Key::of(changed);
+        let key = Target::from(changed);
         let original = self.objects.get(&key)?;
         let differs = |pointer| field::<Value>(original, pointer) != field::<Value>(changed, pointer);
         // A CronJob never changes a Job that it has created.
@@ -65,7 +66,8 @@ impl ClusterCopy {
     /// Returns the name of a container that requests resources, and is not in the template of the pod's controller.
     fn injected_container<'a>(&self, pod: &'a Pod) -> Option<&'a str> {
         let owner = controller_of(&pod.metadata)?;
-        let key = Key::new(Kind::of_manifest(&owner.api_version, &owner.kind)?, &pod.metadata.namespace, &owner.name);
+        let key =
+            Target::new(Kind::of_manifest(&owner.api_version, &owner.kind)?, &pod.metadata.namespace, &owner.name);
         let template = described_pod(self.objects.get(&key)?)?;
         let requesting = containers(&pod.spec).filter(|container| !container.resources.requests.is_empty());
         requesting

@@ -9,9 +9,9 @@ use squall_api::kinds::OneKind;
 use squall_api::meta::controller_of;
 use squall_api::{Kind, Object};
 use squall_client::{Client, ResourceRef};
-use squall_why::Clients;
+use squall_why::{Clients, Target};
 
-use crate::objects::{Key, built_in, claims, described_pod, field, is_workload, list, selector};
+use crate::objects::{claims, described_pod, field, get, is_workload, list, selector};
 
 /// The longest chain of simulated owners is that from a pod to its ReplicaSet and Deployment.
 const MAX_OWNERS: usize = 2;
@@ -24,7 +24,7 @@ const NEXT_CONTROLLER: &str = "kubectl.kubernetes.io/next-controller-id";
 pub struct Originals {
     /// The objects whose rollout must complete: the top owner of the diagnosed object, and its partner in a
     /// `rolling-update`.
-    pub subjects: Vec<Key>,
+    pub subjects: Vec<Target>,
     /// The subjects and the objects that candidates change, with their owners and revisions.
     pub involved: Vec<Object>,
     /// All pods of the cluster.
@@ -36,7 +36,7 @@ pub struct Originals {
 }
 
 /// Reads what the rollout of `object` depends on. `targets` are the objects that the candidates change.
-pub async fn read(source: Clients<'_>, object: &Object, targets: BTreeSet<&Key>) -> anyhow::Result<Originals> {
+pub async fn read(source: Clients<'_>, object: &Object, targets: BTreeSet<&Target>) -> anyhow::Result<Originals> {
     let client = source.objects;
     let kind = object.kind();
     ensure!(
@@ -68,22 +68,22 @@ async fn all_pods(client: &Client, nodes: usize) -> anyhow::Result<Vec<Object>> 
     list(client, "pods", "", "").await
 }
 
-async fn read_involved(client: &Client, object: &Object, targets: BTreeSet<&Key>) -> anyhow::Result<Originals> {
+async fn read_involved(client: &Client, object: &Object, targets: BTreeSet<&Target>) -> anyhow::Result<Originals> {
     let mut objects = with_owners(client, object.clone()).await?;
     let top = objects.last().context("the object is missing from its own chain of owners")?;
     let partners = rolling_update_partners(client, top).await?;
-    let subjects = std::iter::once(top).chain(&partners).map(Key::of).collect();
+    let subjects = std::iter::once(top).chain(&partners).map(Target::from).collect();
     objects.extend(partners);
     for target in targets {
-        let can_copy = built_in(&target.kind).is_ok_and(|kind| kind != Kind::Secret);
+        let can_copy = !target.kind.is_custom() && target.kind != Kind::Secret;
         if can_copy
-            && !objects.iter().any(|known| Key::of(known) == *target)
-            && let Some(found) = target.get(client).await?
+            && !objects.iter().any(|known| Target::from(known) == *target)
+            && let Some(found) = get(client, target).await?
         {
             objects.extend(with_owners(client, found).await?);
         }
     }
-    let unique: BTreeMap<Key, Object> = objects.into_iter().map(|object| (Key::of(&object), object)).collect();
+    let unique: BTreeMap<Target, Object> = objects.into_iter().map(|object| (Target::from(&object), object)).collect();
     let revisions = try_join_all(unique.values().map(|owner| revisions(client, owner))).await?;
     let involved = unique.into_values().chain(revisions.into_iter().flatten()).collect();
     Ok(Originals { subjects, involved, ..Originals::default() })
@@ -96,7 +96,7 @@ async fn with_owners(client: &Client, object: Object) -> anyhow::Result<Vec<Obje
     while chain.len() <= MAX_OWNERS
         && let Some(reference) = chain.last().and_then(|last| controller_of(last.meta()))
         && let Some(kind) = Kind::of_manifest(&reference.api_version, &reference.kind).filter(|kind| is_workload(*kind))
-        && let Some(owner) = Key::new(kind, &namespace, &reference.name).get(client).await?
+        && let Some(owner) = get(client, &Target::new(kind, &namespace, &reference.name)).await?
     {
         chain.push(owner);
     }

@@ -11,10 +11,11 @@ use squall_api::meta::controller_of;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::pod_security::{ENFORCE_LABEL, Level, Policy, Standard};
 use squall_api::{Kind, Object, controller_revision, timing};
+use squall_why::Target;
 
 use super::other_pods;
 use super::read::Originals;
-use crate::objects::{Key, field, is_node_ready, is_workload};
+use crate::objects::{field, is_node_ready, is_workload};
 
 pub const NODE_LEASE_NAMESPACE: &str = "kube-node-lease";
 /// The API version of references to owners that were not copied. The garbage collector does not know it, and so leaves
@@ -25,11 +26,11 @@ const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// The initial state of every trial.
 #[derive(Debug, Default)]
 pub struct ClusterCopy {
-    pub objects: BTreeMap<Key, Object>,
+    pub objects: BTreeMap<Target, Object>,
     /// The objects whose rollout must complete.
-    pub subjects: Vec<Key>,
+    pub subjects: Vec<Target>,
     /// The workloads that a HorizontalPodAutoscaler scales. The autoscalers are not copied, because they need metrics.
-    pub autoscaled: BTreeSet<Key>,
+    pub autoscaled: BTreeSet<Target>,
     /// Whether a Secret that is missing from the copy is also missing from the cluster.
     pub knows_secrets: bool,
     /// The standard of each namespace that restricts its pods in the real cluster.
@@ -69,7 +70,7 @@ impl ClusterCopy {
         let leases: Vec<Object> = environment.iter().filter(|node| node.kind() == Kind::Node).map(lease).collect();
         let all: Vec<Object> = involved.into_iter().chain(environment).chain(leases).collect();
         let uids: BTreeSet<String> = all.iter().map(|object| object.meta().uid.clone()).collect();
-        let objects = all.into_iter().map(|object| (Key::of(&object), prepare(object, &uids))).collect();
+        let objects = all.into_iter().map(|object| (Target::from(&object), prepare(object, &uids))).collect();
         Self { objects, subjects, autoscaled, knows_secrets, pod_security }
     }
 
@@ -88,10 +89,14 @@ fn enforced_standard(object: &Object) -> Option<(String, Standard)> {
     (standard.level != Level::Privileged).then(|| (namespace.metadata.name.clone(), standard))
 }
 
-fn scale_target(autoscaler: &Object) -> Option<Key> {
+fn scale_target(autoscaler: &Object) -> Option<Target> {
     let Object::Kept(autoscaler) = autoscaler else { return None };
     let text = |name: &str| autoscaler.at("spec.scaleTargetRef")?.get(name)?.as_str();
-    Some(Key::new(Kind::from_user_name(&text("kind")?.to_lowercase())?, &autoscaler.metadata.namespace, text("name")?))
+    Some(Target::new(
+        Kind::from_user_name(&text("kind")?.to_lowercase())?,
+        &autoscaler.metadata.namespace,
+        text("name")?,
+    ))
 }
 
 fn lease(node: &Object) -> Object {

@@ -10,9 +10,10 @@ use squall_client::{Client, DeleteRequest, ResourceRef, WAIT_TIMEOUT, wait_for};
 use squall_cluster::{ClientCommand, Cluster, Lifetime, MemberName, Options, Role, TimingProfile, wait_until_ready};
 use squall_platform::sim::{Command, Exit, Process, State};
 use squall_server::flags::{Founder, RestoreFlags};
+use squall_why::Target;
 
 use crate::candidate;
-use crate::objects::{Key, list};
+use crate::objects::{get, list};
 
 const APISERVER: MemberName = MemberName { role: Role::Apiserver, index: 0 };
 const CONTROLLER_MANAGER: MemberName = MemberName { role: Role::ControllerManager, index: 0 };
@@ -44,8 +45,8 @@ impl ControlPlane {
         cluster.start(APISERVER)?;
         let client = cluster.client()?;
         // The apiserver creates this binding as the last of its initial objects.
-        let binding = Key::new(Kind::ClusterRoleBinding, "", "cluster-admin");
-        wait_for("the apiserver", || async { binding.get(&client).await?.context("it is starting") }).await?;
+        let binding = Target::new(Kind::ClusterRoleBinding, "", "cluster-admin");
+        wait_for("the apiserver", || async { get(&client, &binding).await?.context("it is starting") }).await?;
         // One of those objects is a default StorageClass, which the real cluster may lack.
         for class in list(&client, "storageclasses", "", "").await? {
             if class.meta().resource_version != IMPORTED {

@@ -20,12 +20,13 @@ use squall_api::metav1::v1::Time;
 use squall_api::{Kind, Object};
 use squall_client::{Api, Cache, Client, DeleteParams, Error, Reason};
 use squall_platform::time::now;
+use squall_why::Target;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
 use super::behavior::Behavior;
 use crate::copy::NODE_LEASE_NAMESPACE;
-use crate::objects::{Key, built_in, claims, containers, field, is_node_ready, ready_status};
+use crate::objects::{built_in, claims, containers, field, get, is_node_ready, ready_status};
 
 /// How long a pod takes to start or stop. The controllers must have time to react to the state in between.
 const POD_LATENCY: Duration = Duration::from_millis(100);
@@ -192,10 +193,11 @@ impl Kubelets {
         let namespace = &pod.metadata.namespace;
         let node = self.nodes.get("", &pod.spec.node_name).unwrap_or_default();
         for claim in claims(pod) {
-            if let Some(claim) = Key::new(PersistentVolumeClaim::kind(), namespace, &claim).get(&self.client).await?
+            if let Some(claim) =
+                get(&self.client, &Target::new(PersistentVolumeClaim::kind(), namespace, &claim)).await?
                 && let Some(volume) = field::<String>(&claim, "/spec/volumeName")
                 && let Some(Object::Kept(volume)) =
-                    Key::new(built_in("persistentvolumes")?, "", &volume).get(&self.client).await?
+                    get(&self.client, &Target::new(built_in("persistentvolumes")?, "", &volume)).await?
                 && let Some(name) = attached_name(&volume)
                 && !node.status.volumes_attached.iter().any(|attached| attached.name == name)
             {
@@ -206,7 +208,7 @@ impl Kubelets {
             required_sources(pod).filter(|source| self.knows_secrets || !source.is_secret)
         {
             let kind = if is_secret { Kind::Secret } else { Kind::ConfigMap };
-            let message = match Key::new(kind, namespace, name).get(&self.client).await? {
+            let message = match get(&self.client, &Target::new(kind, namespace, name)).await? {
                 None => format!("{} {name:?} not found", kind.info().singular),
                 Some(Object::ConfigMap(map))
                     if !key.is_empty() && !map.data.contains_key(key) && !map.binary_data.contains_key(key) =>

@@ -11,10 +11,10 @@ use squall_api::meta::controller_of;
 use squall_api::{Object, node_affinity};
 use squall_client::{Cache, Client};
 use squall_platform::time::now;
-use squall_why::Outlook;
+use squall_why::{Outlook, Target};
 
 use crate::candidate::Finding;
-use crate::objects::{Key, claims, field, is_node_ready, list};
+use crate::objects::{claims, field, get, is_node_ready, list};
 use crate::trial::Progress;
 
 /// Longer than any controller waits before it retries.
@@ -39,7 +39,7 @@ pub fn quiet_period(subjects: &[Object], pods: &[Arc<Pod>], nodes: &[Arc<Node>])
 pub async fn remaining_blocker(client: &Client, subjects: &[Object]) -> anyhow::Result<Option<Finding>> {
     let mut current = Vec::new();
     for subject in subjects {
-        current.extend(Key::of(subject).get(client).await?);
+        current.extend(get(client, &Target::from(subject)).await?);
     }
     // A `rolling-update` ends by deleting one of its two subjects.
     if current.is_empty() && subjects.iter().any(|subject| subject.meta().deletion_timestamp.is_none()) {
@@ -57,11 +57,11 @@ pub async fn remaining_blocker(client: &Client, subjects: &[Object]) -> anyhow::
 /// Returns the progress of a subject that is not complete. A DaemonSet cannot complete while a node is dead.
 pub async fn partial_progress(
     client: &Client,
-    subject: &Key,
+    subject: &Target,
     pods: &Cache<Pod>,
     nodes: &Cache<Node>,
 ) -> anyhow::Result<Progress> {
-    let Some(Ok(set)) = subject.get(client).await?.map(DaemonSet::try_from) else { return Ok(Progress::Stuck) };
+    let Some(Ok(set)) = get(client, subject).await?.map(DaemonSet::try_from) else { return Ok(Progress::Stuck) };
     let newest = list(client, "controllerrevisions", &subject.namespace, "")
         .await?
         .into_iter()

@@ -22,7 +22,7 @@ use super::control_plane::ControlPlane;
 use super::kubelets::Kubelets;
 use super::progress::{partial_progress, quiet_period, remaining_blocker};
 use crate::candidate::Finding;
-use crate::objects::{field, list};
+use crate::objects::{field, get, list};
 use crate::trial::{Outcome, Progress, Request};
 
 /// The controllers have reacted to a change after this long.
@@ -51,7 +51,7 @@ async fn run(request: Request) -> anyhow::Result<Outcome> {
     let client = control_plane.client.clone();
     let mut subjects = Vec::new();
     for key in &request.subjects {
-        subjects.push(key.get(&client).await?.with_context(|| format!("{key} is missing from the copy"))?);
+        subjects.push(get(&client, key).await?.with_context(|| format!("{key} is missing from the copy"))?);
     }
     let trial = Trial {
         request,
@@ -121,7 +121,7 @@ impl Trial {
                 self.last_change.set(Instant::now());
                 sleep(COMMAND_INTERVAL).await;
             }
-        } else if let Some(object) = self.request.diagnosed.get(&self.client).await? {
+        } else if let Some(object) = get(&self.client, &self.request.diagnosed).await? {
             initial_finding = Some(Finding::of(&squall_why::diagnose(&self.client, &object, now()).await?));
         }
         let blocker = self.wait_for_end(quiet_period).await?;
@@ -188,7 +188,7 @@ impl Trial {
         let targets = self.request.candidate.iter().flat_map(|candidate| &candidate.targets);
         let mut objects = Vec::new();
         for key in self.request.subjects.iter().chain(targets).collect::<BTreeSet<_>>() {
-            objects.extend(key.get(&self.client).await?.as_ref().map(Object::to_json));
+            objects.extend(get(&self.client, key).await?.as_ref().map(Object::to_json));
         }
         Ok(objects)
     }

@@ -9,6 +9,7 @@ use super::config::{APPLY_SECONDS, UNPRIVILEGED_USER, similar_object};
 use super::finding::Finding;
 use super::workload::{Workload, containers_mut};
 use super::{limit_range, quota, webhook};
+use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::text::{between, mentions};
 
@@ -33,7 +34,7 @@ pub fn diagnose(workload: &Workload<'_>, creator: Target, rejection: &str) -> Fi
         [quota::diagnose, limit_range::diagnose, webhook::diagnose, pod_security, service_account, missing_class];
     match diagnosers.into_iter().find_map(|diagnose| diagnose(workload, rejection)) {
         Some(cause) => with_retry(workload, &creator, cause).so(creator, "cannot create pods"),
-        None => Finding::stuck("ReplicaFailure", creator, format!("cannot create pods: {rejection}"))
+        None => Finding::stuck(Reason::ReplicaFailure, creator, format!("cannot create pods: {rejection}"))
             .remedies(workload.rollback())
             .advise("change the workload as the message demands")
             .only_if(
@@ -56,14 +57,14 @@ fn with_retry(workload: &Workload<'_>, creator: &Target, mut cause: Finding) -> 
             *remedy = remedy.clone().and(retry.clone());
         }
     }
-    let is_resolved = cause.reason == "Retry";
+    let is_resolved = cause.reason == Reason::Retry;
     cause.remedies(is_resolved.then_some(retry))
 }
 
 /// Describes a cause that is gone, while the rejection is still reported.
 pub fn resolved(cause: Target, message: &str) -> Finding {
     Finding::progressing(
-        "Retry",
+        Reason::Retry,
         cause,
         format!("{message}; the controller retries with a back-off of up to 17 minutes"),
     )
@@ -75,7 +76,7 @@ fn pod_security(workload: &Workload<'_>, rejection: &str) -> Option<Finding> {
         .edit("add the restrictions that the namespace requires", restrict)
         .filter(|_| !mentions(violations, &NEEDED_PRIVILEGES));
     let finding = Finding::stuck(
-        "PodSecurity",
+        Reason::PodSecurity,
         Target::new(Kind::Namespace, "", &workload.meta().namespace),
         format!("enforces PodSecurity {violations}"),
     )
@@ -122,7 +123,7 @@ fn service_account(workload: &Workload<'_>, rejection: &str) -> Option<Finding> 
         .but("it has no permissions except those that are already bound to its name");
     let age = workload.snapshot.seconds_since(workload.meta().creation_timestamp.timestamp());
     Some(
-        Finding::stuck("ServiceAccount", target, "does not exist")
+        Finding::stuck(Reason::ServiceAccount, target, "does not exist")
             .remedies(correct)
             .remedies([create])
             .remedies(workload.rollback())
@@ -131,9 +132,10 @@ fn service_account(workload: &Workload<'_>, rejection: &str) -> Option<Finding> 
 }
 
 fn missing_class(workload: &Workload<'_>, rejection: &str) -> Option<Finding> {
-    let priority =
-        between(rejection, "no PriorityClass with name ", " ").map(|name| ("PriorityClass", "priorityclasses", name));
-    let runtime = between(rejection, "RuntimeClass \"", "\"").map(|name| ("RuntimeClass", "runtimeclasses", name));
+    let priority = between(rejection, "no PriorityClass with name ", " ")
+        .map(|name| (Reason::PriorityClass, "priorityclasses", name));
+    let runtime =
+        between(rejection, "RuntimeClass \"", "\"").map(|name| (Reason::RuntimeClass, "runtimeclasses", name));
     let (reason, plural, name) = priority.or(runtime)?;
     let target = Target::new(Kind::from_user_name(plural)?, "", name);
     if workload.snapshot.find(&target).flatten().is_some() {

@@ -6,11 +6,13 @@ use serde_json::{Value, json};
 use squall_api::apps::v1::ReplicaSet;
 use squall_api::patch::PatchType;
 use squall_api::{Kind, Object, duration};
+use squall_objects::difference::json_patch;
 
 use super::finding::Finding;
 use super::workload::Workload;
-use super::{change, custom, deployment};
+use super::{custom, deployment};
 use crate::diagnosis::Outlook;
+use crate::reason::Reason;
 use crate::remedy::{Action, Remedy};
 use crate::snapshot::Snapshot;
 use crate::text::{items, string};
@@ -60,7 +62,7 @@ impl Rollout<'_> {
             .iter()
             .find(|condition| condition["type"] == "InvalidSpec" && condition["status"] != "False")
         {
-            return Finding::stuck("InvalidSpec", object, format!("is Degraded{}", custom::detail(invalid)))
+            return Finding::stuck(Reason::InvalidSpec, object, format!("is Degraded{}", custom::detail(invalid)))
                 .advise("correct the spec, or create what it refers to");
         }
         if status["abort"] == true {
@@ -68,13 +70,13 @@ impl Rollout<'_> {
                 .patch_status("retry the update", json!({"abort": false}))
                 .but("the aborted revision gets traffic again");
             return self
-                .after_analysis(Finding::stuck("Aborted", object, format!("has aborted its update{detail}")))
+                .after_analysis(Finding::stuck(Reason::Aborted, object, format!("has aborted its update{detail}")))
                 .remedies(self.undo())
                 .remedies([retry]);
         }
         if self.spec["paused"] == true {
             let resume = Remedy::new("resume the rollout", [Action::merge(object, json!({"spec": {"paused": false}}))]);
-            return Finding::held("Paused", object, format!("is paused by spec.paused{step}")).remedies([resume]);
+            return Finding::held(Reason::Paused, object, format!("is paused by spec.paused{step}")).remedies([resume]);
         }
         let phase = string(&status["phase"]);
         if phase == "Healthy" {
@@ -84,16 +86,18 @@ impl Rollout<'_> {
         // Pods come before pauses, so that a broken revision is never proposed for promotion.
         if let Some(cause) = self.workload.as_ref().and_then(deployment::blocked_new_set) {
             let outlook = if phase == "Degraded" { Outlook::Stuck } else { cause.outlook };
-            let undo = self.undo().filter(|_| outlook == Outlook::Stuck || cause.reason != "Starting");
+            let undo = self.undo().filter(|_| outlook == Outlook::Stuck || cause.reason != Reason::Starting);
             return Finding { outlook, ..cause }.so(object, state).remedies(undo);
         }
         match (phase, items(&status["pauseConditions"]).first()) {
-            ("Degraded", _) => self.after_analysis(Finding::stuck("Degraded", object, state)).remedies(self.undo()),
+            ("Degraded", _) => {
+                self.after_analysis(Finding::stuck(Reason::Degraded, object, state)).remedies(self.undo())
+            }
             (_, Some(pause)) => self.paused(pause),
-            ("", None) => Finding::stuck("Controller", object, "has not been seen by a controller")
+            ("", None) => Finding::stuck(Reason::Controller, object, "has not been seen by a controller")
                 .advise("check that the Argo Rollouts controller is running")
                 .only_if(custom::seconds_since_change(self.snapshot, object) > custom::REACTION_SECONDS),
-            (_, None) => self.after_analysis(Finding::progressing("Step", object, state)),
+            (_, None) => self.after_analysis(Finding::progressing(Reason::Step, object, state)),
         }
     }
 
@@ -120,8 +124,11 @@ impl Rollout<'_> {
                 seconds(&blue_green["autoPromotionSeconds"]).filter(|_| blue_green["autoPromotionEnabled"] != false)
             }
             reason => {
-                let finding =
-                    Finding::held("Inconclusive", self.object, format!("is paused{step} for a decision ({reason})"));
+                let finding = Finding::held(
+                    Reason::Inconclusive,
+                    self.object,
+                    format!("is paused{step} for a decision ({reason})"),
+                );
                 return self
                     .after_analysis(finding)
                     .remedies(self.undo())
@@ -132,7 +139,7 @@ impl Rollout<'_> {
             let promote = self
                 .patch_status("promote it", json!({"pauseConditions": null}))
                 .but("the new revision gets more traffic");
-            return Finding::held("Promotion", self.object, format!("is paused{step} until someone promotes it"))
+            return Finding::held(Reason::Promotion, self.object, format!("is paused{step} until someone promotes it"))
                 .remedies([promote])
                 .remedies(self.undo());
         };
@@ -140,13 +147,13 @@ impl Rollout<'_> {
             string(&pause["startTime"]).parse::<Timestamp>().map_or(0, |start| self.snapshot.seconds_since(start));
         match length.saturating_sub(elapsed) {
             left if left < -custom::REACTION_SECONDS => Finding::stuck(
-                "Controller",
+                Reason::Controller,
                 self.object,
                 format!("is still paused{step}, although its pause of {length}s is over"),
             )
             .advise("check that the Argo Rollouts controller is running"),
             left => Finding::progressing(
-                "Step",
+                Reason::Step,
                 self.object,
                 format!("is paused{step}, and continues by itself within {}s", left.max(0)),
             ),
@@ -195,7 +202,7 @@ impl Rollout<'_> {
             }
         };
         // The whole template would show the values of all variables, which may be passwords.
-        let patch = Action::json_patch(target, change::difference("/spec/template", &current, &json!(template)).into());
+        let patch = Action::json_patch(target, json_patch("/spec/template", &current, &json!(template)).into());
         Some(Remedy::new("roll back to the stable revision", [patch]).but("the new revision is not deployed"))
     }
 }

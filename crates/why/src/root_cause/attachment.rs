@@ -6,6 +6,7 @@ use squall_api::kinds::{is_pod_ready, is_pod_terminal};
 use super::finding::Finding;
 use super::workload::Workload;
 use super::{claim, termination};
+use crate::reason::Reason;
 use crate::remedy::{Remedy, Target};
 use crate::symptom::uses;
 use crate::text::{between, string};
@@ -36,7 +37,7 @@ pub fn multi_attach(workload: &Workload<'_>, pod: &Pod, message: &str) -> Option
             .so(Target::of(&claim), "has its volume still attached to this node")
             .remedies([termination::out_of_service(node)]),
         None => Finding::stuck(
-            "VolumeInUse",
+            Reason::VolumeInUse,
             Target::of(&claim),
             "has its volume still attached to another node, where no pod uses it",
         )
@@ -83,7 +84,7 @@ fn held(workload: &Workload<'_>, pod: &Pod, claim: &PersistentVolumeClaim, unit:
     }
     let role = if workload.is_old(holder) { "(an old pod) " } else { "" };
     let finding = Finding::stuck(
-        "VolumeInUse",
+        Reason::VolumeInUse,
         Target::of(holder),
         format!("{role}uses the claim {name} on {}", holder.spec.node_name),
     )

@@ -5,6 +5,7 @@ use squall_api::core::v1::{Container, Pod, PodSpec};
 use squall_api::kinds::{is_pod_ready, pod_condition};
 use squall_api::limits::Limits;
 use squall_api::meta;
+use squall_objects::difference::json_patch;
 
 use super::workload::{Controller, Workload, containers_mut, count};
 use super::{daemon_set, stateful_set};
@@ -16,7 +17,7 @@ impl Workload<'_> {
     pub fn edit(&self, summary: impl AsRef<str>, edit: impl FnOnce(&mut PodSpec)) -> Option<Remedy> {
         let mut spec = self.template.spec.clone();
         edit(&mut spec);
-        let operations = difference("/spec/template/spec", &json!(self.template.spec), &json!(spec));
+        let operations = json_patch("/spec/template/spec", &json!(self.template.spec), &json!(spec));
         if operations.is_empty() || matches!(self.controller, Controller::Other) {
             return None;
         }
@@ -156,23 +157,4 @@ pub fn delete_pods(pods: &[&Pod]) -> Remedy {
         return remedy;
     }
     remedy.but("the deleted pods stop at once, and lose what they keep in memory or in emptyDir volumes")
-}
-
-/// Returns the JSON Patch operations that turn `old` into `new`. A list whose length changes is replaced as a whole.
-pub fn difference(path: &str, old: &Value, new: &Value) -> Vec<Value> {
-    match (old, new) {
-        _ if old == new => Vec::new(),
-        (Value::Object(old), Value::Object(new)) if !old.is_empty() => {
-            let child = |key: &str| format!("{path}/{}", key.replace('~', "~0").replace('/', "~1"));
-            let removed = old.keys().filter(|key| !new.contains_key(*key));
-            let changed =
-                new.iter().flat_map(|(key, new)| difference(&child(key), old.get(key).unwrap_or(&Value::Null), new));
-            removed.map(|key| json!({"op": "remove", "path": child(key)})).chain(changed).collect()
-        }
-        (Value::Array(old), Value::Array(new)) if old.len() == new.len() => {
-            let pairs = old.iter().zip(new).enumerate();
-            pairs.flat_map(|(index, (old, new))| difference(&format!("{path}/{index}"), old, new)).collect()
-        }
-        _ => vec![json!({"op": if old.is_null() { "add" } else { "replace" }, "path": path, "value": new})],
-    }
 }

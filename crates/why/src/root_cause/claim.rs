@@ -11,6 +11,7 @@ use super::config::APPLY_SECONDS;
 use super::finding::Finding;
 use super::pod::RETRY_SECONDS;
 use super::workload::{Controller, Workload};
+use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::snapshot::{Snapshot, as_pod, typed};
 use crate::symptom::{claims_of, uses};
@@ -44,10 +45,11 @@ pub fn diagnose(
     }
     match claim.status.phase.as_str() {
         "Bound" => None,
-        "Lost" => Some(
-            Finding::stuck("Volume", Target::of(claim), format!("has lost its volume {}", claim.spec.volume_name))
-                .advise("recreate the volume, or restore its data into a new claim"),
-        ),
+        "Lost" => {
+            let message = format!("has lost its volume {}", claim.spec.volume_name);
+            let finding = Finding::stuck(Reason::Volume, Target::of(claim), message);
+            Some(finding.advise("recreate the volume, or restore its data into a new claim"))
+        }
         _ => {
             let legacy_class = claim.metadata.annotations.get("volume.beta.kubernetes.io/storage-class");
             let class_name = legacy_class.or(claim.spec.storage_class_name.as_ref()).map_or("", String::as_str);
@@ -101,8 +103,8 @@ fn list<'a>(snapshot: &'a Snapshot, plural: &str) -> Option<Vec<Stored<'a>>> {
 }
 
 fn missing(workload: &Workload<'_>, pod: &Pod, target: Target) -> Finding {
-    let finding =
-        Finding::stuck("Claim", target.clone(), "does not exist").only_if(workload.has_waited(pod, APPLY_SECONDS));
+    let finding = Finding::stuck(Reason::Claim, target.clone(), "does not exist")
+        .only_if(workload.has_waited(pod, APPLY_SECONDS));
     let uses_claim = |spec| uses(&Pod { spec, ..Pod::default() }, &target.name);
     if !uses_claim(workload.template.spec.clone()) {
         let delete = Remedy::new(
@@ -159,7 +161,7 @@ fn terminating(snapshot: &Snapshot, claim: &PersistentVolumeClaim) -> Finding {
         (!users.is_empty() && users.iter().all(is_replaceable))
             .then(|| remedy.but("there is downtime until a new pod is ready"))
     });
-    Finding::stuck("Claim", target, format!("is being deleted, but {holder}"))
+    Finding::stuck(Reason::Claim, target, format!("is being deleted, but {holder}"))
         .remedies(rescue)
         .advise("stop no pod until the volume's reclaim policy is Retain, or else its data is deleted")
         .external()
@@ -213,7 +215,7 @@ impl Pending<'_> {
             });
             return Some(
                 self.finding(
-                    "Volume",
+                    Reason::Volume,
                     format!("is bound only by the scheduler, which nodeName {} bypasses", pod.spec.node_name),
                 )
                 .remedies(select),
@@ -239,7 +241,7 @@ impl Pending<'_> {
         })
     }
 
-    fn finding(&self, reason: &'static str, message: impl AsRef<str>) -> Finding {
+    fn finding(&self, reason: Reason, message: impl AsRef<str>) -> Finding {
         Finding::stuck(reason, Target::of(self.claim), message)
     }
 
@@ -253,7 +255,7 @@ impl Pending<'_> {
             Some(event) => format!("gets no volume: {}", trimmed(&event.message)),
             None => format!("is waiting for {provisioner} to create its volume"),
         };
-        let finding = self.finding("Provisioner", message).remedies(self.use_default_class());
+        let finding = self.finding(Reason::Provisioner, message).remedies(self.use_default_class());
         finding
             .advise(format!("check that {provisioner} is installed and running"))
             .only_if(self.has_waited(RETRY_SECONDS))
@@ -307,7 +309,7 @@ impl Pending<'_> {
             format!("the claim {}/{}", string(&reference["namespace"]), string(&reference["name"]))
         };
         let finding = Finding::stuck(
-            "ReleasedVolume",
+            Reason::ReleasedVolume,
             volume.object,
             format!("is {}, and its claimRef still points to {former}", string(&volume.json["status"]["phase"])),
         )
@@ -332,8 +334,8 @@ impl Pending<'_> {
         let (volume, mismatches) = compared.min_by_key(|(_, mismatches)| mismatches.len())?;
         let (field, value) = match mismatches.as_slice() {
             [] => {
-                let finding = self
-                    .finding("Volume", format!("is not bound yet, although the volume {} seems to match", volume.name));
+                let message = format!("is not bound yet, although the volume {} seems to match", volume.name);
+                let finding = self.finding(Reason::Volume, message);
                 return Some(
                     finding
                         .advise("compare the volume's node affinity and volumeMode with what the pod needs")
@@ -348,13 +350,13 @@ impl Pending<'_> {
             (*field == "storageClassName").then(|| Remedy::new("give the volume the claim's class", [patch]))
         };
         let remedy = self.set_field(field, value).or_else(reclassify);
-        let finding =
-            Finding::stuck("Volume", volume.object, format!("is available, but only to a claim with {field} {value}"))
-                .so(Target::of(self.claim), "matches no volume, and none is provisioned for it")
-                .remedies(self.use_default_class().filter(|_| *field == "storageClassName"))
-                .remedies(remedy.map(|remedy| {
-                    remedy.but(format!("first make sure that the volume {} is meant for this workload", volume.name))
-                }));
+        let message = format!("is available, but only to a claim with {field} {value}");
+        let finding = Finding::stuck(Reason::Volume, volume.object, message)
+            .so(Target::of(self.claim), "matches no volume, and none is provisioned for it")
+            .remedies(self.use_default_class().filter(|_| *field == "storageClassName"))
+            .remedies(remedy.map(|remedy| {
+                remedy.but(format!("first make sure that the volume {} is meant for this workload", volume.name))
+            }));
         Some(finding.advise("create a volume that matches the claim"))
     }
 
@@ -362,19 +364,20 @@ impl Pending<'_> {
         let name = self.class_name;
         let finding = match class {
             _ if !self.claim.spec.volume_name.is_empty() => self.finding(
-                "Volume",
+                Reason::Volume,
                 format!("asks for the volume {}, which is missing or does not match", self.claim.spec.volume_name),
             ),
-            Some(_) => {
-                self.finding("Volume", format!("matches no available volume, and its class {name} has no provisioner"))
-            }
+            Some(_) => self.finding(
+                Reason::Volume,
+                format!("matches no available volume, and its class {name} has no provisioner"),
+            ),
             None if !name.is_empty() => {
-                self.finding("Class", format!("asks for the storage class {name}, which does not exist"))
+                self.finding(Reason::Class, format!("asks for the storage class {name}, which does not exist"))
             }
             None if self.claim.spec.storage_class_name.is_some() => {
-                self.finding("Volume", "matches no available volume, and its empty class turns provisioning off")
+                self.finding(Reason::Volume, "matches no available volume, and its empty class turns provisioning off")
             }
-            None => self.finding("Class", "has no storage class, and the cluster has no default class"),
+            None => self.finding(Reason::Class, "has no storage class, and the cluster has no default class"),
         };
         let alias = self
             .default_class()

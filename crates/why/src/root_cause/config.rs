@@ -1,12 +1,13 @@
 //! Diagnoses a container that the kubelet cannot configure: a missing ConfigMap, Secret or key, or a root user.
 
 use serde_json::{Value, json};
-use squall_api::config_source::{ConfigSource, config_sources};
 use squall_api::core::v1::{Container, Pod, PodSpec};
 use squall_api::{Kind, Object, spelling};
+use squall_objects::{PodReference, Usage, pod_references};
 
 use super::finding::Finding;
-use super::workload::{Workload, containers};
+use super::workload::Workload;
+use crate::reason::Reason;
 use crate::remedy::Target;
 use crate::snapshot::Snapshot;
 use crate::text::between;
@@ -30,7 +31,7 @@ pub fn diagnose(workload: &Workload<'_>, pod: &Pod, container: &Container, messa
         container.security_context.get_or_insert_default().run_as_user = Some(user);
     });
     Finding::stuck(
-        if is_root { "RunAsNonRoot" } else { "Config" },
+        if is_root { Reason::RunAsNonRoot } else { Reason::Config },
         Target::of(pod),
         format!("cannot create its container {}: {message}", container.name),
     )
@@ -50,17 +51,17 @@ pub fn missing_source(workload: &Workload<'_>, pod: &Pod, message: &str) -> Opti
     let key = ["couldn't find key ", "non-existent config key: ", "non-existent secret key: "]
         .iter()
         .find_map(|start| between(message, start, " "));
-    let kind = |source: &ConfigSource<'_>| if source.is_secret { Kind::Secret } else { Kind::ConfigMap };
-    let source =
-        containers(&pod.spec).flat_map(|container| config_sources(pod, container)).find(|source| match key {
-            Some(key) => {
-                source.key == key && (!source.volume.is_empty() || message.ends_with(&format!("/{}", source.name)))
-            }
-            None => [kind(source).info().singular, kind(source).info().plural]
-                .iter()
-                .any(|word| message.contains(&format!("{word} \"{}\" not found", source.name))),
-        })?;
-    let target = workload.neighbor(kind(&source), source.name);
+    let source = configuration(&pod.spec).find(|source| match key {
+        Some(_) => {
+            let is_volume = matches!(source.usage, Usage::Volume { .. });
+            source.key == key && (is_volume || message.ends_with(&format!("/{}", source.name)))
+        }
+        None => [source.kind.info().singular, source.kind.info().plural]
+            .iter()
+            .any(|word| message.contains(&format!("{word} \"{}\" not found", source.name))),
+    })?;
+    let is_secret = source.kind == Kind::Secret;
+    let target = workload.neighbor(source.kind, source.name);
     let existing = snapshot.find(&target).flatten();
     let keys: Vec<&str> = match existing {
         Some(Object::ConfigMap(map)) => map.data.keys().chain(map.binary_data.keys()).map(String::as_str).collect(),
@@ -68,25 +69,21 @@ pub fn missing_source(workload: &Workload<'_>, pod: &Pod, message: &str) -> Opti
     };
     if existing.is_some() && key.is_none_or(|key| keys.contains(&key)) {
         return Some(
-            Finding::progressing("Retry", target, "is complete now")
+            Finding::progressing(Reason::Retry, target, "is complete now")
                 .so(Target::of(pod), "is waiting for its kubelet to retry"),
         );
     }
-    let noun = if source.is_secret { "secret" } else { "config map" };
+    let noun = if is_secret { "secret" } else { "config map" };
     let name = source.name;
     let finding = match key {
         Some(key) => {
-            let previous =
-                Pod { spec: workload.previous().map(|old| old.template.spec).unwrap_or_default(), ..Pod::default() };
-            let used = containers(&previous.spec)
-                .flat_map(|container| config_sources(&previous, container))
-                .filter(|old| old.name == name);
-            let similar =
-                similar_name(key, keys.iter().copied().chain(used.map(|old| old.key)).filter(|known| *known != key));
+            let previous = workload.previous().map(|old| old.template.spec).unwrap_or_default();
+            let used = configuration(&previous).filter(|old| old.name == name).filter_map(|old| old.key);
+            let similar = similar_name(key, keys.iter().copied().chain(used).filter(|known| *known != key));
             let correct = similar.and_then(|similar| {
-                workload.edit(format!("use the key {similar}"), |spec| redirect(spec, &source, name, similar))
+                workload.edit(format!("use the key {similar}"), |spec| redirect(spec, &source, name, Some(similar)))
             });
-            Finding::stuck("Config", target, format!("has no key {key}"))
+            Finding::stuck(Reason::Config, target, format!("has no key {key}"))
                 .remedies(correct)
                 .advise(format!("add the key {key} to the {noun} {name}"))
         }
@@ -96,18 +93,24 @@ pub fn missing_source(workload: &Workload<'_>, pod: &Pod, message: &str) -> Opti
                     .edit(format!("use the {noun} {similar}"), |spec| redirect(spec, &source, similar, source.key))?;
                 Some(remedy.but("first make sure that it is meant for this workload"))
             });
-            Finding::stuck("Config", target, "does not exist")
+            Finding::stuck(Reason::Config, target, "does not exist")
                 .remedies(correct)
                 .advise(format!("create the {noun} {name} with what the app needs"))
         }
     };
-    let grace = if source.is_secret && key.is_none() { ISSUE_SECONDS } else { APPLY_SECONDS };
+    let grace = if is_secret && key.is_none() { ISSUE_SECONDS } else { APPLY_SECONDS };
     let finding = finding
         .so(Target::of(pod), "cannot start without it")
         .remedies(workload.rollback())
         .only_if(workload.has_waited(pod, grace));
     // The keys of a Secret are unknown, so a copy would not behave the same.
-    Some(if source.is_secret && key.is_some() { finding.external() } else { finding })
+    Some(if is_secret && key.is_some() { finding.external() } else { finding })
+}
+
+/// Returns the references to ConfigMaps and Secrets that the kubelet resolves before it starts the containers.
+fn configuration(spec: &PodSpec) -> impl Iterator<Item = PodReference<'_>> {
+    let all = pod_references(spec).into_iter();
+    all.filter(|source| matches!(source.usage, Usage::Environment { .. } | Usage::Volume { is_mounted: true }))
 }
 
 /// Returns the name of an existing object of which a missing object's name is probably a misspelling.
@@ -148,7 +151,7 @@ pub fn similar_name<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Opt
 }
 
 /// Points all references to a source at another name and key.
-fn redirect(spec: &mut PodSpec, source: &ConfigSource<'_>, name: &str, key: &str) {
+fn redirect(spec: &mut PodSpec, source: &PodReference<'_>, name: &str, key: Option<&str>) {
     fn visit(value: &mut Value, fields: &[&str], change: &impl Fn(&mut Value)) {
         match value {
             Value::Array(items) => items.iter_mut().for_each(|item| visit(item, fields, change)),
@@ -160,7 +163,7 @@ fn redirect(spec: &mut PodSpec, source: &ConfigSource<'_>, name: &str, key: &str
             _ => {}
         }
     }
-    let fields = if source.is_secret {
+    let fields = if source.kind == Kind::Secret {
         ["secret", "secretRef", "secretKeyRef"]
     } else {
         ["configMap", "configMapRef", "configMapKeyRef"]
@@ -172,7 +175,7 @@ fn redirect(spec: &mut PodSpec, source: &ConfigSource<'_>, name: &str, key: &str
         };
         reference[field] = name.into();
         visit(reference, &["key"], &|old| {
-            if old == source.key {
+            if source.key.is_some_and(|key| old == key) {
                 *old = key.into();
             }
         });

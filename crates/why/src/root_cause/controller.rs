@@ -10,6 +10,7 @@ use super::finding::Finding;
 use super::workload::{Workload, count};
 use super::{admission, dispatch, pod};
 use crate::explanation::Explanation;
+use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::snapshot::{event_time, typed};
 use crate::text::{counted, trimmed};
@@ -23,10 +24,10 @@ const REPEATED_FAILURES: i32 = 3;
 pub fn of_replicas(workload: &Workload<'_>, object: &Object, explanation: &Explanation) -> Option<Finding> {
     let named = workload.pods().find(|pod| explanation.pod() == Some(&pod.metadata.name));
     let cause = match (explanation.gate?, named) {
-        ("ReplicaFailure", _) => {
+        (Reason::ReplicaFailure, _) => {
             return Some(admission::diagnose(workload, object.into(), explanation.cause.reported_message()));
         }
-        ("Controller", _) if workload.target() == object.into() => return Some(without_blocked_pod(workload)),
+        (Reason::Controller, _) if workload.target() == object.into() => return Some(without_blocked_pod(workload)),
         (_, Some(pod)) if !is_pod_active(pod) => {
             return Some(
                 dispatch::from_symptom(object, explanation).with_log(pod::last_output(workload.snapshot, pod)),
@@ -58,7 +59,7 @@ pub fn without_blocked_pod(workload: &Workload<'_>) -> Finding {
             "is ready, and counts as available after minReadySeconds ({})",
             workload.json["spec"]["minReadySeconds"]
         );
-        return Finding::progressing("MinReadySeconds", Target::of(pod), message)
+        return Finding::progressing(Reason::MinReadySeconds, Target::of(pod), message)
             .so(workload.object, "is waiting for this pod");
     }
     failing_pods(workload).unwrap_or_else(|| idle(workload))
@@ -81,7 +82,7 @@ pub fn failing_pods(workload: &Workload<'_>) -> Option<Finding> {
         last.status.reason,
         trimmed(&last.status.message)
     );
-    let finding = Finding::stuck("PodsFailing", Target::of(last), message)
+    let finding = Finding::stuck(Reason::PodsFailing, Target::of(last), message)
         .so(workload.object, format!("keeps replacing its pods: {failures} have failed"));
     Some(
         finding
@@ -108,13 +109,13 @@ pub fn idle(workload: &Workload<'_>) -> Finding {
         && snapshot.seconds_since(workload.meta().creation_timestamp.timestamp()) > workload.allowed_seconds();
     let finding = match lease.zip(renewed.filter(|seconds| *seconds > ABANDONED_LEASE_SECONDS)) {
         Some((lease, seconds)) => Finding::stuck(
-            "Controller",
+            Reason::Controller,
             Target::of(&lease),
             format!("was last renewed {seconds}s ago, so no controller-manager is running"),
         )
         .so(workload.object, message)
         .advise("start a controller-manager"),
-        None => Finding::stuck("Controller", workload.object, message)
+        None => Finding::stuck(Reason::Controller, workload.object, message)
             .only_if(is_ignored)
             .advise("if this lasts, check the log of the controller-manager"),
     };
@@ -142,6 +143,6 @@ pub fn on_delete(workload: &Workload<'_>) -> Option<Finding> {
         .but("the pods restart one at a time, now and after each change, without any manual steps that the app needs");
     let remedies = if old == 1 { [delete, roll] } else { [roll, delete] };
     // An operator deletes the pods in its own order.
-    let finding = Finding::held("OnDelete", workload.object, message);
+    let finding = Finding::held(Reason::OnDelete, workload.object, message);
     Some(if workload.meta().owner_references.is_empty() { finding.remedies(remedies) } else { finding })
 }

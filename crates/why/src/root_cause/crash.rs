@@ -10,6 +10,7 @@ use squall_api::resource::Quantity;
 use super::finding::Finding;
 use super::workload::{Workload, containers_mut};
 use super::{output, pod, probe};
+use crate::reason::Reason;
 use crate::remedy::{Remedy, Target};
 use crate::snapshot::{Log, Snapshot};
 use crate::symptom::claims_of;
@@ -66,7 +67,7 @@ pub fn diagnose(
         Finding::stuck(reason, Target::of(pod), format!("has a container {name} that {what} ({restarts})"))
     };
     if matches!(end.reason.as_str(), "StartError" | "ContainerCannotRun") && !end.message.contains("OOM") {
-        let finding = crashed("StartError", format!("cannot be started: {}", trimmed(&end.message)))
+        let finding = crashed(Reason::StartError, format!("cannot be started: {}", trimmed(&end.message)))
             .remedies(workload.rollback());
         return Some(
             finding
@@ -79,7 +80,7 @@ pub fn diagnose(
     let finding = if end.reason == "OOMKilled" || end.message.contains("OOM") {
         let limit = container.resources.limits.get("memory");
         crashed(
-            "OutOfMemory",
+            Reason::OutOfMemory,
             format!(
                 "was killed for lack of memory (OOMKilled), with a limit of {}",
                 limit.map_or("none", |limit| &limit.string)
@@ -93,7 +94,7 @@ pub fn diagnose(
     {
         finding
     } else if let Some(event) = snapshot.last_event(&pod.metadata, &["FailedPostStartHook"]) {
-        crashed("CrashLoop", format!("is killed by its postStart hook: {}", trimmed(&event.message)))
+        crashed(Reason::CrashLoop, format!("is killed by its postStart hook: {}", trimmed(&event.message)))
             .advise("correct its postStart hook")
     } else {
         let output = log.map(|log| log.lines.join("\n")).unwrap_or_default();
@@ -102,7 +103,7 @@ pub fn diagnose(
             _ if output.contains("exec format error") => "build the image for the node's architecture",
             _ => "correct the error in the container's log",
         };
-        crashed("CrashLoop", format!("exits with code {}", end.exit_code))
+        crashed(Reason::CrashLoop, format!("exits with code {}", end.exit_code))
             .remedies(allow_writing(workload, pod, container, &output))
             .advise(advice)
     };
@@ -126,9 +127,12 @@ pub fn held_by_old_pod(workload: &Workload<'_>, pod: &Pod, log: Option<&Log>) ->
     })?;
     let remedy = workload.recreate().filter(|_| workload.desired == 1).or_else(|| workload.stop_old_pod_first())?;
     let what = if needs_port { "port" } else { "lock" };
-    let finding =
-        Finding::stuck("Lock", Target::of(holder), format!("(an old pod) probably holds a {what} until it stops"))
-            .so(Target::of(pod), format!("is not ready, and its log says that it cannot get the {what}"));
+    let finding = Finding::stuck(
+        Reason::Lock,
+        Target::of(holder),
+        format!("(an old pod) probably holds a {what} until it stops"),
+    )
+    .so(Target::of(pod), format!("is not ready, and its log says that it cannot get the {what}"));
     Some(finding.remedies([remedy]).only_if(workload.has_waited(pod, 60) && !workload.is_freeing_room()))
 }
 

@@ -7,6 +7,7 @@ use squall_api::{Kind, Object};
 use super::finding::Finding;
 use super::{argo, dispatch, termination};
 use crate::diagnosis::Outlook;
+use crate::reason::Reason;
 use crate::remedy::{Action, Remedy};
 use crate::snapshot::Snapshot;
 use crate::survey::explainable_kinds;
@@ -125,7 +126,7 @@ fn own_state(snapshot: &Snapshot, object: &Object) -> Finding {
     if let Some(field) = ["suspend", "paused"].into_iter().find(|field| json["spec"][field] == true) {
         let resume = Remedy::new("resume it", [Action::merge(object, json!({"spec": {field: false}}))])
             .but("all changes since the pause take effect");
-        return Finding::held("Paused", object, format!("is paused by spec.{field}")).remedies([resume]);
+        return Finding::held(Reason::Paused, object, format!("is paused by spec.{field}")).remedies([resume]);
     }
     if let Some(finding) = unobserved(snapshot, object, status).or_else(|| bad_condition(snapshot, object, status)) {
         return finding;
@@ -138,22 +139,28 @@ fn own_state(snapshot: &Snapshot, object: &Object) -> Finding {
     let summary = conditions(status).find(|condition| is_true_summary(condition));
     match summary {
         _ if mentions(phase, &FAILURES) => {
-            Finding::stuck("Phase", object, in_phase).advise("check the log of its controller")
+            Finding::stuck(Reason::Phase, object, in_phase).advise("check the log of its controller")
         }
         Some(condition) => Finding::complete(object, format!("reports {}=True", string(&condition["type"]))),
-        None if mentions(phase, &ACTIVITIES) => Finding::progressing("Phase", object, in_phase),
+        None if mentions(phase, &ACTIVITIES) => Finding::progressing(Reason::Phase, object, in_phase),
         // For a task, unlike a server, running is not the goal.
-        None if phase == "Running" && !status["startedAt"].is_null() => Finding::progressing("", object, in_phase),
+        None if phase == "Running" && !status["startedAt"].is_null() => {
+            Finding::progressing(Reason::Unspecified, object, in_phase)
+        }
         None if is_goal(phase) => Finding::complete(object, in_phase),
         // An unknown phase is not reported as a problem, but must not let a pipeline continue either.
-        None if !phase.is_empty() => Finding::progressing("", object, in_phase),
+        None if !phase.is_empty() => Finding::progressing(Reason::Unspecified, object, in_phase),
         None if status.as_object().is_some_and(|fields| !fields.is_empty()) => {
             Finding::complete(object, "reports no problem in its status")
         }
         None if snapshot.custom_kinds().iter().any(|served| served.kind == object.kind() && served.has_status) => {
             // Some kinds declare a status and never get one, so an old object is neither blocked nor complete.
             let is_new = seconds_since_change(snapshot, object) < REACTION_SECONDS;
-            Finding::progressing(if is_new { "Controller" } else { "" }, object, "has no status from its controller")
+            Finding::progressing(
+                if is_new { Reason::Controller } else { Reason::Unspecified },
+                object,
+                "has no status from its controller",
+            )
         }
         // Many kinds are only configuration.
         None => Finding::complete(object, "has no status, so its state is unknown"),
@@ -176,7 +183,7 @@ pub fn unobserved(snapshot: &Snapshot, object: &Object, status: &Value) -> Optio
     let observed =
         conditions(status).chain([status]).filter_map(observed_in).max().filter(|observed| *observed < generation)?;
     let finding = Finding::stuck(
-        "Controller",
+        Reason::Controller,
         object,
         format!("has a change that its controller has not seen (generation {generation}, seen {observed})"),
     );
@@ -230,7 +237,7 @@ fn bad_condition(snapshot: &Snapshot, object: &Object, status: &Value) -> Option
             () => state == "False" && !mentions(reason, &ACTIVITIES) && seconds > UNREADY_SECONDS,
         };
         is_bad.then(|| {
-            Finding::stuck("Condition", object, format!("reports {kind}={state}{}", detail(condition)))
+            Finding::stuck(Reason::Condition, object, format!("reports {kind}={state}{}", detail(condition)))
                 .only_if(is_lasting)
         })
     };
@@ -273,7 +280,7 @@ fn worst_child(snapshot: &Snapshot, owner: &Object, outlook: Outlook, depth: usi
         domain(*kind) == domain(owner.kind()) && (kind.info().is_namespaced() || owner.meta().namespace.is_empty())
     });
     // A child whose state is merely unknown has no reason, and must not hide its owner's problem.
-    let unhealthy = related.flat_map(owned).filter(|child| !own_state(snapshot, child).reason.is_empty());
+    let unhealthy = related.flat_map(owned).filter(|child| own_state(snapshot, child).reason != Reason::Unspecified);
     findings.extend(unhealthy.take(MAX_CUSTOM_CHILDREN).map(|child| diagnose_at_depth(snapshot, child, depth + 1)));
     // No selector is known, so the pods of the namespace are listed only once everything else has been ruled out.
     let is_last_resort = snapshot.unanswered().is_empty();

@@ -13,6 +13,7 @@ use super::finding::Finding;
 use super::workload::{Workload, count};
 use super::{controller, dispatch, pod, scheduling_edits, termination};
 use crate::explanation::Explanation;
+use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::symptom::{is_node_ready, urgency};
 use crate::text::counted;
@@ -46,7 +47,7 @@ pub fn diagnose(workload: &Workload<'_>, set: &DaemonSet, explanation: &Explanat
         return rejection().unwrap_or_else(|| controller::idle(workload));
     }
     let nodes = workload.snapshot.nodes().unwrap_or_default();
-    if matches!(explanation.gate, Some("NodeLabels" | "Taints")) {
+    if matches!(explanation.gate, Some(Reason::NodeLabels | Reason::Taints)) {
         let correct =
             workload.edit("correct the node selector", |spec| scheduling_edits::correct_node_labels(spec, &nodes));
         let finding = Finding { is_reproducible: true, ..dispatch::from_symptom(workload.object, explanation) };

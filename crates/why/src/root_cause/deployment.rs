@@ -11,6 +11,7 @@ use super::finding::Finding;
 use super::workload::Workload;
 use super::{admission, controller, pod};
 use crate::diagnosis::Outlook;
+use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::text::counted;
 
@@ -19,7 +20,7 @@ pub fn diagnose(workload: &Workload<'_>, deployment: &Deployment) -> Finding {
     if deployment.spec.paused {
         let resume = workload.remedy("resume the rollout", Action::Resume { target: workload.target() });
         return Finding::held(
-            "Paused",
+            Reason::Paused,
             workload.object,
             "is paused: nothing is rolled out until it is resumed (rollout resume)",
         )
@@ -47,7 +48,7 @@ pub fn diagnose(workload: &Workload<'_>, deployment: &Deployment) -> Finding {
             .unwrap_or_else(|| cause.so(workload.object, effect(workload, deployment))),
         None => {
             let finding = controller::without_blocked_pod(workload);
-            if finding.reason != "Controller" || !has_timed_out(deployment) {
+            if finding.reason != Reason::Controller || !has_timed_out(deployment) {
                 return finding;
             }
             overlapping_selector(workload).unwrap_or(Finding { outlook: Outlook::Stuck, ..finding })
@@ -108,8 +109,11 @@ fn overlapping_selector(workload: &Workload<'_>) -> Option<Finding> {
             && selector.is_some_and(|selector| selector.matches(&workload.template.metadata.labels))
     };
     let other = workload.snapshot.list(Kind::Deployment, &workload.meta().namespace)?.into_iter().find(overlaps)?;
-    let finding =
-        Finding::stuck("OverlappingSelector", other, format!("also selects the pods of {}", workload.meta().name))
-            .so(workload.object, "has passed its progress deadline, although none of its pods is blocked");
+    let finding = Finding::stuck(
+        Reason::OverlappingSelector,
+        other,
+        format!("also selects the pods of {}", workload.meta().name),
+    )
+    .so(workload.object, "has passed its progress deadline, although none of its pods is blocked");
     Some(finding.advise("recreate one of the Deployments with a selector that matches only its own pods").external())
 }

@@ -11,6 +11,7 @@ use super::workload::{Controller, Workload};
 use super::{claim, controller, custom, daemon_set, deployment, pod, rolling_update, stateful_set, termination};
 use crate::diagnosis::{Diagnosis, Outlook};
 use crate::explanation::{Evidence, Explanation};
+use crate::reason::Reason;
 use crate::remedy::{Action, Remedy};
 use crate::snapshot::{Snapshot, typed};
 use crate::symptom;
@@ -25,8 +26,8 @@ pub fn diagnose(snapshot: &Snapshot, object: &Object) -> Diagnosis {
         built_in(snapshot, object)
     };
     let Finding { reason, outlook, chain, remedies, advice, log, is_reproducible } = finding;
-    let misses_cause =
-        matches!(explanation.gate, None | Some("Controller")) && !matches!(reason, "" | "Controller" | "Partition");
+    let misses_cause = matches!(explanation.gate, None | Some(Reason::Controller))
+        && !matches!(reason, Reason::Unspecified | Reason::Controller | Reason::Partition);
     if let Some(last) = chain.last().filter(|_| misses_cause || object.kind().is_custom()) {
         let root = chain.first().filter(|root| *root != last).map(|root| format!(", because {root}"));
         explanation = Explanation {
@@ -67,7 +68,7 @@ fn root_cause(snapshot: &Snapshot, object: &Object, explanation: &Explanation) -
         Object::Node(_) | Object::Namespace(_) | Object::PodDisruptionBudget(_) => return None,
         Object::Pod(pod) if pod.status.phase == "Failed" && pod.metadata.deletion_timestamp.is_none() => {
             return Some(
-                Finding::stuck("Failed", object, &explanation.message).with_log(pod::last_output(snapshot, pod)),
+                Finding::stuck(Reason::Failed, object, &explanation.message).with_log(pod::last_output(snapshot, pod)),
             );
         }
         Object::Pod(pod) => {
@@ -85,7 +86,7 @@ fn root_cause(snapshot: &Snapshot, object: &Object, explanation: &Explanation) -
     }
     if explanation.gate.is_none() {
         if typed::<Job>(object).is_some_and(|job| job.status.conditions.iter().all(|one| one.r#type != "Complete")) {
-            return Some(Finding::progressing("", object, &explanation.message));
+            return Some(Finding::progressing(Reason::Unspecified, object, &explanation.message));
         }
         return stateful_set::held_by_partition(&typed(object)?);
     }
@@ -104,18 +105,26 @@ pub fn from_symptom(object: &Object, explanation: &Explanation) -> Finding {
     let message = explanation.message_without_countdown();
     let Some(gate) = explanation.gate else { return Finding::complete(object, message) };
     let finding = match gate {
-        "Cordoned" => {
+        Reason::Cordoned => {
             let uncordon = Remedy::new("make the node schedulable", [Action::Uncordon { target: object.into() }]);
             return Finding::held(gate, object, message)
                 .remedies([uncordon.but("the node may be cordoned for maintenance")]);
         }
-        "Unreadable" if typed(object).is_some_and(|one| deployment::has_timed_out(&one)) => {
+        Reason::Unreadable if typed(object).is_some_and(|one| deployment::has_timed_out(&one)) => {
             Finding::stuck(gate, object, format!("{message}; its progress deadline has expired"))
         }
-        "Tainted" => Finding::complete(object, message),
-        "Paused" | "Suspended" | "OnDelete" | "Consumer" => Finding::held(gate, object, message),
-        "BackOff" | "Concurrency" | "Content" | "Controller" | "MinReadySeconds" | "Starting" | "Unhealthy"
-        | "Unreadable" => Finding::progressing(gate, object, message),
+        Reason::Tainted => Finding::complete(object, message),
+        Reason::Paused | Reason::Suspended | Reason::OnDelete | Reason::Consumer => {
+            Finding::held(gate, object, message)
+        }
+        Reason::BackOff
+        | Reason::Concurrency
+        | Reason::Content
+        | Reason::Controller
+        | Reason::MinReadySeconds
+        | Reason::Starting
+        | Reason::Unhealthy
+        | Reason::Unreadable => Finding::progressing(gate, object, message),
         _ => Finding::stuck(gate, object, message),
     };
     explanation.remedy().into_iter().fold(finding.external(), Finding::advise)

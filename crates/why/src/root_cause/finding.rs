@@ -1,6 +1,7 @@
 //! A root cause with its remedies, to which each caller adds the effect on its own object.
 
 use crate::diagnosis::{Link, Outlook};
+use crate::reason::Reason;
 use crate::remedy::{Remedy, Target};
 use crate::snapshot::Log;
 use crate::text::printable;
@@ -8,7 +9,7 @@ use crate::text::printable;
 /// A diagnosis under construction. The fields are those of [`Diagnosis`](crate::Diagnosis).
 #[derive(Debug, Clone)]
 pub struct Finding {
-    pub reason: &'static str,
+    pub reason: Reason,
     pub outlook: Outlook,
     pub chain: Vec<Link>,
     pub remedies: Vec<Remedy>,
@@ -19,7 +20,7 @@ pub struct Finding {
 
 impl Finding {
     /// Starts a chain with a cause that does not clear by itself.
-    pub fn stuck(reason: &'static str, cause: impl Into<Target>, message: impl AsRef<str>) -> Self {
+    pub fn stuck(reason: Reason, cause: impl Into<Target>, message: impl AsRef<str>) -> Self {
         Self {
             reason,
             outlook: Outlook::Stuck,
@@ -32,18 +33,18 @@ impl Finding {
     }
 
     /// Starts a chain with a cause that only needs time.
-    pub fn progressing(reason: &'static str, cause: impl Into<Target>, message: impl AsRef<str>) -> Self {
+    pub fn progressing(reason: Reason, cause: impl Into<Target>, message: impl AsRef<str>) -> Self {
         Self { outlook: Outlook::Progressing, ..Self::stuck(reason, cause, message) }
     }
 
     /// Starts a chain with an intentional hold.
-    pub fn held(reason: &'static str, cause: impl Into<Target>, message: impl AsRef<str>) -> Self {
+    pub fn held(reason: Reason, cause: impl Into<Target>, message: impl AsRef<str>) -> Self {
         Self { outlook: Outlook::NeedsPerson, ..Self::stuck(reason, cause, message) }
     }
 
     /// Describes an object that nothing blocks.
     pub fn complete(object: impl Into<Target>, message: impl AsRef<str>) -> Self {
-        Self { outlook: Outlook::Complete, ..Self::stuck("", object, message) }
+        Self { outlook: Outlook::Complete, ..Self::stuck(Reason::Unspecified, object, message) }
     }
 
     /// Appends an effect to the chain.

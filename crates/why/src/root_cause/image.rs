@@ -8,6 +8,7 @@ use super::finding::Finding;
 use super::pod::RETRY_SECONDS;
 use super::workload::Workload;
 use crate::hint::{PULL_DENIALS, image_remedy};
+use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::symptom::missing_pull_secrets;
 use crate::text::{mentions, trimmed};
@@ -46,9 +47,9 @@ pub fn diagnose(workload: &Workload<'_>, pod: &Pod, container: &Container, waiti
     let cause = error.rsplit(&format!("{image}\": ")).next().unwrap_or(error);
     let message = format!("cannot pull the image {image} ({}): {cause}", waiting.reason);
     let finding = match missing.first() {
-        Some(secret) => Finding::stuck("Image", workload.neighbor(Kind::Secret, secret), "does not exist")
+        Some(secret) => Finding::stuck(Reason::Image, workload.neighbor(Kind::Secret, secret), "does not exist")
             .so(Target::of(pod), message),
-        None => Finding::stuck("Image", Target::of(pod), message),
+        None => Finding::stuck(Reason::Image, Target::of(pod), message),
     };
     let old_image = workload.previous_container(name).map(|old| old.image);
     let correct = corrected(image, old_image.as_deref()).and_then(|better| {

@@ -8,6 +8,7 @@ use squall_api::{Kind, Object};
 
 use super::finding::Finding;
 use super::workload::{Workload, containers_mut};
+use crate::reason::Reason;
 use crate::text::{format_amount, items, mentions};
 
 /// Returns `None` if no LimitRange caused the rejection.
@@ -29,7 +30,7 @@ pub fn diagnose(workload: &Workload<'_>, rejection: &str) -> Option<Finding> {
             rejection.split_once("is forbidden: ").map_or(rejection, |(_, detail)| detail)
         ),
     };
-    let finding = Finding::stuck("LimitRange", *range, message)
+    let finding = Finding::stuck(Reason::LimitRange, *range, message)
         .remedies(
             comply(&ranges).map(|remedy| remedy.but("a container that exceeds its new limit is throttled or killed")),
         )

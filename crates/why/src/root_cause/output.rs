@@ -7,6 +7,7 @@ use squall_api::{Kind, Object};
 
 use super::finding::Finding;
 use super::workload::Workload;
+use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::snapshot::Log;
 use crate::text::{between, mentions};
@@ -22,7 +23,7 @@ pub fn known_cause(workload: &Workload<'_>, pod: &Pod, log: Option<&Log>) -> Opt
 fn missing_permission(workload: &Workload<'_>, pod: &Pod, line: &str) -> Option<Finding> {
     let request = between(line.split_once("system:serviceaccount:")?.1, " cannot ", "\n")?;
     let account = workload.neighbor(Kind::ServiceAccount, &pod.spec.service_account_name);
-    let finding = Finding::stuck("Permission", account, format!("may not {request}"))
+    let finding = Finding::stuck(Reason::Permission, account, format!("may not {request}"))
         .so(Target::of(pod), "is not ready, and logs this denial");
     Some(finding.advise("if the app should have this permission, add it to the role of its service account"))
 }
@@ -47,6 +48,6 @@ fn own_service(workload: &Workload<'_>, pod: &Pod, line: &str) -> Option<Finding
     let patch = Action::merge(service, json!({"spec": {"publishNotReadyAddresses": true}}));
     let publish = Remedy::new("list unready pods as endpoints", [patch])
         .but("unready pods get traffic, so revert this once the pods are ready");
-    let finding = Finding::stuck("OwnService", service, "has no endpoints until one of its pods is ready");
+    let finding = Finding::stuck(Reason::OwnService, service, "has no endpoints until one of its pods is ready");
     Some(finding.so(Target::of(pod), "is not ready until this Service has endpoints").remedies([publish]))
 }

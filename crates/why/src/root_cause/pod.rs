@@ -8,6 +8,7 @@ use squall_api::kinds::{is_pod_terminal, pod_condition};
 use super::finding::Finding;
 use super::workload::{Workload, container};
 use super::{attachment, claim, config, crash, image, probe, scheduling, termination};
+use crate::reason::Reason;
 use crate::remedy::{Remedy, Target};
 use crate::snapshot::{Log, Query, Response, Snapshot};
 use crate::symptom::{container_statuses, is_node_ready};
@@ -24,14 +25,14 @@ pub fn diagnose(workload: &Workload<'_>, pod: &Pod) -> Finding {
     }
     if is_pod_terminal(pod) {
         let message = format!("has ended ({}), and is about to be replaced: {}", pod.status.phase, pod.status.message);
-        return Finding::progressing("Failed", Target::of(pod), message.trim_end_matches([':', ' ']));
+        return Finding::progressing(Reason::Failed, Target::of(pod), message.trim_end_matches([':', ' ']));
     }
     if pod.spec.node_name.is_empty() {
         return scheduling::diagnose(workload, pod);
     }
     let node = Target::new(Kind::Node, "", &pod.spec.node_name);
     if snapshot.find(&node) == Some(None) {
-        return Finding::stuck("MissingNode", node, "does not exist")
+        return Finding::stuck(Reason::MissingNode, node, "does not exist")
             .so(Target::of(pod), "is bound to this node")
             .remedies(unpin(workload))
             .only_if(!workload.template.spec.node_name.is_empty());
@@ -111,7 +112,7 @@ fn failing_container(workload: &Workload<'_>, pod: &Pod, status: &ContainerStatu
         reason => crash::diagnose(workload, pod, container, status).or_else(|| {
             (!is_starting(reason)).then(|| {
                 Finding::stuck(
-                    "Container",
+                    Reason::Container,
                     Target::of(pod),
                     format!("cannot start its container {} ({reason}): {message}", status.name),
                 )
@@ -133,7 +134,7 @@ fn running_container(workload: &Workload<'_>, pod: &Pod, status: &ContainerStatu
     let log = log(workload.snapshot, pod, status);
     let finding = crash::held_by_old_pod(workload, pod, log).unwrap_or_else(|| {
         Finding::stuck(
-            "Init",
+            Reason::Init,
             Target::of(pod),
             format!("is waiting for its init container {}, which has been running for {time}", status.name),
         )
@@ -150,7 +151,11 @@ fn readiness_gate(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
         pod.status.phase == "Running" && pod_condition(pod, gate).is_none_or(|condition| condition.status != "True")
     })?;
     let waiting = |detail: &str| {
-        Finding::stuck("ReadinessGate", Target::of(pod), format!("is waiting for its readiness gate {gate}, {detail}"))
+        Finding::stuck(
+            Reason::ReadinessGate,
+            Target::of(pod),
+            format!("is waiting for its readiness gate {gate}, {detail}"),
+        )
     };
     let finding = match pod_condition(pod, gate) {
         Some(condition) => {
@@ -202,18 +207,20 @@ fn starting(workload: &Workload<'_>, pod: &Pod) -> Finding {
     }
     let node = &pod.spec.node_name;
     let finding = match warnings.first() {
-        Some(warning) => Finding::stuck("Setup", Target::of(pod), format!("cannot be set up on {node}: {warning}"))
-            .only_if(workload.has_waited(pod, RETRY_SECONDS)),
+        Some(warning) => {
+            Finding::stuck(Reason::Setup, Target::of(pod), format!("cannot be set up on {node}: {warning}"))
+                .only_if(workload.has_waited(pod, RETRY_SECONDS))
+        }
         None if workload.has_waited(pod, workload.allowed_seconds())
             && events.first().is_none_or(|event| event.reason != "Pulling") =>
         {
             Finding::stuck(
-                "Starting",
+                Reason::Starting,
                 Target::of(pod),
                 format!("has not become ready on {node}, and its kubelet reports no error"),
             )
         }
-        None => return Finding::progressing("Starting", Target::of(pod), format!("is starting on {node}")),
+        None => return Finding::progressing(Reason::Starting, Target::of(pod), format!("is starting on {node}")),
     };
     finding
         .remedies(workload.rollback())

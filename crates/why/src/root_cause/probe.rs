@@ -6,6 +6,7 @@ use squall_api::intstr::IntOrString;
 use super::finding::Finding;
 use super::workload::Workload;
 use super::{crash, output, pod};
+use crate::reason::Reason;
 use crate::remedy::{Remedy, Target};
 use crate::snapshot::Log;
 use crate::text::{mentions, trimmed};
@@ -30,7 +31,7 @@ pub fn unready(workload: &Workload<'_>, pod: &Pod, container: &Container, status
     let (Some(probe), Some(message)) = (probe.as_deref(), event.or(is_overdue.then_some("its readiness probe fails")))
     else {
         return Finding::progressing(
-            "Starting",
+            Reason::Starting,
             Target::of(pod),
             format!("is running, but the probes of its container {} have not passed yet", container.name),
         )
@@ -47,7 +48,7 @@ pub fn unready(workload: &Workload<'_>, pod: &Pod, container: &Container, status
         .or_else(|| failure.loopback(pod))
         .or_else(|| Some(output::known_cause(workload, pod, log)?.only_if(has_failed_for(pod::RETRY_SECONDS))))
         .unwrap_or_else(|| {
-            Finding::stuck("Probe", Target::of(pod), format!("is not ready: {message}"))
+            Finding::stuck(Reason::Probe, Target::of(pod), format!("is not ready: {message}"))
                 .remedies(failure.corrections())
                 .advise("correct the probe, or the endpoint that it checks")
                 .only_if(is_overdue || (is_misconfigured && has_failed_for(MISCONFIGURED_SECONDS)))
@@ -78,7 +79,7 @@ pub fn killed(workload: &Workload<'_>, pod: &Pod, container: &Container, log: Op
     let may_be_slow =
         !mentions(message, &["statuscode: 4", "not found"]) && (kind == "Startup" || container.startup_probe.is_none());
     let finding = Finding::stuck(
-        "ProbeKills",
+        Reason::ProbeKills,
         Target::of(pod),
         format!("has a container {name} that is restarted if its probe fails for about {allowed}s: {message}"),
     )
@@ -125,7 +126,7 @@ impl Failure<'_> {
             self.log?.lines.iter().filter(|line| self.says(&["refused"]) && listening_port(line) == Some(port));
         let address = lines.find_map(|line| addresses.iter().find(|address| line.contains(address.as_str())))?;
         let finding =
-            Finding::stuck("Loopback", Target::of(pod), format!("listens only on {address}: {}", self.message));
+            Finding::stuck(Reason::Loopback, Target::of(pod), format!("listens only on {address}: {}", self.message));
         Some(
             finding
                 .advise("make the app listen on 0.0.0.0")

@@ -13,6 +13,7 @@ use squall_api::resource::Quantity;
 use super::admission;
 use super::finding::Finding;
 use super::workload::{Workload, container, containers, containers_mut, count};
+use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::snapshot::typed;
 use crate::text::{between, format_amount};
@@ -46,7 +47,7 @@ pub fn diagnose(workload: &Workload<'_>, rejection: &str) -> Option<Finding> {
     if let Some(scopes) = between(rejection, "insufficient quota to match these scopes: ", "\n") {
         let namespace = Target::new(Kind::Namespace, "", &workload.meta().namespace);
         return Some(
-            Finding::stuck("Quota", namespace, format!("has no quota for {scopes}"))
+            Finding::stuck(Reason::Quota, namespace, format!("has no quota for {scopes}"))
                 .remedies(admission::remove_priority_class(workload))
                 .external(),
         );
@@ -79,7 +80,7 @@ pub fn diagnose(workload: &Workload<'_>, rejection: &str) -> Option<Finding> {
         .filter(|_| lacks_only_surge)
         .map(|remedy| remedy.but("the controller's back-off can delay the first new pod by minutes"));
     // With one replica, that delay would be an outage, so raising the quota comes first.
-    let finding = Finding::stuck("Quota", target.clone(), message)
+    let finding = Finding::stuck(Reason::Quota, target.clone(), message)
         .remedies(make_room.clone().filter(|_| workload.desired > 1))
         .remedies([raise(workload, target, &lines)])
         .remedies(make_room)
@@ -162,7 +163,7 @@ fn unspecified(workload: &Workload<'_>, target: Target, quota: &ResourceQuota, d
             }
         }
     });
-    Finding::stuck("Quota", target, format!("requires each container to specify {demand}"))
+    Finding::stuck(Reason::Quota, target, format!("requires each container to specify {demand}"))
         .remedies(
             set.filter(|_| !is_injected)
                 .map(|remedy| remedy.but("the values are starting points, so compare them with what the app uses")),

@@ -7,6 +7,7 @@ use super::finding::Finding;
 use super::pod;
 use super::workload::Workload;
 use crate::diagnosis::Outlook;
+use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::snapshot::{Snapshot, typed};
 
@@ -41,7 +42,7 @@ pub fn diagnose(snapshot: &Snapshot, asked: &ReplicationController) -> Option<Fi
         Some(cause) => Finding { remedies: Vec::new(), ..cause }.so(object, message),
         None => {
             let image = format!("--image={}", workload.template.spec.containers.first()?.image);
-            Finding::held("RollingUpdate", object, message).remedies([run("continue the update", &[&image])])
+            Finding::held(Reason::RollingUpdate, object, message).remedies([run("continue the update", &[&image])])
         }
     };
     let finding = finding.remedies([run("roll the update back", &["--rollback"])]);

@@ -10,6 +10,8 @@ use squall_api::core::v1::{Node, Pod};
 use squall_api::kinds::{is_pod_terminal, pod_condition};
 use squall_api::labels::Selector;
 use squall_api::node_affinity;
+use squall_scheduling::pod_affinity::{affinity_terms, anti_affinity_terms};
+use squall_scheduling::spread::hard_constraints;
 
 use super::finding::Finding;
 use super::fit::{self, Cluster, Fit, Obstacle};
@@ -17,6 +19,7 @@ use super::pod::RETRY_SECONDS;
 use super::workload::Workload;
 use super::{attachment, claim};
 use super::{scheduling_cause, scheduling_remedies};
+use crate::reason::Reason;
 use crate::remedy::Target;
 use crate::snapshot::event_time;
 use crate::symptom::without_preemption;
@@ -59,7 +62,7 @@ pub fn diagnose(workload: &Workload<'_>, pod: &Pod) -> Finding {
     });
     let finding = computed.unwrap_or_else(|| {
         // If a node seems to fit, the scheduler's message may just be out of date.
-        scheduling_remedies::by_message(workload, message, Finding::stuck("Scheduling", Target::of(pod), &effect))
+        scheduling_remedies::by_message(workload, message, Finding::stuck(Reason::Scheduling, Target::of(pod), &effect))
             .only_if(!is_computed || workload.has_waited(pod, REACTION_SECONDS))
     });
     finding.only_if(!may_scale_up && !workload.is_freeing_room())
@@ -70,7 +73,7 @@ fn gated(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
     gates.first()?;
     let remove = workload.edit("remove the scheduling gates", |spec| spec.scheduling_gates.clear());
     let finding = Finding::stuck(
-        "SchedulingGates",
+        Reason::SchedulingGates,
         Target::of(pod),
         format!("is held by its scheduling gates: {}", gates.join(", ")),
     )
@@ -84,7 +87,7 @@ fn unseen(workload: &Workload<'_>, pod: &Pod) -> Finding {
     let name = &pod.spec.scheduler_name;
     let switch =
         workload.edit("use the default scheduler", |spec| DEFAULT_SCHEDULER.clone_into(&mut spec.scheduler_name));
-    Finding::stuck("Scheduler", Target::of(pod), format!("has not been considered by its scheduler, {name}"))
+    Finding::stuck(Reason::Scheduler, Target::of(pod), format!("has not been considered by its scheduler, {name}"))
         .remedies(switch.map(|remedy| remedy.but(format!("the placement rules of {name} no longer apply"))))
         .advise(format!("if this lasts, check that {name} is running"))
         .only_if(workload.has_waited(pod, REACTION_SECONDS))
@@ -95,7 +98,7 @@ fn expected_node(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
     let nominated = &pod.status.nominated_node_name;
     if !nominated.is_empty() && !workload.has_waited(pod, workload.allowed_seconds()) {
         return Some(Finding::progressing(
-            "Preemption",
+            Reason::Preemption,
             Target::of(pod),
             format!("is waiting for pods of lower priority to leave {nominated}"),
         ));
@@ -106,7 +109,7 @@ fn expected_node(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
     let is_adding = matches!(event.reason.as_str(), "TriggeredScaleUp" | "Nominated");
     (is_adding && workload.snapshot.seconds_since(event_time(event)) < PROVISIONING_SECONDS).then(|| {
         Finding::progressing(
-            "Autoscaler",
+            Reason::Autoscaler,
             Target::of(pod),
             format!("is waiting for a new node: {}", trimmed(&event.message)),
         )
@@ -161,8 +164,8 @@ fn read_cluster<'a>(workload: &Workload<'a>, pod: &'a Pod, nodes: Vec<&'a Node>,
 /// Returns the pods that a pod's affinity, anti-affinity and spread constraints select.
 fn selected_pods<'a>(workload: &Workload<'a>, pod: &Pod) -> Vec<&'a Pod> {
     let own = pod.metadata.namespace.as_str();
-    let mut selections: Vec<_> = fit::hard_spreads(&pod.spec).map(|spread| (own, &spread.label_selector)).collect();
-    for term in fit::affinity_terms(&pod.spec).iter().chain(fit::anti_affinity_terms(&pod.spec)) {
+    let mut selections: Vec<_> = hard_constraints(&pod.spec).map(|spread| (own, &spread.label_selector)).collect();
+    for term in affinity_terms(&pod.spec).iter().chain(anti_affinity_terms(&pod.spec)) {
         let namespaces = term.namespaces.iter().map(String::as_str).chain([own]);
         selections.extend(
             namespaces

@@ -4,12 +4,16 @@ use std::collections::BTreeSet;
 
 use squall_api::core::v1::{Node, NodeSelector, Pod, Taint};
 use squall_api::labels::Selector;
+use squall_scheduling::label;
+use squall_scheduling::pod_affinity::affinity_terms;
+use squall_scheduling::spread::Spread;
 
 use super::finding::Finding;
-use super::fit::{self, Fit, Obstacle, Spread};
+use super::fit::{self, Fit, Obstacle};
 use super::pod::RETRY_SECONDS;
 use super::termination;
 use super::workload::Workload;
+use crate::reason::Reason;
 use crate::remedy::Target;
 use crate::text::{counted, format_amount};
 
@@ -63,7 +67,7 @@ fn describe(workload: &Workload<'_>, fit: &Fit<'_>, node: &Node, obstacle: Obsta
                 .find(|(other, _)| *other == volume)
                 .map(|(_, selector)| format_terms(selector));
             Finding::stuck(
-                "VolumeZone",
+                Reason::VolumeZone,
                 volume,
                 format!(
                     "can be used only on a node with {}, and no such node can take the pod",
@@ -75,23 +79,25 @@ fn describe(workload: &Workload<'_>, fit: &Fit<'_>, node: &Node, obstacle: Obsta
         Obstacle::Taint(taint) => with_volume(fit, tainted(workload, fit.pod, node, taint)),
         Obstacle::Labels => with_volume(fit, unmatched_labels(workload, fit)),
         Obstacle::MissingTopology(key) => {
-            of_node("Spread", format!("lacks the label {key}, over which the pods must spread"))
+            of_node(Reason::Spread, format!("lacks the label {key}, over which the pods must spread"))
                 .advise(format!("label the nodes with {key}"))
         }
         Obstacle::NotReady => with_volume(fit, termination::dead_node(workload.snapshot, name)),
-        Obstacle::Cordoned => with_volume(fit, of_node("Cordoned", "is cordoned".to_owned())),
+        Obstacle::Cordoned => with_volume(fit, of_node(Reason::Cordoned, "is cordoned".to_owned())),
         Obstacle::TooSmall(resource) | Obstacle::Full(resource) => {
             with_volume(fit, lacks_resource(workload, fit, node, resource))
         }
         Obstacle::Affinity(term) => {
-            let selector =
-                Selector::from_label_selector(term.label_selector.as_ref()).map(|selector| selector.to_string());
+            // One pod must match all terms.
+            let selectors: Vec<String> = (affinity_terms(&fit.pod.spec).iter())
+                .filter_map(|term| Some(Selector::from_label_selector(term.label_selector.as_ref())?.to_string()))
+                .collect();
             of_node(
-                "Affinity",
+                Reason::Affinity,
                 format!(
                     "shares its {} with no pod that matches {}, which the pod's affinity requires",
                     term.topology_key,
-                    selector.unwrap_or_default()
+                    selectors.join(" and ")
                 ),
             )
             .advise("start the pods that the affinity selects, or correct its selector and namespaces")
@@ -103,11 +109,11 @@ fn describe(workload: &Workload<'_>, fit: &Fit<'_>, node: &Node, obstacle: Obsta
                 "runs on {}, and required anti-affinity keeps the new pod out of the same {topology_key}",
                 holder.spec.node_name
             );
-            held_by(workload, "AntiAffinity", holder, &message)
+            held_by(workload, Reason::AntiAffinity, holder, &message)
                 .advise(format!("add a node with another {topology_key}"))
         }
         Obstacle::HostPort { holder, port } => {
-            held_by(workload, "HostPort", holder, &format!("holds host port {port} on {name}"))
+            held_by(workload, Reason::HostPort, holder, &format!("holds host port {port} on {name}"))
                 .advise("use another host port or a Service, or add a node")
         }
     }
@@ -123,7 +129,7 @@ fn with_volume(fit: &Fit<'_>, finding: Finding) -> Finding {
     }
 }
 
-fn held_by(workload: &Workload<'_>, reason: &'static str, holder: &Pod, message: &str) -> Finding {
+fn held_by(workload: &Workload<'_>, reason: Reason, holder: &Pod, message: &str) -> Finding {
     let role = match () {
         () if holder.metadata.deletion_timestamp.is_some() => {
             return termination::of_pod(workload.snapshot, holder).so(Target::of(holder), format!("still {message}"));
@@ -144,7 +150,7 @@ fn is_control_plane(taint: &Taint) -> bool {
 
 fn tainted(workload: &Workload<'_>, pod: &Pod, node: &Node, taint: &Taint) -> Finding {
     let finding = Finding::stuck(
-        "Taints",
+        Reason::Taints,
         Target::of(node),
         format!("has the taint {}, which the pod does not tolerate", format_taint(taint)),
     );
@@ -166,7 +172,7 @@ fn tainted(workload: &Workload<'_>, pod: &Pod, node: &Node, taint: &Taint) -> Fi
 fn unmatched_labels(workload: &Workload<'_>, fit: &Fit<'_>) -> Finding {
     let spec = &fit.pod.spec;
     let selector = spec.node_selector.iter().map(|(key, value)| {
-        let present: BTreeSet<&str> = fit.cluster.nodes.values().filter_map(|node| fit::label(node, key)).collect();
+        let present: BTreeSet<&str> = fit.cluster.nodes.values().filter_map(|node| label(node, key)).collect();
         if present.is_empty() || present.contains(value.as_str()) {
             return format!("{key}={value}");
         }
@@ -176,7 +182,7 @@ fn unmatched_labels(workload: &Workload<'_>, fit: &Fit<'_>) -> Finding {
     let required = affinity.and_then(|affinity| affinity.required_during_scheduling_ignored_during_execution.as_ref());
     let rules: Vec<String> = selector.chain(required.map(format_terms)).collect();
     Finding::stuck(
-        "NodeLabels",
+        Reason::NodeLabels,
         workload.object,
         format!("requires a node with {}, but no usable node matches", rules.join(" and ")),
     )
@@ -202,10 +208,10 @@ fn lacks_resource(workload: &Workload<'_>, fit: &Fit<'_>, node: &Node, resource:
     let finding = match holders.max_by_key(|(pod, amount)| (frees_enough(pod, *amount), workload.is_old(pod), *amount))
     {
         Some((holder, amount)) => {
-            held_by(workload, "Capacity", holder, &format!("reserves {} {resource} on {name}", format(amount)))
+            held_by(workload, Reason::Capacity, holder, &format!("reserves {} {resource} on {name}", format(amount)))
                 .so(Target::of(node), message)
         }
-        None => Finding::stuck("Capacity", Target::of(node), message),
+        None => Finding::stuck(Reason::Capacity, Target::of(node), message),
     };
     finding.advise(match squall_api::node_affinity::pinned_to(&fit.pod.spec) {
         Some(_) => format!("move other pods off {name}, or give these pods a priority class that preempts them"),
@@ -223,17 +229,15 @@ fn skewed(workload: &Workload<'_>, fit: &Fit<'_>, spread: &Spread<'_>) -> Findin
         lowest.saturating_add(spread.constraint.max_skew),
         spread.constraint.max_skew
     );
-    let is_emptiest = |node: &&&Node| {
-        fit::counts_in_spread(&fit.pod.spec, spread.constraint, node)
-            && fit::label(node, key).and_then(|domain| spread.counts.get(domain)) == Some(&lowest)
-    };
+    let is_emptiest = |node: &&&Node| spread.domain(node).and_then(|domain| spread.counts.get(domain)) == Some(&lowest);
     let Some(node) = fit.cluster.nodes.values().find(is_emptiest).filter(|_| !spread.has_too_few_domains()) else {
         let message = format!(
             "must spread over {} values of {key} (minDomains), but the nodes have {}",
             spread.constraint.min_domains.unwrap_or(1),
             spread.counts.len()
         );
-        return Finding::stuck("Spread", workload.object, message).advise(format!("add a node with another {key}"));
+        return Finding::stuck(Reason::Spread, workload.object, message)
+            .advise(format!("add a node with another {key}"));
     };
     let state = match fit.obstacles(node).first() {
         Some(Obstacle::Taint(taint)) => format!("has the taint {}", format_taint(taint)),
@@ -243,7 +247,7 @@ fn skewed(workload: &Workload<'_>, fit: &Fit<'_>, spread: &Spread<'_>) -> Findin
         _ => "cannot take the pod".to_owned(),
     };
     Finding::stuck(
-        "Spread",
+        Reason::Spread,
         Target::of(*node),
         format!("{state}, but counts in the spread over {key} with {}, {limit}", counted(lowest, "pod")),
     )

@@ -9,9 +9,9 @@ use squall_api::core::v1::{
 use squall_api::quantity::{self, Milli};
 use squall_api::resource::Quantity;
 use squall_api::revision::HASH_LABEL;
+use squall_scheduling::label;
 
 use super::config::similar_name;
-use super::fit::label;
 use super::workload::{container, containers_mut};
 use crate::text::format_amount;
 

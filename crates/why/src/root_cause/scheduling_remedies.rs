@@ -3,6 +3,7 @@
 use squall_api::core::v1::{Node, Pod};
 use squall_api::node_affinity;
 use squall_api::revision::HASH_LABEL;
+use squall_scheduling::{label, taints};
 
 use super::finding::Finding;
 use super::fit::{self, Fit, Obstacle};
@@ -47,8 +48,9 @@ pub fn that_fit(workload: &Workload<'_>, fit: &Fit<'_>) -> Vec<Remedy> {
     found.push(workload.recreate().filter(|_| lacks_only_surge));
     found.push(trial.lower_requests());
     // Pods with data on their node must stay there, and pods with tolerations could land on reserved nodes.
-    let tolerates_reserved =
-        nodes.iter().any(|node| !node.spec.taints.is_empty() && fit::untolerated(&fit.pod.spec, node).next().is_none());
+    let tolerates_reserved = nodes
+        .iter()
+        .any(|node| !node.spec.taints.is_empty() && taints::untolerated(&fit.pod.spec, node).next().is_none());
     found.push(trial.edit(Edit::PreferNodes(&nodes)).filter(|_| !uses_host_path(workload) && !tolerates_reserved));
     found.push(workload.scale_down(capacity).filter(|_| workload.old_pods().next().is_none()));
     let is_previous_running = previous.is_some_and(|revision| revision.ready_pods >= workload.desired);
@@ -189,9 +191,7 @@ fn remedy(workload: &Workload<'_>, edit: Edit<'_>) -> Option<Remedy> {
 /// Uncordons the worker nodes that nothing else excludes.
 fn uncordon(fit: &Fit<'_>) -> Option<Remedy> {
     let is_worker = |node: &Node| {
-        ["control-plane", "master"]
-            .iter()
-            .all(|role| fit::label(node, &format!("node-role.kubernetes.io/{role}")).is_none())
+        ["control-plane", "master"].iter().all(|role| label(node, &format!("node-role.kubernetes.io/{role}")).is_none())
     };
     let is_usable = |node| {
         matches!(fit.obstacles(node)[..], [Obstacle::Cordoned]) && (is_worker(node) || fit.cluster.nodes.len() == 1)

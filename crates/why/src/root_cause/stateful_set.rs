@@ -10,6 +10,7 @@ use squall_api::{Kind, Object};
 use super::finding::Finding;
 use super::workload::{Workload, containers, count};
 use super::{controller, pod};
+use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::symptom::{ordinal, urgency};
 use crate::text::{counted, mentions};
@@ -52,7 +53,7 @@ pub fn diagnose(workload: &Workload<'_>, set: &StatefulSet) -> Finding {
     }
     // Going back does not help a pod that already has an earlier template.
     cause.remedies.retain(|remedy| !(remedy.is_rollback() && workload.is_old(pod)));
-    if matches!(cause.reason, "Probe" | "CrashLoop" | "Init") {
+    if matches!(cause.reason, Reason::Probe | Reason::CrashLoop | Reason::Init) {
         let remedies = std::mem::take(&mut cause.remedies);
         let for_peers = peer_remedy(workload, set, &cause);
         cause = cause.remedies(for_peers).remedies(remedies);
@@ -74,7 +75,7 @@ pub fn held_by_partition(set: &StatefulSet) -> Option<Finding> {
     let remedy = Remedy::new("update the remaining pods (partition 0)", [set_partition(set, 0)])
         .but("the partition may hold these pods back on purpose, for a staged rollout");
     Some(
-        Finding::held("Partition", Target::of(set), message)
+        Finding::held(Reason::Partition, Target::of(set), message)
             .remedies(set.metadata.owner_references.is_empty().then_some(remedy)),
     )
 }
@@ -108,7 +109,7 @@ fn set_partition(set: &StatefulSet, partition: i32) -> Action {
 }
 
 /// Returns whether the newest template differs from a pod's template in a way that bears on the pod's problem.
-fn template_may_fix(workload: &Workload<'_>, pod: &Pod, reason: &str) -> bool {
+fn template_may_fix(workload: &Workload<'_>, pod: &Pod, reason: Reason) -> bool {
     let revisions = workload.revisions();
     let own =
         revisions.iter().find(|revision| pod.metadata.labels.get(REVISION_LABEL) == Some(&revision.metadata.name));
@@ -123,10 +124,17 @@ fn template_may_fix(workload: &Workload<'_>, pod: &Pod, reason: &str) -> bool {
         spec
     };
     match reason {
-        "Starting" | "DeadNode" | "Cordoned" | "Autoscaler" => false,
-        "Image" => differs("image") || differs("imagePullPolicy") || old.image_pull_secrets != new.image_pull_secrets,
-        "Claim" | "Class" | "Volume" | "ReleasedVolume" | "Provisioner" | "VolumeInUse" => old.volumes != new.volumes,
-        _ if pod.spec.node_name.is_empty() || reason == "Config" => without_images(&old) != without_images(new),
+        Reason::Starting | Reason::DeadNode | Reason::Cordoned | Reason::Autoscaler => false,
+        Reason::Image => {
+            differs("image") || differs("imagePullPolicy") || old.image_pull_secrets != new.image_pull_secrets
+        }
+        Reason::Claim
+        | Reason::Class
+        | Reason::Volume
+        | Reason::ReleasedVolume
+        | Reason::Provisioner
+        | Reason::VolumeInUse => old.volumes != new.volumes,
+        _ if pod.spec.node_name.is_empty() || reason == Reason::Config => without_images(&old) != without_images(new),
         _ => true,
     }
 }
@@ -136,7 +144,7 @@ fn outdated_pod(workload: &Workload<'_>, set: &StatefulSet, cause: Finding) -> F
     let outdated: Vec<&Pod> = workload.active_pods().filter(|pod| workload.is_old(pod) && !is_pod_ready(pod)).collect();
     let remedy = replace_pods(set, &outdated);
     let finding = Finding {
-        reason: "EarlierTemplate",
+        reason: Reason::EarlierTemplate,
         remedies: vec![remedy],
         advice: Vec::new(),
         is_reproducible: true,
@@ -160,7 +168,7 @@ fn name_conflict(workload: &Workload<'_>, set: &StatefulSet) -> Option<Finding> 
     let relabel = Action::merge(other, json!({"metadata": {"labels": workload.template.metadata.labels}}));
     let adopt = Remedy::new("restore the pod's labels, so that the StatefulSet adopts it", [relabel])
         .but("the pod receives traffic again, and restarts if its template is outdated");
-    let finding = Finding::stuck("NameConflict", other, "exists, but does not belong to the StatefulSet")
+    let finding = Finding::stuck(Reason::NameConflict, other, "exists, but does not belong to the StatefulSet")
         .so(workload.object, "cannot create its own pod of that name");
     Some(
         finding
@@ -177,7 +185,7 @@ fn peer_remedy(workload: &Workload<'_>, set: &StatefulSet, cause: &Finding) -> O
     let existing = count(workload.pods());
     let next_host = format!("{}-{existing}.", set.metadata.name);
     let names_next = output.contains(&next_host)
-        || (cause.reason != "CrashLoop" && json!(workload.template.spec).to_string().contains(&next_host));
+        || (cause.reason != Reason::CrashLoop && json!(workload.template.spec).to_string().contains(&next_host));
     let needs_peers = existing < workload.desired && (names_next || mentions(&output, &PEER_PHRASES));
     let parallel = needs_peers.then(|| start_in_parallel(workload, set)).flatten();
     let fails_lookup = output.contains(&format!(".{}", set.spec.service_name))

@@ -6,6 +6,7 @@ use squall_api::{Kind, Object};
 
 use super::finding::Finding;
 use crate::diagnosis::Outlook;
+use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::snapshot::Snapshot;
 use crate::symptom::{Children, claims_of, container_statuses};
@@ -40,7 +41,7 @@ pub fn of_pod(snapshot: &Snapshot, pod: &Pod) -> Finding {
     if let Some(node) = snapshot.node(&pod.spec.node_name).filter(|node| is_silent(node)) {
         let is_released = node.spec.taints.iter().any(|taint| taint.key == OUT_OF_SERVICE);
         if is_released && finalizers.is_empty() {
-            return Finding::progressing("DeadNode", Target::of(node), "is out-of-service").so(target, COLLECTED);
+            return Finding::progressing(Reason::DeadNode, Target::of(node), "is out-of-service").so(target, COLLECTED);
         }
         let has_attachments = claims_of(pod).next().is_some() && !node.status.volumes_attached.is_empty();
         return dead_node(snapshot, &node.metadata.name)
@@ -50,13 +51,13 @@ pub fn of_pod(snapshot: &Snapshot, pod: &Pod) -> Finding {
     }
     let node = Target::new(Kind::Node, "", &pod.spec.node_name);
     if finalizers.is_empty() && snapshot.find(&node) == Some(None) {
-        return Finding::progressing("MissingNode", node, "no longer exists").so(target, COLLECTED);
+        return Finding::progressing(Reason::MissingNode, node, "no longer exists").so(target, COLLECTED);
     }
     let remaining = pod.metadata.deletion_timestamp.unwrap_or_default().timestamp().duration_since(snapshot.now);
     let is_running = container_statuses(pod).any(|status| status.state.running.is_some());
     if !finalizers.is_empty() && (!is_running || remaining.is_negative()) {
         return Finding::stuck(
-            "Finalizers",
+            Reason::Finalizers,
             target.clone(),
             format!("stays Terminating because of its finalizers: {}", finalizers.join(", ")),
         )
@@ -66,7 +67,7 @@ pub fn of_pod(snapshot: &Snapshot, pod: &Pod) -> Finding {
     }
     if remaining.is_positive() {
         let finding = Finding::progressing(
-            "Terminating",
+            Reason::Terminating,
             target,
             format!("is stopping, and has {} of its grace period left", format_duration(remaining)),
         );
@@ -81,7 +82,7 @@ pub fn of_pod(snapshot: &Snapshot, pod: &Pod) -> Finding {
         pod.spec.node_name,
         event.unwrap_or_default()
     );
-    Finding::stuck("Terminating", target, message)
+    Finding::stuck(Reason::Terminating, target, message)
         .remedies(
             [force.but("first make sure that its containers have stopped, or else two copies of the pod may run")],
         )
@@ -98,7 +99,7 @@ pub fn of_owner(snapshot: &Snapshot, object: &Object) -> Finding {
         return of_pod(snapshot, pod).so(object, "is being deleted, and is waiting for this pod");
     }
     Finding::stuck(
-        "Finalizers",
+        Reason::Finalizers,
         object,
         format!("is being deleted, and is waiting for its finalizers: {}", meta.finalizers.join(", ")),
     )
@@ -126,13 +127,13 @@ pub fn dead_node(snapshot: &Snapshot, name: &str) -> Finding {
             Some(ready) => {
                 let time = snapshot.now.duration_since(ready.last_transition_time.timestamp());
                 Finding::stuck(
-                    "DeadNode",
+                    Reason::DeadNode,
                     target,
                     format!("has not been ready for {}: {}", format_duration(time), trimmed(&ready.message)),
                 )
                 .only_if(time.unsigned_abs() > squall_api::timing::lasts(REBOOT_SECONDS, node))
             }
-            None => Finding::stuck("DeadNode", target, "seems to be down: its kubelet does not respond"),
+            None => Finding::stuck(Reason::DeadNode, target, "seems to be down: its kubelet does not respond"),
         };
     finding.advise(format!("repair {name}, or restart its kubelet"))
 }

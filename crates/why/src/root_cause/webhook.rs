@@ -7,6 +7,7 @@ use squall_api::{Kind, Object};
 use super::finding::Finding;
 use super::pod;
 use super::workload::Workload;
+use crate::reason::Reason;
 use crate::remedy::{Action, Target};
 use crate::text::{between, items, string};
 
@@ -30,7 +31,7 @@ pub fn diagnose(workload: &Workload<'_>, rejection: &str) -> Option<Finding> {
     // A webhook fails for a moment while it restarts, or until its certificate is issued.
     let is_lasting = has_lasted(workload);
     let unexplained = |target| {
-        Finding::stuck("Webhook", target, &message)
+        Finding::stuck(Reason::Webhook, target, &message)
             .advise(format!("repair the server or the certificate of the webhook {name}"))
             .only_if(is_lasting)
     };
@@ -58,7 +59,7 @@ fn backend(blocked: &Workload<'_>, target: &Target) -> Option<Finding> {
     let snapshot = blocked.snapshot;
     let Some(Object::Service(service)) = snapshot.find(target)? else {
         return Some(
-            Finding::stuck("Webhook", target.clone(), "does not exist")
+            Finding::stuck(Reason::Webhook, target.clone(), "does not exist")
                 .advise("reinstall the webhook's server")
                 .only_if(has_lasted(blocked)),
         );
@@ -78,9 +79,9 @@ fn backend(blocked: &Workload<'_>, target: &Target) -> Option<Finding> {
         None if server.desired == 0 => {
             let start =
                 server.remedy("start the webhook's server", Action::Scale { target: server.target(), replicas: 1 });
-            Finding::stuck("Webhook", server.object, "is scaled to 0").remedies([start])
+            Finding::stuck(Reason::Webhook, server.object, "is scaled to 0").remedies([start])
         }
-        None => Finding::stuck("Webhook", server.object, "has no pods").advise(format!(
+        None => Finding::stuck(Reason::Webhook, server.object, "has no pods").advise(format!(
             "if the webhook blocks its own pods, exclude the namespace {} with its namespaceSelector",
             target.namespace
         )),

@@ -3,6 +3,7 @@
 use squall_api::policy::v1::PodDisruptionBudget;
 
 use crate::explanation::{Evidence, Explanation};
+use crate::reason::Reason;
 
 /// Explains whether pods may be evicted, and if not, why.
 pub fn explain_budget(budget: &PodDisruptionBudget) -> Explanation {
@@ -20,7 +21,7 @@ pub fn explain_budget(budget: &PodDisruptionBudget) -> Explanation {
         )
     } else if let Some(failure) = failure {
         Explanation::blocked(
-            "Budget",
+            Reason::Budget,
             format!("allows no eviction, because its pods cannot be counted: {}", failure.message),
         )
     } else if allowed > 0 {
@@ -29,12 +30,12 @@ pub fn explain_budget(budget: &PodDisruptionBudget) -> Explanation {
         Explanation::unblocked("protects no pods: its selector matches none")
     } else if healthy < pods {
         Explanation::blocked(
-            "Unhealthy",
+            Reason::Unhealthy,
             format!("allows no eviction until more of its pods are healthy ({healthy} of {pods})"),
         )
     } else {
         Explanation::blocked(
-            "Budget",
+            Reason::Budget,
             format!("never allows an eviction: all {pods} pods are healthy, and it needs {needed}"),
         )
     };
@@ -47,7 +48,7 @@ mod tests {
 
     use super::*;
 
-    fn gate([allowed, pods, healthy, needed]: [i32; 4], reason: &str) -> Option<&'static str> {
+    fn gate([allowed, pods, healthy, needed]: [i32; 4], reason: &str) -> Option<Reason> {
         let mut budget = PodDisruptionBudget::default();
         let status = &mut budget.status;
         (status.disruptions_allowed, status.expected_pods) = (allowed, pods);
@@ -60,11 +61,11 @@ mod tests {
     fn blocked_budget_reports_reason() {
         assert_eq!(gate([1, 3, 3, 2], "SufficientPods"), None);
         assert_eq!(gate([0, 0, 0, 0], "InsufficientPods"), None);
-        assert_eq!(gate([0, 3, 2, 2], "InsufficientPods"), Some("Unhealthy"));
-        assert_eq!(gate([0, 2, 2, 2], "InsufficientPods"), Some("Budget"));
-        assert_eq!(gate([0, 0, 0, 0], "SyncFailed"), Some("Budget"));
+        assert_eq!(gate([0, 3, 2, 2], "InsufficientPods"), Some(Reason::Unhealthy));
+        assert_eq!(gate([0, 2, 2, 2], "InsufficientPods"), Some(Reason::Budget));
+        assert_eq!(gate([0, 0, 0, 0], "SyncFailed"), Some(Reason::Budget));
         let mut unseen = PodDisruptionBudget::default();
         unseen.metadata.generation = 1;
-        assert_eq!(explain_budget(&unseen).gate, Some("Controller"));
+        assert_eq!(explain_budget(&unseen).gate, Some(Reason::Controller));
     }
 }

@@ -7,6 +7,7 @@ use super::facts::Facts;
 use super::storage::{Storage, claims_of, uses};
 use crate::cause::Cause;
 use crate::explanation::{Evidence, Explanation};
+use crate::reason::Reason;
 use crate::text::trimmed;
 
 /// The legacy annotation for a claim's storage class, which predates `spec.storageClassName`.
@@ -29,9 +30,9 @@ pub fn explain_claim(claim: &PersistentVolumeClaim, facts: &Facts) -> Explanatio
         let explanation = match user {
             Some(pod) => {
                 let message = format!("cannot be deleted while the pod {} uses it", pod.metadata.name);
-                Explanation::blocked("InUse", message).with_evidence([Evidence::about(pod.clone(), "uses it")])
+                Explanation::blocked(Reason::InUse, message).with_evidence([Evidence::about(pod.clone(), "uses it")])
             }
-            None => Explanation::blocked("Finalizers", "is being deleted, and is waiting for its finalizers"),
+            None => Explanation::blocked(Reason::Finalizers, "is being deleted, and is waiting for its finalizers"),
         };
         return explanation.with_evidence([evidence]);
     }
@@ -44,7 +45,7 @@ pub fn explain_claim(claim: &PersistentVolumeClaim, facts: &Facts) -> Explanatio
         }
         "Bound" => Explanation::unblocked(format!("is bound to the volume {}", claim.spec.volume_name)),
         "Lost" => Explanation::blocked(
-            "Lost",
+            Reason::Lost,
             format!("has lost its volume {}, which no longer exists", claim.spec.volume_name),
         ),
         _ => pending(claim, &facts.storage, users().next(), facts),
@@ -60,19 +61,25 @@ fn pending(claim: &PersistentVolumeClaim, storage: &Storage, user: Option<&Pod>,
     if !volume_name.is_empty() {
         let exists = storage.volumes.iter().flatten().any(|volume| volume.metadata.name == *volume_name);
         let problem = if exists || storage.volumes.is_none() { "is not available to it" } else { "does not exist" };
-        return Explanation::blocked("Volume", format!("is waiting for the volume {volume_name}, which {problem}"));
+        return Explanation::blocked(
+            Reason::Volume,
+            format!("is waiting for the volume {volume_name}, which {problem}"),
+        );
     }
     let class = claim.spec.storage_class_name.as_ref().or_else(|| claim.metadata.annotations.get(CLASS_ANNOTATION));
     let Some(name) = class.filter(|name| !name.is_empty()) else {
         let reason =
             if class.is_some() { "its class is empty" } else { "it has no class, and there is no default class" };
         return Explanation::blocked(
-            "Volume",
+            Reason::Volume,
             format!("is waiting for a volume of {request}: {reason}, so none will be provisioned"),
         );
     };
     let Some(classes) = &storage.classes else {
-        return Explanation::blocked("Volume", format!("is waiting for a volume of {request} of the class {name}"));
+        return Explanation::blocked(
+            Reason::Volume,
+            format!("is waiting for a volume of {request} of the class {name}"),
+        );
     };
     let Some(class) = classes.iter().find(|class| class.metadata.name == *name) else {
         // A missing class does not make the claim invalid, because it can still bind to a manually created volume with
@@ -82,25 +89,26 @@ fn pending(claim: &PersistentVolumeClaim, storage: &Storage, user: Option<&Pod>,
             None => String::new(),
         };
         return Explanation::blocked(
-            "Class",
+            Reason::Class,
             format!("is waiting for the class {name}, which does not exist{class_names}"),
         );
     };
     let text = |field: &str| class.at(field).and_then(|value| value.as_str()).unwrap_or_default();
     if text("volumeBindingMode") == "WaitForFirstConsumer" && user.is_none_or(|pod| pod.spec.node_name.is_empty()) {
         return match user {
-            None => Explanation::blocked("Consumer", "is waiting for its first consumer: no pod uses it yet"),
+            None => Explanation::blocked(Reason::Consumer, "is waiting for its first consumer: no pod uses it yet"),
             Some(pod) => {
                 let message =
                     format!("is waiting for its first consumer: the pod {} has no node yet", pod.metadata.name);
-                Explanation::blocked("Consumer", message).with_evidence([Evidence::about(pod.clone(), "no nodeName")])
+                Explanation::blocked(Reason::Consumer, message)
+                    .with_evidence([Evidence::about(pod.clone(), "no nodeName")])
             }
         };
     }
     let failed = facts.last_event(&claim.metadata.uid, &["ProvisioningFailed", "FailedBinding"]);
     if let Some(event) = failed {
         return Explanation::blocked(
-            "Volume",
+            Reason::Volume,
             format!("is waiting for a volume of {request}: {}", trimmed(&event.message)),
         )
         .caused_by(Cause::Reported(trimmed(&event.message).to_owned()))
@@ -114,8 +122,11 @@ fn pending(claim: &PersistentVolumeClaim, storage: &Storage, user: Option<&Pod>,
         ),
         _ => format!("is waiting for {provisioner} to provision its volume of {request} (class {name})"),
     };
-    Explanation::blocked(if provisioner == "kubernetes.io/no-provisioner" { "Volume" } else { "Provisioner" }, message)
-        .with_evidence([Evidence::about(class.clone(), format!("provisioner {provisioner}"))])
+    Explanation::blocked(
+        if provisioner == "kubernetes.io/no-provisioner" { Reason::Volume } else { Reason::Provisioner },
+        message,
+    )
+    .with_evidence([Evidence::about(class.clone(), format!("provisioner {provisioner}"))])
 }
 
 /// Lists the existing classes, starting with the default class.
@@ -137,10 +148,10 @@ pub fn explain_blocking_claim(pod: &Pod, facts: &Facts) -> Option<Explanation> {
         };
         let Some(claim) = claims.iter().find(is_match) else {
             let message = format!("is waiting for its claim {name}, which does not exist");
-            return Some(Explanation::blocked("Claim", message).caused_by(Cause::MissingClaim(name)));
+            return Some(Explanation::blocked(Reason::Claim, message).caused_by(Cause::MissingClaim(name)));
         };
         let explanation = explain_claim(claim, facts);
-        let gate = explanation.gate.filter(|gate| *gate != "Consumer")?;
+        let gate = explanation.gate.filter(|gate| *gate != Reason::Consumer)?;
         let message = format!("is waiting for its claim {name}, which {}", explanation.message);
         Some(Explanation { gate: Some(gate), message, ..explanation })
     })
@@ -193,37 +204,42 @@ mod tests {
         };
         let of_class = |name: &str| json!({"storageClassName": name});
         for (spec, pods, gate, message) in [
-            (json!({"volumeName": "disk"}), vec![], "Volume", "is waiting for the volume disk, which does not exist"),
+            (
+                json!({"volumeName": "disk"}),
+                vec![],
+                Reason::Volume,
+                "is waiting for the volume disk, which does not exist",
+            ),
             (
                 json!({}),
                 vec![],
-                "Volume",
+                Reason::Volume,
                 "is waiting for a volume of 1Gi with ReadWriteOnce: it has no class, and there is no default class, \
                  so none will be provisioned",
             ),
             (
                 of_class("slow"),
                 vec![],
-                "Class",
+                Reason::Class,
                 "is waiting for the class slow, which does not exist; available classes: fast, local, manual",
             ),
-            (of_class("local"), vec![], "Consumer", "is waiting for its first consumer: no pod uses it yet"),
+            (of_class("local"), vec![], Reason::Consumer, "is waiting for its first consumer: no pod uses it yet"),
             (
                 of_class("local"),
                 vec![pod("")],
-                "Consumer",
+                Reason::Consumer,
                 "is waiting for its first consumer: the pod db-0 has no node yet",
             ),
             (
                 of_class("local"),
                 vec![pod("node-0")],
-                "Provisioner",
+                Reason::Provisioner,
                 "is waiting for squall.dev/files to provision its volume of 1Gi with ReadWriteOnce (class local)",
             ),
             (
                 of_class("manual"),
                 vec![],
-                "Volume",
+                Reason::Volume,
                 "is waiting for a volume of 1Gi with ReadWriteOnce of the class manual: no available volume fits, and \
                  this class has no provisioner",
             ),
@@ -241,7 +257,7 @@ mod tests {
         terminating.metadata.finalizers.push(PROTECTION_FINALIZER.to_owned());
         let explanation = explain_claim(&terminating, &facts(vec![pod("node-0")]));
         assert_eq!(explanation.message, "cannot be deleted while the pod db-0 uses it");
-        assert_eq!(explain_claim(&terminating, &facts(vec![])).gate, Some("Finalizers"));
+        assert_eq!(explain_claim(&terminating, &facts(vec![])).gate, Some(Reason::Finalizers));
     }
 
     #[test]

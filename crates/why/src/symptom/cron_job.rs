@@ -9,6 +9,7 @@ use squall_api::timing::lasts;
 use super::facts::Facts;
 use super::job;
 use crate::explanation::{Evidence, Explanation};
+use crate::reason::Reason;
 use crate::text::format_duration;
 
 /// Explains the state of a CronJob.
@@ -21,7 +22,7 @@ pub fn explain_cron_job(cron_job: &CronJob, facts: &Facts, now: Timestamp) -> Ex
     let explanation = match schedule(cron_job) {
         Err(explanation) => *explanation,
         Ok(_) if spec.suspend == Some(true) => {
-            Explanation::blocked("Suspended", "is suspended: no Job starts until spec.suspend is false")
+            Explanation::blocked(Reason::Suspended, "is suspended: no Job starts until spec.suspend is false")
         }
         Ok(schedule) => started_or_due(cron_job, &schedule, last, facts, now),
     };
@@ -32,13 +33,14 @@ pub fn explain_cron_job(cron_job: &CronJob, facts: &Facts, now: Timestamp) -> Ex
 fn schedule(cron_job: &CronJob) -> Result<Schedule, Box<Explanation>> {
     let text = &cron_job.spec.schedule;
     let zone = &cron_job.spec.time_zone;
-    let schedule = Schedule::parse(text)
-        .map_err(|problem| Explanation::blocked("Schedule", format!("has an invalid schedule {text:?}: {problem}")))?;
+    let schedule = Schedule::parse(text).map_err(|problem| {
+        Explanation::blocked(Reason::Schedule, format!("has an invalid schedule {text:?}: {problem}"))
+    })?;
     let zone = match zone {
         None => TimeZone::UTC,
         Some(name) => TimeZoneDatabase::bundled()
             .get(name)
-            .map_err(|_| Explanation::blocked("TimeZone", format!("has an unknown time zone: {name:?}")))?,
+            .map_err(|_| Explanation::blocked(Reason::TimeZone, format!("has an unknown time zone: {name:?}")))?,
     };
     // As in Kubernetes, a time zone in the schedule itself takes precedence.
     Ok(if text.contains("TZ") { schedule } else { schedule.in_zone(zone) })
@@ -64,7 +66,7 @@ fn started_or_due(
                 format_duration(late),
                 next_start(schedule, now)
             );
-            return Explanation::blocked("Missed", message);
+            return Explanation::blocked(Reason::Missed, message);
         }
         if let Some(active) = cron_job.status.active.first().filter(|_| spec.concurrency_policy == "Forbid") {
             let message = format!(
@@ -72,7 +74,7 @@ fn started_or_due(
                 active.name
             );
             let job = facts.jobs.iter().find(|job| job.metadata.uid == active.uid);
-            return Explanation::blocked("Concurrency", message)
+            return Explanation::blocked(Reason::Concurrency, message)
                 .with_evidence(job.map(|job| Evidence::about(job.clone(), "is active")));
         }
         let message =
@@ -108,7 +110,7 @@ mod tests {
 
     use super::*;
 
-    fn explain(mut spec: Value, status: Value, jobs: Vec<Job>) -> (Option<&'static str>, String) {
+    fn explain(mut spec: Value, status: Value, jobs: Vec<Job>) -> (Option<Reason>, String) {
         if spec["schedule"].is_null() {
             spec["schedule"] = "0 * * * *".into();
         }
@@ -128,33 +130,38 @@ mod tests {
             (
                 json!({"suspend": true}),
                 json!({}),
-                "Suspended",
+                Reason::Suspended,
                 "is suspended: no Job starts until spec.suspend is false",
             ),
-            (json!({"timeZone": "Mars/Olympus"}), json!({}), "TimeZone", "has an unknown time zone: \"Mars/Olympus\""),
+            (
+                json!({"timeZone": "Mars/Olympus"}),
+                json!({}),
+                Reason::TimeZone,
+                "has an unknown time zone: \"Mars/Olympus\"",
+            ),
             (
                 json!({"startingDeadlineSeconds": 60}),
                 json!({}),
-                "Missed",
+                Reason::Missed,
                 "has missed its start at 1970-01-01T02:00:00Z, 10m0s ago: it was not started within its \
                  startingDeadlineSeconds of 60; the next start is in 50m0s",
             ),
             (
                 json!({"concurrencyPolicy": "Forbid"}),
                 active,
-                "Concurrency",
+                Reason::Concurrency,
                 "is waiting for its Job nightly-60 to finish before it starts another (concurrencyPolicy Forbid)",
             ),
             (
                 json!({}),
                 json!({}),
-                "Controller",
+                Reason::Controller,
                 "should have started a Job 10m0s ago: is a controller-manager elected?",
             ),
         ] {
             assert_eq!(explain(spec.clone(), status, vec![]), (Some(gate), message.to_owned()), "{spec}");
         }
-        assert_eq!(explain(json!({"schedule": "at noon"}), json!({}), vec![]).0, Some("Schedule"));
+        assert_eq!(explain(json!({"schedule": "at noon"}), json!({}), vec![]).0, Some(Reason::Schedule));
     }
 
     #[test]
@@ -165,7 +172,7 @@ mod tests {
         let job = json!({"metadata": {"name": "nightly-120"}, "spec": {"backoffLimit": 0}, "status": {"conditions": [
             {"type": "Failed", "status": "True", "reason": "BackoffLimitExceeded"}]}});
         let (gate, message) = explain(json!({}), status, vec![serde_json::from_value(job).unwrap()]);
-        assert_eq!(gate, Some("BackoffLimit"));
+        assert_eq!(gate, Some(Reason::BackoffLimit));
         assert!(
             message.starts_with("started its last Job nightly-120, which has failed: its pods failed"),
             "{message}"

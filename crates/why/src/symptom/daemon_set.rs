@@ -2,13 +2,14 @@
 
 use jiff::Timestamp;
 use squall_api::apps::v1::DaemonSet;
-use squall_api::core::v1::{Node, PodSpec, Taint};
-use squall_api::kinds::covers;
+use squall_api::core::v1::Node;
 use squall_api::node_affinity;
+use squall_scheduling::taints::untolerated;
 
 use super::facts::Facts;
 use super::rollout::{Replicas, explain_replicas};
 use crate::explanation::{Evidence, Explanation};
+use crate::reason::Reason;
 
 /// The prefix of the built-in taints, which DaemonSet pods tolerate automatically.
 const BUILT_IN_TAINT_PREFIX: &str = "node.kubernetes.io/";
@@ -39,7 +40,7 @@ pub fn explain_daemon_set(set: &DaemonSet, facts: &Facts, now: Timestamp) -> Exp
             }
             _ => format!("has {old} pods with an earlier template: its controller has not replaced the next one"),
         };
-        let gate = if set.spec.update_strategy.r#type == "OnDelete" { "OnDelete" } else { "Controller" };
+        let gate = if set.spec.update_strategy.r#type == "OnDelete" { Reason::OnDelete } else { Reason::Controller };
         return Explanation { gate: Some(gate), message, ..explanation };
     }
     explanation
@@ -53,26 +54,20 @@ fn no_eligible_node(set: &DaemonSet, nodes: &[Node]) -> Explanation {
     let matching: Vec<&Node> = nodes.iter().filter(|node| node_affinity::allows(spec, node)).collect();
     let labels: Vec<String> = spec.node_selector.iter().map(|(key, value)| format!("{key}={value}")).collect();
     let (gate, reason) = match (matching.first(), labels.is_empty()) {
-        (None, false) => ("NodeLabels", format!("none has the labels {}", labels.join(","))),
-        (None, true) => ("NodeLabels", "none matches its node affinity".to_owned()),
-        (Some(node), _) => match node.spec.taints.iter().find(|taint| !tolerates(spec, taint)) {
+        (None, false) => (Reason::NodeLabels, format!("none has the labels {}", labels.join(","))),
+        (None, true) => (Reason::NodeLabels, "none matches its node affinity".to_owned()),
+        (Some(node), _) => match untolerated(spec, node).find(|taint| !taint.key.starts_with(BUILT_IN_TAINT_PREFIX)) {
             Some(taint) => {
                 let taint = [taint.key.as_str(), "=", &taint.value, ":", &taint.effect].concat().replace("=:", ":");
-                ("Taints", format!("its pods do not tolerate the taint {taint} of {}", node.metadata.name))
+                (Reason::Taints, format!("its pods do not tolerate the taint {taint} of {}", node.metadata.name))
             }
             None => {
-                return Explanation::blocked("Controller", "has no pods yet: its controller has not acted")
+                return Explanation::blocked(Reason::Controller, "has no pods yet: its controller has not acted")
                     .with_evidence([evidence]);
             }
         },
     };
     Explanation::blocked(gate, format!("fits none of the {count} nodes: {reason}")).with_evidence([evidence])
-}
-
-fn tolerates(spec: &PodSpec, taint: &Taint) -> bool {
-    !matches!(taint.effect.as_str(), "NoSchedule" | "NoExecute")
-        || taint.key.starts_with(BUILT_IN_TAINT_PREFIX)
-        || spec.tolerations.iter().any(|toleration| covers(toleration, taint))
 }
 
 #[cfg(test)]
@@ -81,7 +76,7 @@ mod tests {
 
     use super::*;
 
-    fn explain(spec: Value, status: Value) -> (Option<&'static str>, String) {
+    fn explain(spec: Value, status: Value) -> (Option<Reason>, String) {
         let json = json!({"metadata": {"name": "agent"}, "spec": {"template": {"spec": spec}}, "status": status});
         let node = json!({"metadata": {"name": "node-0", "labels": {"disk": "hdd"}},
             "spec": {"taints": [{"key": "gpu", "value": "yes", "effect": "NoSchedule"}]}});
@@ -92,8 +87,8 @@ mod tests {
 
     #[test]
     fn daemon_set_without_eligible_node_reports_reason() {
-        let labels = Some("NodeLabels");
-        let taints = Some("Taints");
+        let labels = Some(Reason::NodeLabels);
+        let taints = Some(Reason::Taints);
         let message = "fits none of the 1 nodes: none has the labels disk=ssd";
         assert_eq!(explain(json!({"nodeSelector": {"disk": "ssd"}}), json!({})), (labels, message.to_owned()));
         let message = "fits none of the 1 nodes: its pods do not tolerate the taint gpu=yes:NoSchedule of node-0";
@@ -107,7 +102,7 @@ mod tests {
                 "updatedNumberScheduled": updated})
         };
         assert_eq!(explain(json!({}), status(3, 3, 3)).0, None);
-        assert_eq!(explain(json!({}), status(2, 2, 2)).0, Some("Controller"));
-        assert_eq!(explain(json!({}), status(3, 3, 1)).0, Some("Controller"));
+        assert_eq!(explain(json!({}), status(2, 2, 2)).0, Some(Reason::Controller));
+        assert_eq!(explain(json!({}), status(3, 3, 1)).0, Some(Reason::Controller));
     }
 }

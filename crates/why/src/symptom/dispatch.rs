@@ -9,6 +9,7 @@ use squall_api::core::v1::PersistentVolumeClaim;
 use super::facts::Facts;
 use super::{budget, claim, cron_job, daemon_set, job, namespace, node, pod, rollout, stateful_set};
 use crate::explanation::Explanation;
+use crate::reason::Reason;
 use crate::snapshot::{Snapshot, typed};
 
 /// Explains what a built-in object is waiting for. Returns `None` for an unsupported kind.
@@ -16,9 +17,11 @@ pub fn explain(snapshot: &Snapshot, object: &Object) -> Option<Explanation> {
     let Some(mut facts) = Facts::gather(snapshot, object) else {
         let by_status = explain_with_facts(object, &Facts::default(), snapshot.now)?;
         // Without its pods, any incomplete workload would seem to wait for its controller.
-        if by_status.gate == Some("Controller") {
+        if by_status.gate == Some(Reason::Controller) {
             let message = "is not complete, and the objects that it owns could not be read";
-            return Some(Explanation::blocked("Unreadable", message).with_evidence(by_status.evidence).printable());
+            return Some(
+                Explanation::blocked(Reason::Unreadable, message).with_evidence(by_status.evidence).printable(),
+            );
         }
         return Some(by_status.printable());
     };

@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use squall_api::core::v1::{Container, Pod};
 
 use crate::explanation::{Evidence, Explanation};
+use crate::reason::Reason;
 use crate::text::format_duration;
 
 /// The maximum length of a command in an explanation, in characters.
@@ -27,7 +28,7 @@ pub fn explain_init_container(pod: &Pod, now: Timestamp) -> Option<Explanation> 
         format!("is blocked by its init container {name}, which has been running for {time}{}", command(container))
     };
     let evidence = Evidence::about(pod.clone(), format!("init container {name} running since {since:.0}"));
-    Some(Explanation::blocked("Init", message).with_evidence([evidence]))
+    Some(Explanation::blocked(Reason::Init, message).with_evidence([evidence]))
 }
 
 /// In Kubernetes, an init container with `restartPolicy: Always` is a sidecar.

@@ -9,6 +9,7 @@ use squall_api::timing::lasts;
 use super::facts::Facts;
 use super::rollout::least_available_pod;
 use crate::explanation::{Evidence, Explanation};
+use crate::reason::Reason;
 use crate::text::{format_duration, trimmed};
 
 /// The initial back-off of a Job in Kubernetes, in seconds. The delay doubles with each failure, up to
@@ -33,7 +34,7 @@ pub fn explain_job(job: &Job, facts: &Facts, now: Timestamp) -> Explanation {
     } else if let Some(failed) = true_condition("Failed").or_else(|| true_condition("FailureTarget")) {
         failure(job, failed, facts)
     } else if spec.suspend == Some(true) {
-        Explanation::blocked("Suspended", "is suspended: no pods run until spec.suspend is false")
+        Explanation::blocked(Reason::Suspended, "is suspended: no pods run until spec.suspend is false")
     } else if let Some((pod, explanation)) = least_available_pod(facts.pods.iter(), facts, 0, now) {
         Explanation {
             message: format!("is waiting for its pod {}, which {}", pod.metadata.name, explanation.message),
@@ -46,7 +47,7 @@ pub fn explain_job(job: &Job, facts: &Facts, now: Timestamp) -> Explanation {
         Explanation::pods_rejected(trimmed(&event.message))
             .with_evidence([Evidence::about(event.clone(), "event FailedCreate")])
     } else if facts.pods.is_empty() {
-        Explanation::blocked("Controller", "has no pods: its controller has not acted yet")
+        Explanation::blocked(Reason::Controller, "has no pods: its controller has not acted yet")
     } else {
         Explanation::unblocked(format!("is running: {} of {desired} pods have succeeded", status.succeeded))
     };
@@ -59,24 +60,24 @@ fn failure(job: &Job, condition: &JobCondition, facts: &Facts) -> Explanation {
     let (gate, limit) = match condition.reason.as_str() {
         "BackoffLimitExceeded" => {
             let limit = spec.backoff_limit.unwrap_or(6);
-            ("BackoffLimit", format!("its pods failed more often than its backoffLimit of {limit} allows"))
+            (Reason::BackoffLimit, format!("its pods failed more often than its backoffLimit of {limit} allows"))
         }
         "DeadlineExceeded" => {
             let limit = spec.active_deadline_seconds.unwrap_or(0);
-            ("Deadline", format!("it ran for longer than its activeDeadlineSeconds of {limit}"))
+            (Reason::Deadline, format!("it ran for longer than its activeDeadlineSeconds of {limit}"))
         }
         "MaxFailedIndexesExceeded" => {
             let limit = spec.max_failed_indexes.unwrap_or(0);
-            ("FailedIndexes", format!("more indexes failed than its maxFailedIndexes of {limit} allows"))
+            (Reason::FailedIndexes, format!("more indexes failed than its maxFailedIndexes of {limit} allows"))
         }
         "FailedIndexes" => {
             let failed = job.status.failed_indexes.as_deref().unwrap_or_default();
-            ("FailedIndexes", format!("these indexes failed: {failed}"))
+            (Reason::FailedIndexes, format!("these indexes failed: {failed}"))
         }
         "PodFailurePolicy" => {
-            ("FailurePolicy", format!("its podFailurePolicy matched: {}", trimmed(&condition.message)))
+            (Reason::FailurePolicy, format!("its podFailurePolicy matched: {}", trimmed(&condition.message)))
         }
-        _ => ("Failed", trimmed(&condition.message).to_owned()),
+        _ => (Reason::Failed, trimmed(&condition.message).to_owned()),
     };
     let last = last_failed(facts).map(|(pod, _)| Evidence::about(pod.clone(), describe_failure(pod)));
     Explanation::blocked(gate, format!("has failed: {limit}")).with_evidence(last)
@@ -99,7 +100,10 @@ fn backoff(job: &Job, facts: &Facts, now: Timestamp) -> Option<Explanation> {
         if remaining.is_positive() { format!("in {}", format_duration(remaining)) } else { "at any moment".to_owned() };
     let message =
         format!("is in back-off: {failures} pods have failed (backoffLimit {limit}), and the next one starts {when}");
-    Some(Explanation::blocked("BackOff", message).with_evidence([Evidence::about(pod.clone(), describe_failure(pod))]))
+    Some(
+        Explanation::blocked(Reason::BackOff, message)
+            .with_evidence([Evidence::about(pod.clone(), describe_failure(pod))]),
+    )
 }
 
 /// Returns the pod that failed last, and when.
@@ -130,7 +134,7 @@ mod tests {
 
     use super::*;
 
-    fn explain(spec: Value, status: Value, pods: Vec<Pod>) -> (Option<&'static str>, String) {
+    fn explain(spec: Value, status: Value, pods: Vec<Pod>) -> (Option<Reason>, String) {
         let job = json!({"metadata": {"name": "sums"}, "spec": spec, "status": status});
         let facts = Facts { pods, ..Facts::default() };
         let explanation =
@@ -152,28 +156,28 @@ mod tests {
             (
                 json!({"backoffLimit": 2}),
                 "BackoffLimitExceeded",
-                "BackoffLimit",
+                Reason::BackoffLimit,
                 "has failed: its pods failed more often than its backoffLimit of 2 allows",
             ),
             (
                 json!({"activeDeadlineSeconds": 30}),
                 "DeadlineExceeded",
-                "Deadline",
+                Reason::Deadline,
                 "has failed: it ran for longer than its activeDeadlineSeconds of 30",
             ),
-            (json!({}), "Other", "Failed", "has failed: Too often"),
+            (json!({}), "Other", Reason::Failed, "has failed: Too often"),
         ] {
             assert_eq!(explain(spec, ended("Failed", reason), vec![]), (Some(gate), message.to_owned()));
         }
         assert_eq!(explain(json!({}), ended("Complete", ""), vec![]).0, None);
-        assert_eq!(explain(json!({"suspend": true}), json!({}), vec![]).0, Some("Suspended"));
-        assert_eq!(explain(json!({}), json!({}), vec![]).0, Some("Controller"));
+        assert_eq!(explain(json!({"suspend": true}), json!({}), vec![]).0, Some(Reason::Suspended));
+        assert_eq!(explain(json!({}), json!({}), vec![]).0, Some(Reason::Controller));
     }
 
     #[test]
     fn job_in_backoff_reports_remaining_delay() {
         let pods = vec![failed("a", "1970-01-01T00:01:00Z"), failed("b", "1970-01-01T00:01:30Z")];
         let message = "is in back-off: 2 pods have failed (backoffLimit 6), and the next one starts in 10s";
-        assert_eq!(explain(json!({}), json!({"failed": 2}), pods), (Some("BackOff"), message.to_owned()));
+        assert_eq!(explain(json!({}), json!({"failed": 2}), pods), (Some(Reason::BackOff), message.to_owned()));
     }
 }

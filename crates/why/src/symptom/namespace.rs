@@ -4,6 +4,7 @@ use squall_api::core::v1::{Namespace, NamespaceCondition};
 use squall_api::kinds::NAMESPACE_CONTENT;
 
 use crate::explanation::{Evidence, Explanation};
+use crate::reason::Reason;
 
 /// Explains whether a namespace is active, and if not, what blocks its deletion.
 pub fn explain_namespace(namespace: &Namespace) -> Explanation {
@@ -20,16 +21,16 @@ pub fn explain_namespace(namespace: &Namespace) -> Explanation {
     let has = |condition_type: &str| active.iter().any(|condition| condition.r#type == condition_type);
     let explanation = if has("NamespaceFinalizersRemaining") {
         Explanation::blocked(
-            "Finalizers",
+            Reason::Finalizers,
             "is being deleted, and is waiting for controllers to remove the finalizers from its objects",
         )
     } else if has("NamespaceContentRemaining") {
-        Explanation::blocked("Content", "is being deleted, and is waiting for its objects to be deleted")
+        Explanation::blocked(Reason::Content, "is being deleted, and is waiting for its objects to be deleted")
     } else if others.is_empty() {
-        Explanation::blocked("Content", "is being deleted: the namespace controller is about to empty it")
+        Explanation::blocked(Reason::Content, "is being deleted: the namespace controller is about to empty it")
     } else {
         let text = format!("is being deleted and is empty, but still has finalizers: {}", others.join(", "));
-        Explanation::blocked("Finalizers", text)
+        Explanation::blocked(Reason::Finalizers, text)
     };
     explanation.with_evidence(evidence)
 }
@@ -40,7 +41,7 @@ mod tests {
 
     use super::*;
 
-    fn explain(conditions: &[&str], finalizers: &[&str]) -> (Option<&'static str>, usize) {
+    fn explain(conditions: &[&str], finalizers: &[&str]) -> (Option<Reason>, usize) {
         let mut namespace = Namespace::default();
         namespace.metadata.deletion_timestamp = Some(Time { seconds: 1, nanos: 0 });
         namespace.spec.finalizers = finalizers.iter().map(|name| (*name).to_owned()).collect();
@@ -60,9 +61,9 @@ mod tests {
     fn terminating_namespace_reports_blocker() {
         assert_eq!(explain_namespace(&Namespace::default()).gate, None);
         let both = ["NamespaceContentRemaining", "NamespaceFinalizersRemaining"];
-        assert_eq!(explain(&both, &[NAMESPACE_CONTENT]), (Some("Finalizers"), 2));
-        assert_eq!(explain(&both[..1], &[NAMESPACE_CONTENT]), (Some("Content"), 1));
-        assert_eq!(explain(&[], &[NAMESPACE_CONTENT]), (Some("Content"), 0));
-        assert_eq!(explain(&[], &["example.com/mine"]), (Some("Finalizers"), 0));
+        assert_eq!(explain(&both, &[NAMESPACE_CONTENT]), (Some(Reason::Finalizers), 2));
+        assert_eq!(explain(&both[..1], &[NAMESPACE_CONTENT]), (Some(Reason::Content), 1));
+        assert_eq!(explain(&[], &[NAMESPACE_CONTENT]), (Some(Reason::Content), 0));
+        assert_eq!(explain(&[], &["example.com/mine"]), (Some(Reason::Finalizers), 0));
     }
 }

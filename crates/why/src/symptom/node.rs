@@ -5,6 +5,7 @@ use squall_api::core::v1::Node;
 
 use super::facts::Facts;
 use crate::explanation::{Evidence, Explanation};
+use crate::reason::Reason;
 use crate::text::format_duration;
 
 /// Explains whether a node accepts pods, and if not, why.
@@ -27,22 +28,22 @@ pub fn explain_node(node: &Node, facts: &Facts, now: Timestamp) -> Explanation {
     let taints: Vec<String> = node.spec.taints.iter().map(|taint| format!("{}:{}", taint.key, taint.effect)).collect();
     let explanation = match status {
         "True" if node.spec.unschedulable => Explanation::blocked(
-            "Cordoned",
+            Reason::Cordoned,
             format!("is healthy but cordoned: it keeps its {pods} pods and accepts no new ones"),
         ),
         "True" if !taints.is_empty() => Explanation::blocked(
-            "Tainted",
+            Reason::Tainted,
             format!("is healthy, and accepts only pods that tolerate {}", taints.join(", ")),
         ),
         "True" => Explanation::unblocked(format!("is ready, and has {pods} pods")),
-        "" => Explanation::blocked("Starting", "has never reported its status"),
+        "" => Explanation::blocked(Reason::Starting, "has never reported its status"),
         _ => {
             let ago = lease_age.map_or_else(String::new, |ago| format!(" for {}", format_duration(ago)));
             let evicts = taints.iter().any(|taint| taint.ends_with(":NoExecute"));
             let next =
                 if evicts { "its pods are evicted when their toleration expires" } else { "its pods stay for now" };
             Explanation::blocked(
-                "Silent",
+                Reason::Silent,
                 format!("has not reported{ago}: is its kubelet running? It has {pods} pods; {next}"),
             )
         }
@@ -60,7 +61,7 @@ mod tests {
     use super::*;
     use squall_api::core::v1::{NodeCondition, Taint};
 
-    fn gate(ready: &str, unschedulable: bool, taint: Option<&str>) -> Option<&'static str> {
+    fn gate(ready: &str, unschedulable: bool, taint: Option<&str>) -> Option<Reason> {
         let mut node = Node::default();
         if !ready.is_empty() {
             let condition =
@@ -79,9 +80,9 @@ mod tests {
     #[test]
     fn unavailable_node_reports_reason() {
         assert_eq!(gate("True", false, None), None);
-        assert_eq!(gate("True", true, Some("NoSchedule")), Some("Cordoned"));
-        assert_eq!(gate("True", false, Some("NoSchedule")), Some("Tainted"));
-        assert_eq!(gate("Unknown", false, Some("NoExecute")), Some("Silent"));
-        assert_eq!(gate("", false, None), Some("Starting"));
+        assert_eq!(gate("True", true, Some("NoSchedule")), Some(Reason::Cordoned));
+        assert_eq!(gate("True", false, Some("NoSchedule")), Some(Reason::Tainted));
+        assert_eq!(gate("Unknown", false, Some("NoExecute")), Some(Reason::Silent));
+        assert_eq!(gate("", false, None), Some(Reason::Starting));
     }
 }

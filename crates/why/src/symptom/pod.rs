@@ -9,6 +9,7 @@ use super::facts::Facts;
 use super::{claim, init};
 use crate::cause::{Cause, Termination};
 use crate::explanation::{Evidence, Explanation};
+use crate::reason::Reason;
 use crate::snapshot::event_time;
 use crate::text::{format_duration, trimmed};
 
@@ -21,10 +22,10 @@ pub fn explain_pod(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timest
         let explanation = if remaining.is_negative() {
             let overdue = format_duration(remaining.saturating_mul(-1));
             let message = format!("should have terminated {overdue} ago, but its kubelet has not confirmed it");
-            Explanation::blocked("Terminating", message).caused_by(Cause::TerminationUnconfirmed)
+            Explanation::blocked(Reason::Terminating, message).caused_by(Cause::TerminationUnconfirmed)
         } else {
             let message = format!("is being deleted, and has {} left to terminate", format_duration(remaining));
-            Explanation::blocked("Terminating", message)
+            Explanation::blocked(Reason::Terminating, message)
         };
         return explanation.with_evidence([evidence("it has a deletionTimestamp")]);
     }
@@ -45,10 +46,10 @@ pub fn explain_pod(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timest
         let mount = facts.last_event(&pod.metadata.uid, &problems).filter(|_| reason == "ContainerCreating");
         let explanation = match (reason.as_str(), mount) {
             ("ContainerCreating" | "PodInitializing", None) => {
-                Explanation::blocked("Starting", format!("is starting its container {container} ({reason})"))
+                Explanation::blocked(Reason::Starting, format!("is starting its container {container} ({reason})"))
             }
             (_, Some(event)) => {
-                Explanation::blocked("Volumes", format!("is waiting for a volume: {}", trimmed(&event.message)))
+                Explanation::blocked(Reason::Volumes, format!("is waiting for a volume: {}", trimmed(&event.message)))
                     .caused_by(Cause::Reported(trimmed(&event.message).to_owned()))
             }
             (_, None) => failing_container(pod, facts, &container, &reason, trimmed(&message)),
@@ -58,7 +59,7 @@ pub fn explain_pod(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timest
     if status.container_statuses.is_empty() && status.phase == "Pending" {
         let message = format!("is bound to the node {}, whose kubelet has not started it yet", pod.spec.node_name);
         let cause = Cause::NotStarted { node: pod.spec.node_name.clone() };
-        return Explanation::blocked("Unbegun", message)
+        return Explanation::blocked(Reason::Unbegun, message)
             .caused_by(cause)
             .with_evidence([evidence("no containerStatuses")]);
     }
@@ -74,7 +75,7 @@ pub fn explain_pod(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timest
             "is ready, and counts as available in {} (minReadySeconds {min_ready_seconds})",
             format_duration(required.saturating_sub(ready_for))
         );
-        return Explanation::blocked("MinReadySeconds", message)
+        return Explanation::blocked(Reason::MinReadySeconds, message)
             .with_evidence([evidence(&format!("ready for {}", format_duration(ready_for)))]);
     }
     Explanation::unblocked("is ready").with_evidence([evidence(&format!("ready for {}", format_duration(ready_for)))])
@@ -100,7 +101,7 @@ pub fn container_statuses(pod: &Pod) -> impl Iterator<Item = &ContainerStatus> {
 /// Explains a container that cannot run. `reason` and `message` are those of its waiting state.
 fn failing_container(pod: &Pod, facts: &Facts, container: &str, reason: &str, message: &str) -> Explanation {
     let gate = gate_of(reason);
-    let (cause, clause) = if gate == "Image" {
+    let (cause, clause) = if gate == Reason::Image {
         let missing_secrets =
             missing_pull_secrets(facts.last_event(&pod.metadata.uid, &["FailedToRetrieveImagePullSecret"]));
         let clause =
@@ -108,7 +109,7 @@ fn failing_container(pod: &Pod, facts: &Facts, container: &str, reason: &str, me
         (Cause::ImagePull { message: message.to_owned(), missing_secrets }, clause)
     } else {
         let (termination, clause) = last_termination(pod, facts, container).unzip();
-        let cause = if gate == "CrashLoop" {
+        let cause = if gate == Reason::CrashLoop {
             Cause::CrashLoop { container: container.to_owned(), termination: termination.unwrap_or_default() }
         } else {
             Cause::Reported(message.to_owned())
@@ -128,15 +129,15 @@ fn unscheduled(pod: &Pod, facts: &Facts) -> Explanation {
     if !pod.spec.scheduling_gates.is_empty() {
         let gates: Vec<&str> = pod.spec.scheduling_gates.iter().map(|gate| gate.name.as_str()).collect();
         let message = format!("is blocked by its scheduling gates: {}", gates.join(", "));
-        return Explanation::blocked("SchedulingGates", message);
+        return Explanation::blocked(Reason::SchedulingGates, message);
     }
     let scheduled = pod_condition(pod, "PodScheduled").filter(|condition| condition.status == "False");
     let message = scheduled.map_or("", |condition| condition.message.as_str());
     if message.is_empty() {
-        return Explanation::blocked("Scheduling", "is waiting for the scheduler");
+        return Explanation::blocked(Reason::Scheduling, "is waiting for the scheduler");
     }
     let reasons = without_preemption(trimmed(message));
-    Explanation::blocked("Scheduling", format!("fits on no node: {reasons}"))
+    Explanation::blocked(Reason::Scheduling, format!("fits on no node: {reasons}"))
         .caused_by(Cause::Reported(reasons.to_owned()))
 }
 
@@ -145,19 +146,25 @@ fn unready(pod: &Pod, facts: &Facts) -> Explanation {
     let ready = pod_condition(pod, "Ready");
     let (reason, message) = ready.map_or(("", ""), |condition| (condition.reason.as_str(), condition.message.as_str()));
     if reason == "ReadinessGatesNotReady" {
-        return Explanation::blocked("ReadinessGate", format!("is waiting for a readiness gate: {}", trimmed(message)));
+        return Explanation::blocked(
+            Reason::ReadinessGate,
+            format!("is waiting for a readiness gate: {}", trimmed(message)),
+        );
     }
     match facts.last_event(&pod.metadata.uid, &["Unhealthy"]) {
         Some(event) => {
             let times = if event.count > 1 { format!(" ({} times)", event.count) } else { String::new() };
-            Explanation::blocked("Probe", format!("is not ready: {}{times}", trimmed(&event.message))).with_evidence([
-                Evidence::about(event.clone(), format!("event {}: {}", event.reason, trimmed(&event.message))),
-            ])
+            Explanation::blocked(Reason::Probe, format!("is not ready: {}{times}", trimmed(&event.message)))
+                .with_evidence([Evidence::about(
+                    event.clone(),
+                    format!("event {}: {}", event.reason, trimmed(&event.message)),
+                )])
         }
-        None if facts.last_event(&pod.metadata.uid, &["NodeNotReady"]).is_some() => {
-            Explanation::blocked("Node", format!("is not ready: its node {} has stopped reporting", pod.spec.node_name))
-        }
-        None => Explanation::blocked("Probe", "is running, but its probes have not passed yet"),
+        None if facts.last_event(&pod.metadata.uid, &["NodeNotReady"]).is_some() => Explanation::blocked(
+            Reason::Node,
+            format!("is not ready: its node {} has stopped reporting", pod.spec.node_name),
+        ),
+        None => Explanation::blocked(Reason::Probe, "is running, but its probes have not passed yet"),
     }
 }
 
@@ -213,12 +220,12 @@ fn has_failed_hook(uid: &str, facts: &Facts, container: &str) -> bool {
     last("FailedPostStartHook").is_some_and(|failed| last("Started").is_none_or(|started| failed >= started))
 }
 
-fn gate_of(reason: &str) -> &'static str {
+fn gate_of(reason: &str) -> Reason {
     match reason {
-        "ErrImagePull" | "ImagePullBackOff" | "ErrImageNeverPull" | "InvalidImageName" => "Image",
-        "CrashLoopBackOff" => "CrashLoop",
-        "CreateContainerConfigError" => "Config",
-        _ => "Container",
+        "ErrImagePull" | "ImagePullBackOff" | "ErrImageNeverPull" | "InvalidImageName" => Reason::Image,
+        "CrashLoopBackOff" => Reason::CrashLoop,
+        "CreateContainerConfigError" => Reason::Config,
+        _ => Reason::Container,
     }
 }
 
@@ -242,7 +249,7 @@ mod tests {
         Pod::try_from(Object::from_json(Kind::Pod, json).unwrap()).unwrap()
     }
 
-    fn explain(spec: Value, status: Value, min_ready_seconds: i32) -> (Option<&'static str>, String) {
+    fn explain(spec: Value, status: Value, min_ready_seconds: i32) -> (Option<Reason>, String) {
         let now = Timestamp::from_second(1_000).unwrap();
         let explanation = explain_pod(&pod(spec, status), &Facts::default(), min_ready_seconds, now);
         assert_eq!(explanation.evidence[0].resource_version, "7");
@@ -258,12 +265,15 @@ mod tests {
         let unscheduled = json!({"conditions": [{"type": "PodScheduled", "status": "False", "message": "0/3 nodes are available: 3 Insufficient cpu."}]});
         assert_eq!(
             explain(json!({}), unscheduled, 0),
-            (Some("Scheduling"), "fits on no node: 0/3 nodes are available: 3 Insufficient cpu".to_owned())
+            (Some(Reason::Scheduling), "fits on no node: 0/3 nodes are available: 3 Insufficient cpu".to_owned())
         );
         let waits = |reason: &str, message: &str| json!({"containerStatuses": [{"name": "c", "state": {"waiting": {"reason": reason, "message": message}}}]});
-        assert_eq!(explain(bound(), waits("ImagePullBackOff", "Back-off pulling image \"x\""), 0).0, Some("Image"));
-        assert_eq!(explain(bound(), waits("CrashLoopBackOff", "back-off 10s"), 0).0, Some("CrashLoop"));
-        assert_eq!(explain(bound(), waits("ContainerCreating", ""), 0).0, Some("Starting"));
+        assert_eq!(
+            explain(bound(), waits("ImagePullBackOff", "Back-off pulling image \"x\""), 0).0,
+            Some(Reason::Image)
+        );
+        assert_eq!(explain(bound(), waits("CrashLoopBackOff", "back-off 10s"), 0).0, Some(Reason::CrashLoop));
+        assert_eq!(explain(bound(), waits("ContainerCreating", ""), 0).0, Some(Reason::Starting));
         let mut crashed = waits("CrashLoopBackOff", "back-off 10s");
         crashed["containerStatuses"][0]["lastState"] = json!({"terminated": {"exitCode": 3, "reason": "Error"}});
         let message =
@@ -273,14 +283,14 @@ mod tests {
             |since: &str| json!({"conditions": [{"type": "Ready", "status": "True", "lastTransitionTime": since}]});
         assert_eq!(
             explain(bound(), ready("1970-01-01T00:16:37Z"), 10),
-            (Some("MinReadySeconds"), "is ready, and counts as available in 7s (minReadySeconds 10)".to_owned())
+            (Some(Reason::MinReadySeconds), "is ready, and counts as available in 7s (minReadySeconds 10)".to_owned())
         );
         assert_eq!(explain(bound(), ready("1970-01-01T00:16:30Z"), 10), (None, "is ready".to_owned()));
-        assert_eq!(explain(bound(), json!({"phase": "Running"}), 0).0, Some("Probe"));
-        assert_eq!(explain(bound(), json!({"phase": "Pending"}), 0).0, Some("Unbegun"));
+        assert_eq!(explain(bound(), json!({"phase": "Running"}), 0).0, Some(Reason::Probe));
+        assert_eq!(explain(bound(), json!({"phase": "Pending"}), 0).0, Some(Reason::Unbegun));
         let gated = json!({"schedulingGates": [{"name": "example.com/a"}, {"name": "b"}]});
         let message = "is blocked by its scheduling gates: example.com/a, b";
-        assert_eq!(explain(gated, json!({}), 0), (Some("SchedulingGates"), message.to_owned()));
+        assert_eq!(explain(gated, json!({}), 0), (Some(Reason::SchedulingGates), message.to_owned()));
         assert_eq!(explain(bound(), json!({"phase": "Failed"}), 0), (None, "has ended (Failed)".to_owned()));
     }
 

@@ -12,6 +12,7 @@ use squall_api::timing::lasts;
 use super::facts::{Facts, is_of_set};
 use super::pod;
 use crate::explanation::{Evidence, Explanation};
+use crate::reason::Reason;
 use crate::text::format_duration;
 
 /// The replicas of a ReplicaSet or ReplicationController.
@@ -57,7 +58,7 @@ pub fn explain_replicas(object: &Object, replicas: &Replicas, facts: &Facts, now
             "has {} of {} pods available: its controller has not acted yet",
             replicas.available, replicas.desired
         );
-        return Explanation::blocked("Controller", message).with_evidence([own_evidence]);
+        return Explanation::blocked(Reason::Controller, message).with_evidence([own_evidence]);
     }
     Explanation::unblocked(format!("has its {} pods, all available", replicas.desired)).with_evidence([own_evidence])
 }
@@ -80,7 +81,7 @@ pub fn explain_deployment(deployment: &Deployment, facts: &Facts, now: Timestamp
     );
     let mut explanation = explain_progress(deployment, &limits, facts, now);
     explanation.evidence.insert(0, own_evidence);
-    match deadline(deployment, facts, now).filter(|_| explanation.gate.is_some_and(|gate| gate != "Paused")) {
+    match deadline(deployment, facts, now).filter(|_| explanation.gate.is_some_and(|gate| gate != Reason::Paused)) {
         Some(Deadline::Expired) => explanation.message.push_str("; its progress deadline has expired"),
         Some(Deadline::In(remaining)) => {
             let time = if remaining.is_negative() { "0s".to_owned() } else { format_duration(remaining) };
@@ -108,7 +109,7 @@ fn explain_progress(deployment: &Deployment, limits: &Limits, facts: &Facts, now
     }
     if deployment.spec.paused {
         let message = "is paused: nothing is rolled out until it is resumed (rollout resume)";
-        return Explanation::blocked("Paused", message);
+        return Explanation::blocked(Reason::Paused, message);
     }
     if !observed {
         return Explanation::unobserved(deployment.metadata.generation, status.observed_generation);
@@ -118,7 +119,7 @@ fn explain_progress(deployment: &Deployment, limits: &Limits, facts: &Facts, now
     }
     let mut sets = facts.sets.clone();
     let Some(new) = revision::find_new(deployment, &mut sets).and_then(|index| sets.get(index)) else {
-        return Explanation::blocked("Controller", "has no ReplicaSet for its template yet");
+        return Explanation::blocked(Reason::Controller, "has no ReplicaSet for its template yet");
     };
     let set_evidence = Evidence::about(
         new.clone(),
@@ -162,7 +163,7 @@ fn explain_next_step(
         let explanation = pod::explain_pod(terminating, facts, 0, now);
         let message =
             format!("is waiting for an old pod to terminate: {} {}", terminating.metadata.name, explanation.message);
-        return Explanation { gate: Some("Terminating"), message, ..explanation };
+        return Explanation { gate: Some(Reason::Terminating), message, ..explanation };
     }
     if status.available_replicas < limits.min_available()
         && let Some((pod, explanation)) = least_available_pod(old(), facts, deployment.spec.min_ready_seconds, now)
@@ -171,14 +172,14 @@ fn explain_next_step(
             "has only {} pods available and may delete none: old pod {} {}",
             status.available_replicas, pod.metadata.name, explanation.message
         );
-        return Explanation { gate: Some("Available"), message, ..explanation };
+        return Explanation { gate: Some(Reason::Available), message, ..explanation };
     }
     if status.replicas >= limits.max_total() && new.spec.replicas.unwrap_or(0) < limits.desired {
         let message = format!(
             "has the maximum number of pods ({}): an old pod must be deleted before a new one is created",
             limits.max_total()
         );
-        return Explanation::blocked("Surge", message);
+        return Explanation::blocked(Reason::Surge, message);
     }
     let message = "has no blocked pod, but its controller has not taken the next step";
     Explanation::controller_inactive(message)
@@ -276,7 +277,7 @@ mod tests {
     #[test]
     fn unready_new_pod_blocks_rollout() {
         let explanation = explain(&deployment(spec(), status(1, 4, 3)), &facts(json!({})));
-        assert_eq!(explanation.gate, Some("Probe"));
+        assert_eq!(explanation.gate, Some(Reason::Probe));
         assert_eq!(
             explanation.message,
             "is waiting for a new pod: kubia-1-x is running, but its probes have not passed yet; until then no \
@@ -301,7 +302,7 @@ mod tests {
         let ready =
             json!({"conditions": [{"type": "Ready", "status": "True", "lastTransitionTime": "1970-01-01T00:11:37Z"}]});
         let explanation = explain(&deployment(spec(), status(1, 4, 3)), &facts(ready));
-        assert_eq!(explanation.gate, Some("MinReadySeconds"));
+        assert_eq!(explanation.gate, Some(Reason::MinReadySeconds));
         assert!(explanation.message.contains("counts as available in 7s"), "{}", explanation.message);
     }
 
@@ -310,18 +311,18 @@ mod tests {
         assert_eq!(explain(&deployment(spec(), status(3, 3, 3)), &Facts::default()).gate, None);
         let mut paused = deployment(spec(), status(1, 4, 4));
         paused.spec.paused = true;
-        assert_eq!(explain(&paused, &Facts::default()).gate, Some("Paused"));
+        assert_eq!(explain(&paused, &Facts::default()).gate, Some(Reason::Paused));
         let mut unseen = deployment(spec(), status(3, 3, 3));
         unseen.metadata.generation = 3;
         let explanation = explain(&unseen, &Facts::default());
-        assert_eq!((explanation.gate, explanation.cause), (Some("Controller"), Cause::ControllerInactive));
+        assert_eq!((explanation.gate, explanation.cause), (Some(Reason::Controller), Cause::ControllerInactive));
         let mut rejected = deployment(spec(), status(0, 3, 3));
         let failure =
             json!({"type": "ReplicaFailure", "status": "True", "message": "pods \"x\" is forbidden: exceeded quota"});
         rejected.status.conditions.push(serde_json::from_value(failure).unwrap());
         let explanation = explain(&rejected, &Facts::default());
         assert!(
-            explanation.gate == Some("ReplicaFailure") && explanation.message.contains("exceeded quota"),
+            explanation.gate == Some(Reason::ReplicaFailure) && explanation.message.contains("exceeded quota"),
             "{explanation:?}"
         );
     }

@@ -9,6 +9,7 @@ use squall_api::kinds::is_pod_active;
 use super::facts::Facts;
 use super::pod;
 use crate::explanation::{Evidence, Explanation};
+use crate::reason::Reason;
 use crate::text::trimmed;
 
 /// The pod label that holds the revision of the pod's template.
@@ -50,7 +51,7 @@ fn explain_set(set: &StatefulSet, desired: i32, facts: &Facts, now: Timestamp) -
         let old = desired.saturating_sub(status.updated_replicas);
         let message =
             format!("has {old} pods with an earlier template, which are replaced only when deleted (OnDelete)");
-        return Explanation::blocked("OnDelete", message);
+        return Explanation::blocked(Reason::OnDelete, message);
     }
     if all_available && partition > 0 && status.updated_replicas >= desired.saturating_sub(partition) {
         let message =
@@ -86,7 +87,8 @@ fn explain_blocked(set: &StatefulSet, desired: i32, pod: &Pod, explanation: Expl
     let is_ordered = set.spec.pod_management_policy != "Parallel";
     let name = &pod.metadata.name;
     let template = pod.metadata.labels.get(REVISION_LABEL).map(String::as_str).unwrap_or_default();
-    let is_stuck = is_pod_active(pod) && !matches!(explanation.gate, Some("Starting" | "MinReadySeconds" | "Init"));
+    let is_stuck = is_pod_active(pod)
+        && !matches!(explanation.gate, Some(Reason::Starting | Reason::MinReadySeconds | Reason::Init));
     let message = &explanation.message;
     if is_ordered && is_stuck && !template.is_empty() {
         if template != status.update_revision {
@@ -96,12 +98,12 @@ fn explain_blocked(set: &StatefulSet, desired: i32, pod: &Pod, explanation: Expl
                 "cannot roll out its newest template until its pod {name} is ready, but {name} has an earlier template \
                  and {message}"
             );
-            return Explanation { gate: Some("EarlierTemplate"), message, ..explanation };
+            return Explanation { gate: Some(Reason::EarlierTemplate), message, ..explanation };
         }
         if status.current_revision != status.update_revision {
             let message =
                 format!("is waiting for its new pod {name}, which {message}; until then no other pod is replaced");
-            return Explanation { gate: Some("NewTemplate"), message, ..explanation };
+            return Explanation { gate: Some(Reason::NewTemplate), message, ..explanation };
         }
     }
     let suffix =
@@ -138,7 +140,7 @@ mod tests {
         serde_json::from_value(json).unwrap()
     }
 
-    fn explain(set: &StatefulSet, pods: Vec<Pod>) -> (Option<&'static str>, String) {
+    fn explain(set: &StatefulSet, pods: Vec<Pod>) -> (Option<Reason>, String) {
         let explanation = explain_stateful_set(set, &Facts { pods, ..Facts::default() }, Timestamp::UNIX_EPOCH);
         (explanation.gate, explanation.message)
     }
@@ -150,12 +152,12 @@ mod tests {
         let reverted = set("OrderedReady", status(3, 2, 2, ["db-1", "db-1"]));
         let message = "cannot roll out its newest template until its pod db-2 is ready, but db-2 has an earlier \
                        template and has container db waiting (ImagePullBackOff)";
-        assert_eq!(explain(&reverted, broken()), (Some("EarlierTemplate"), message.to_owned()));
+        assert_eq!(explain(&reverted, broken()), (Some(Reason::EarlierTemplate), message.to_owned()));
         let updating = set("OrderedReady", status(3, 2, 1, ["db-1", "db-2"]));
         let (gate, message) = explain(&updating, broken());
-        assert_eq!(gate, Some("NewTemplate"));
+        assert_eq!(gate, Some(Reason::NewTemplate));
         assert!(message.starts_with("is waiting for its new pod db-2, which has container db waiting"), "{message}");
-        assert_eq!(explain(&set("Parallel", status(3, 2, 2, ["db-1", "db-1"])), broken()).0, Some("Image"));
+        assert_eq!(explain(&set("Parallel", status(3, 2, 2, ["db-1", "db-1"])), broken()).0, Some(Reason::Image));
     }
 
     #[test]
@@ -164,11 +166,11 @@ mod tests {
         let message = "has 1 of 3 pods available: pod db-1 has container db waiting (CrashLoopBackOff); the next pod \
                        waits for it (OrderedReady)";
         let first = explain(&set("OrderedReady", status(2, 1, 2, ["db-1", "db-1"])), pods);
-        assert_eq!(first, (Some("CrashLoop"), message.to_owned()));
+        assert_eq!(first, (Some(Reason::CrashLoop), message.to_owned()));
         assert_eq!(explain(&set("OrderedReady", status(3, 3, 3, ["db-1", "db-1"])), vec![]).0, None);
-        assert_eq!(explain(&set("OrderedReady", json!({"observedGeneration": 1})), vec![]).0, Some("Controller"));
+        assert_eq!(explain(&set("OrderedReady", json!({"observedGeneration": 1})), vec![]).0, Some(Reason::Controller));
         let mut on_delete = set("OrderedReady", status(3, 3, 1, ["db-1", "db-2"]));
         "OnDelete".clone_into(&mut on_delete.spec.update_strategy.r#type);
-        assert_eq!(explain(&on_delete, vec![]).0, Some("OnDelete"));
+        assert_eq!(explain(&on_delete, vec![]).0, Some(Reason::OnDelete));
     }
 }

@@ -8,7 +8,7 @@ use squall_api::Object;
 use squall_api::apps::v1::{DaemonSet, StatefulSet};
 use squall_api::kinds::OneKind;
 use squall_platform::time::Instant;
-use squall_why::{Diagnosis, Outlook};
+use squall_why::{Diagnosis, Outlook, Reason};
 use tokio::time::sleep;
 
 use super::lookup;
@@ -111,7 +111,7 @@ async fn follow(
 
 fn is_done(diagnosis: &Diagnosis) -> bool {
     diagnosis.outlook == Outlook::Complete
-        || (diagnosis.reason == squall_remedy::PARTITION && diagnosis.object.kind() == StatefulSet::kind())
+        || (diagnosis.reason == Reason::Partition && diagnosis.object.kind() == StatefulSet::kind())
 }
 
 /// Returns whether the object is a DaemonSet that matches no node, like one for Windows in a cluster of Linux nodes.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 
 use crate::change::escape;
-use crate::edit::difference::merge;
+use crate::edit::merge::merge;
 use crate::model::{items, text};
 use crate::sources::ChartParts;
 

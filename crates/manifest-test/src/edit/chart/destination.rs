@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
+use squall_objects::difference::differences;
 
 use crate::change::{Change, escape};
-use crate::edit::difference::differences;
 use crate::edit::files::{FileChanges, Files};
 use crate::edit::yaml::YamlText;
 use crate::model::items;

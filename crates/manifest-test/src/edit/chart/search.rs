@@ -10,7 +10,7 @@ use super::candidates::{Candidate, EVICTION_POLICY, Goal, candidates};
 use super::catalog::Catalog;
 use super::settings::{self, Setting};
 use crate::change::{self, Change};
-use crate::edit::difference::{merge, merge_patch};
+use crate::edit::merge::{merge, merge_patch};
 use crate::edit::rendering::{Original, Rendering};
 use crate::edit::translator::VerifiedFix;
 use crate::inline_yaml::to_inline_yaml;

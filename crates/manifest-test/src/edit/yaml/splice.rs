@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use serde_json::Value;
+use squall_objects::pointer::segments;
 
 use super::style::{Style, indent};
 use super::syntax::{Entry, Node, NodeKind, column, line_end, line_start};
-use crate::edit::difference::segments;
 
 /// An object in the text of a document. Each method returns the whole new text, or `None` if the field is not written
 /// out in the object, as is the case behind an alias.

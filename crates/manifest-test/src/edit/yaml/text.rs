@@ -4,12 +4,12 @@ use std::ops::Range;
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
+use squall_objects::difference::differences;
 
 use super::splice::Editor;
 use super::style::Style;
 use super::syntax;
 use crate::change::{self, Change};
-use crate::edit::difference::differences;
 use crate::sources::parse_with_placeholders;
 use crate::target::Document;
 

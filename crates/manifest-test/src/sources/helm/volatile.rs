@@ -7,9 +7,10 @@ use std::collections::{HashMap, VecDeque};
 
 use anyhow::Context;
 use serde_json::Value;
+use squall_objects::ObjectId;
 
 use super::output;
-use crate::sources::identity::{ObjectId, have_same_objects};
+use crate::sources::identity::have_same_objects;
 use crate::sources::request::Request;
 use crate::target::{Document, Input, Target};
 use crate::versions::DeployTool;
@@ -75,10 +76,10 @@ fn copy_volatile(target: &Target, repeated: &Target, other: &mut Target) {
 /// within their kind, because their names may be random.
 fn counterparts(target: &Target, other: &Target) -> Vec<Option<usize>> {
     let mut by_id: HashMap<ObjectId, VecDeque<usize>> = HashMap::new();
-    for (index, id) in ObjectId::all(other).enumerate() {
+    for (index, id) in other.ids().enumerate() {
         by_id.entry(id).or_default().push_back(index);
     }
-    let namesakes: Vec<Option<usize>> = ObjectId::all(target).map(|id| by_id.get_mut(&id)?.pop_front()).collect();
+    let namesakes: Vec<Option<usize>> = target.ids().map(|id| by_id.get_mut(&id)?.pop_front()).collect();
     let mut remaining: Vec<usize> = by_id.into_values().flatten().collect();
     remaining.sort_unstable();
     let mut by_kind: HashMap<&str, VecDeque<usize>> = HashMap::new();

@@ -7,7 +7,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
-use crate::sources::identity::ObjectId;
+use squall_objects::ObjectId;
+
 use crate::sources::{paths, workload};
 use crate::target::{Document, Target, TargetKind};
 
@@ -162,12 +163,12 @@ fn find_partners(new: &[Target], old: &[Target]) -> Vec<Option<usize>> {
     for &index in &free {
         // Unrelated targets often define the same Namespace.
         for document in old[index].documents.iter().filter(|document| document.kind() != "Namespace") {
-            holders.entry(ObjectId::of(document, &old[index].namespace)).or_default().push(index);
+            holders.entry(document.id(&old[index].namespace)).or_default().push(index);
         }
     }
     let mut shared: BTreeMap<(usize, usize), usize> = BTreeMap::new();
     for (index, target) in new.iter().enumerate().filter(|(index, _)| partners[*index].is_none()) {
-        for holder in ObjectId::all(target).filter_map(|id| holders.get(&id)).flatten() {
+        for holder in target.ids().filter_map(|id| holders.get(&id)).flatten() {
             *shared.entry((index, *holder)).or_default() += 1;
         }
     }
@@ -189,24 +190,24 @@ fn follow_moved_objects(pairs: &mut [Pair]) {
     let mut arrivals: HashMap<ObjectId, Vec<usize>> = HashMap::new();
     for (index, pair) in pairs.iter().enumerate() {
         let Previous::Known(old) = &pair.previous else { continue };
-        let before: HashSet<ObjectId> = ObjectId::all(old).collect();
-        for id in ObjectId::all(&pair.new).filter(|id| !before.contains(id)) {
+        let before: HashSet<ObjectId> = old.ids().collect();
+        for id in pair.new.ids().filter(|id| !before.contains(id)) {
             arrivals.entry(id).or_default().push(index);
         }
     }
     let mut moved: BTreeMap<ObjectId, Document> = BTreeMap::new();
     let workloads_of = |Pair { new, .. }: &Pair| -> HashSet<ObjectId> {
         let workloads = new.documents.iter().filter(|document| workload::is_workload(document));
-        workloads.map(|document| ObjectId::of(document, &new.namespace)).collect()
+        workloads.map(|document| document.id(&new.namespace)).collect()
     };
     let workloads: Vec<HashSet<ObjectId>> = pairs.iter().map(workloads_of).collect();
     for (pair, own) in pairs.iter_mut().zip(&workloads) {
         // Targets that define the same workload are different environments, so nothing moves between them.
         let may_share_cluster = |other: &usize| own.is_disjoint(&workloads[*other]);
         let Previous::Known(old) = &mut pair.previous else { continue };
-        let after: HashSet<ObjectId> = ObjectId::all(&pair.new).collect();
+        let after: HashSet<ObjectId> = pair.new.ids().collect();
         for document in std::mem::take(&mut old.documents) {
-            let id = ObjectId::of(&document, &old.namespace);
+            let id = document.id(&old.namespace);
             if !after.contains(&id) && arrivals.get(&id).is_some_and(|targets| targets.iter().any(may_share_cluster)) {
                 moved.insert(id, document);
             } else {

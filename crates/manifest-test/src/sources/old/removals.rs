@@ -3,10 +3,11 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::Path;
 
+use squall_objects::ObjectId;
+
 use super::pairing::{Pair, Previous, TargetKey};
 use super::tree::OldTree;
 use crate::sources::discovery::Version;
-use crate::sources::identity::ObjectId;
 use crate::sources::{gitops, helm, paths, workload};
 use crate::target::{Document, Input, ReadError, Skipped};
 
@@ -67,5 +68,5 @@ fn syncs(version: &Version) -> HashMap<(TargetKey, ObjectId), &Document> {
     let is_release =
         |target: &str, document: &Document| version.requests.contains_key(&gitops::release_name(target, document));
     let syncs = all.filter(|(target, document)| gitops::is_sync(document) && !is_release(&target.name, document));
-    syncs.map(|(target, it)| ((TargetKey::of(&target.name), ObjectId::of(it, &target.namespace)), it)).collect()
+    syncs.map(|(target, it)| ((TargetKey::of(&target.name), it.id(&target.namespace)), it)).collect()
 }

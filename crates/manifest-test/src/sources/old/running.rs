@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use anyhow::ensure;
 use serde_json::Value;
+use squall_objects::ObjectId;
 
 use crate::sources::helm;
-use crate::sources::identity::ObjectId;
 use crate::sources::request::Discovery;
 use crate::sources::workload::items;
 use crate::target::{Document, Input, Target, TargetKind};
@@ -98,10 +98,10 @@ pub async fn attach(found: &mut Discovery, listings: &Listings) -> anyhow::Resul
     for (collection, objects) in listings {
         for object in objects {
             let document = Document { json: object.clone(), ..Document::default() };
-            live.insert(ObjectId::of(&document, &collection.namespace), document);
+            live.insert(document.id(&collection.namespace), document);
         }
     }
-    let mut claimed: HashSet<ObjectId> = found.targets.iter().flat_map(ObjectId::all).collect();
+    let mut claimed: HashSet<ObjectId> = found.targets.iter().flat_map(Target::ids).collect();
     let mut is_any_running = found.targets.iter().all(|target| !target.errors.is_empty());
     for target in found.targets.iter_mut().filter(|target| target.errors.is_empty()) {
         let mut documents: Vec<Document> = select(target, &live, &mut claimed).into_iter().map(as_applied).collect();
@@ -113,8 +113,8 @@ pub async fn attach(found: &mut Discovery, listings: &Listings) -> anyhow::Resul
             target.assumptions.push(note.to_owned());
         }
         let lenders: BTreeMap<ObjectId, DeployTool> =
-            ObjectId::all(target).zip(&target.documents).filter_map(|(id, it)| Some((id, it.lender?))).collect();
-        documents.iter_mut().for_each(|it| it.lender = lenders.get(&ObjectId::of(it, &target.namespace)).copied());
+            target.ids().zip(&target.documents).filter_map(|(id, it)| Some((id, it.lender?))).collect();
+        documents.iter_mut().for_each(|it| it.lender = lenders.get(&it.id(&target.namespace)).copied());
         let mut running = Target { documents, assumptions: Vec::new(), input: Input::Files, ..target.clone() };
         helm::stabilize(target, &mut running).await?;
         target.other_version = Some(OtherVersion::Running(Arc::new(running)));
@@ -137,7 +137,7 @@ fn is_applied(target: &Target) -> bool {
         json
     };
     let objects = |target: &Target| -> BTreeMap<ObjectId, Value> {
-        ObjectId::all(target).zip(target.documents.iter().map(without_additions)).collect()
+        target.ids().zip(target.documents.iter().map(without_additions)).collect()
     };
     objects(target) == objects(running)
 }
@@ -149,7 +149,7 @@ fn select<'a>(
     claimed: &mut HashSet<ObjectId>,
 ) -> Vec<&'a Document> {
     let mut seen = HashSet::new();
-    let ids = ObjectId::all(target).filter(|id| seen.insert(id.clone()));
+    let ids = target.ids().filter(|id| seen.insert(id.clone()));
     let mut selected: Vec<&Document> = ids.filter_map(|id| live.get(&id)).collect();
     let application = match &target.input {
         Input::Chart(chart) => chart.release_object.as_ref().map(|it| Owner::Application(it.name().to_owned())),

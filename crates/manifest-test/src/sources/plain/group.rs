@@ -6,30 +6,32 @@
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
+use squall_objects::ObjectId;
+
 use super::links;
-use super::unit::{Identity, Unit};
+use super::unit::{Unit, identity};
 
 /// The units of one target.
 #[derive(Debug, Default)]
-pub struct Group<'a> {
+pub struct Group {
     /// The indexes of the units that belong to this group only.
     pub members: BTreeSet<usize>,
     /// The indexes of units that have no workloads and that other groups may use too. An example is the configuration
     /// that `dev` and `prod` share.
     pub borrowed: BTreeSet<usize>,
-    identities: HashSet<Identity<'a>>,
+    identities: HashSet<ObjectId>,
 }
 
-struct Groups<'a> {
+struct Groups {
     /// The groups by index. A group that was merged into another one is left empty.
-    groups: Vec<Group<'a>>,
+    groups: Vec<Group>,
     /// The index of the group of each unit.
     group_of: Vec<usize>,
 }
 
 /// Groups units. The files that the user named are tested with the directories in `named_directories`.
-pub fn group<'a>(units: &'a [Unit], named_directories: &[PathBuf], namespace: &'a str) -> Vec<Group<'a>> {
-    let identities = |unit: &'a Unit| unit.documents().filter_map(|document| Identity::of(document, namespace));
+pub fn group<'a>(units: &'a [Unit], named_directories: &[PathBuf], namespace: &'a str) -> Vec<Group> {
+    let identities = |unit: &'a Unit| unit.documents().filter_map(|document| identity(document, namespace));
     let single_unit_group =
         |(index, unit)| Group { members: [index].into(), identities: identities(unit).collect(), ..Group::default() };
     let mut all = Groups {
@@ -72,7 +74,7 @@ pub fn group<'a>(units: &'a [Unit], named_directories: &[PathBuf], namespace: &'
     all.groups
 }
 
-impl Groups<'_> {
+impl Groups {
     fn conflict(&self, left: usize, right: usize) -> bool {
         let left = self.group_of[left];
         let right = self.group_of[right];

@@ -64,7 +64,7 @@ pub fn read(found: &Found, request: &Request) -> anyhow::Result<Manifests> {
     Ok(manifests)
 }
 
-fn target(group: &Group<'_>, units: &[Unit], request: &Request) -> Target {
+fn target(group: &Group, units: &[Unit], request: &Request) -> Target {
     let namespace = request.default_namespace().to_owned();
     let mut target = Target { name: name(group, units), namespace, ..Target::default() };
     let mut assumed = Assumed::default();
@@ -90,7 +90,7 @@ fn target(group: &Group<'_>, units: &[Unit], request: &Request) -> Target {
 
 /// Returns the name of a group's target. This is the directory that contains the group and nothing else. If there is no
 /// such directory, it is the group's first directory with workloads.
-fn name(group: &Group<'_>, units: &[Unit]) -> String {
+fn name(group: &Group, units: &[Unit]) -> String {
     let members: Vec<&Unit> = group.members.iter().map(|member| &units[*member]).collect();
     if let [only] = members[..]
         && let [file] = &only.files[..]

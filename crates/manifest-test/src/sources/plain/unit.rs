@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
+use squall_objects::ObjectId;
+
 use super::file::ManifestFile;
 use crate::sources::workload;
 use crate::target::Document;
@@ -25,24 +27,6 @@ pub struct Unit {
     pub is_alternative: bool,
     /// Whether any of the objects runs pods.
     pub has_workloads: bool,
-}
-
-/// The identity of an object. Two documents with the same identity define the same object.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct Identity<'a> {
-    kind: &'a str,
-    namespace: &'a str,
-    name: &'a str,
-}
-
-impl<'a> Identity<'a> {
-    /// Returns the identity of a document, if it has a name.
-    pub fn of(document: &'a Document, default_namespace: &'a str) -> Option<Self> {
-        // Ignore the namespace of a workload, because its copies for several environments often differ only in their
-        // namespace.
-        let namespace = if workload::is_workload(document) { "" } else { document.namespace_or(default_namespace) };
-        (!document.name().is_empty()).then(|| Self { kind: document.kind(), namespace, name: document.name() })
-    }
 }
 
 impl Unit {
@@ -85,6 +69,16 @@ pub fn divide(named: Vec<ManifestFile>, found: Vec<ManifestFile>) -> Vec<Unit> {
     units
 }
 
+/// Returns the identity of a document, if it has a name. The namespace of a workload is left out, because its copies
+/// for several environments often differ only in their namespace.
+pub fn identity(document: &Document, default_namespace: &str) -> Option<ObjectId> {
+    let mut id = document.id(default_namespace);
+    if workload::is_workload(document) {
+        id.namespace.clear();
+    }
+    (!document.name().is_empty()).then_some(id)
+}
+
 /// Returns the directory of a file. The working directory is the empty path, which is a prefix of all relative paths.
 fn directory_of(file: &Path) -> PathBuf {
     file.parent().map(Path::to_owned).unwrap_or_default()
@@ -92,13 +86,13 @@ fn directory_of(file: &Path) -> PathBuf {
 
 /// Returns the indexes of the files that are alternatives to each other.
 fn alternatives(files: &[ManifestFile]) -> HashSet<usize> {
-    let mut first_file: HashMap<Identity<'_>, usize> = HashMap::new();
+    let mut first_file: HashMap<ObjectId, usize> = HashMap::new();
     let mut alternatives = HashSet::new();
     for (index, file) in files.iter().enumerate() {
         let mut shared = 0;
         let mut with_same_workload = Vec::new();
         for document in &file.documents {
-            let Some(identity) = Identity::of(document, "") else { continue };
+            let Some(identity) = identity(document, "") else { continue };
             let first = *first_file.entry(identity).or_insert(index);
             shared += usize::from(first != index);
             if first != index && workload::is_workload(document) {

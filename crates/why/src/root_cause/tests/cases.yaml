@@ -22,6 +22,21 @@ cases:
     affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: disk, labelSelector: {matchLabels: {app: web}}}]}}
   unscheduled: &not-apart 2 node(s) didn't match pod anti-affinity rules
 - {name: anti-affinity with too few domains, both: *apart, unscheduled: *not-apart, workload: {spec: {replicas: 2}}}
+- name: affinity terms that different pods satisfy
+  new: &together
+    affinity:
+      podAffinity:
+        requiredDuringSchedulingIgnoredDuringExecution:
+        - {topologyKey: disk, labelSelector: {matchLabels: {app: db}}}
+        - {topologyKey: disk, labelSelector: {matchLabels: {tier: cache}}}
+  unscheduled: &not-together 2 node(s) didn't match pod affinity rules
+  objects:
+  - {kind: Pod, metadata: {name: db, labels: {app: db}}, spec: {nodeName: a}}
+  - {kind: Pod, metadata: {name: cache, labels: {tier: cache}}, spec: {nodeName: a}}
+- name: affinity terms that one pod satisfies by now
+  new: *together
+  unscheduled: *not-together
+  objects: [{kind: Pod, metadata: {name: db, labels: {app: db, tier: cache}}, spec: {nodeName: a}}]
 - name: no room for the surge
   both: &large {container: {resources: {requests: {cpu: 1500m}}}}
   nodes: *one-worker

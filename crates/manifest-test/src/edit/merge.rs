@@ -1,0 +1,20 @@
+//! Merges JSON values as Helm merges the values of a chart.
+
+use serde_json::Value;
+
+/// Merges `overrides` into a value as Helm does: mappings are merged, and everything else is replaced.
+pub fn merge(value: &mut Value, overrides: &Value) {
+    match (value, overrides) {
+        (Value::Object(fields), Value::Object(overrides)) => {
+            overrides.iter().for_each(|(name, new)| merge(fields.entry(name).or_insert(Value::Null), new));
+        }
+        (value, _) => value.clone_from(overrides),
+    }
+}
+
+/// Returns the smallest value that [`merge`] turns `old` into `new` with. A removed field is null.
+pub fn merge_patch(old: &Value, new: &Value) -> Value {
+    let (Value::Object(old_fields), Value::Object(new_fields)) = (old, new) else { return new.clone() };
+    let changed = old_fields.keys().chain(new_fields.keys().filter(|name| !old_fields.contains_key(*name)));
+    changed.filter(|name| old[name] != new[name]).map(|name| (name, merge_patch(&old[name], &new[name]))).collect()
+}

@@ -1,0 +1,14 @@
+//! What `squall test` and `squall why` both need to know about objects of any kind. The crate does no I/O.
+//!
+//! - [`ObjectId`] identifies an object, and [`escape`] makes its name safe to print.
+//! - [`pod_references`] lists the objects that a pod names.
+//! - [`difference`] compares two versions of an object, and [`pointer`](mod@pointer) addresses their fields.
+
+pub mod difference;
+pub mod escape;
+mod identity;
+pub mod pointer;
+mod references;
+
+pub use identity::ObjectId;
+pub use references::{PodReference, Usage, pod_references};

@@ -1,0 +1,135 @@
+//! The one-word names for what blocks an object.
+
+use std::fmt::{self, Display};
+
+use serde::{Deserialize, Serialize};
+
+/// Names the [gate](crate::Explanation::gate) that an object waits at, or the [root cause](crate::Diagnosis::reason).
+///
+/// The JSON output contains the names of the variants, so they must not change.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Reason {
+    /// Nothing is known to block the object. Its name is empty.
+    #[default]
+    Unspecified,
+
+    // A controller, or the shape of a rollout.
+    Available,
+    Controller,
+    EarlierTemplate,
+    MinReadySeconds,
+    NameConflict,
+    NewTemplate,
+    OnDelete,
+    OverlappingSelector,
+    Partition,
+    Paused,
+    PodsFailing,
+    RollingUpdate,
+    Surge,
+    Unreadable,
+
+    // The creation of a pod.
+    LimitRange,
+    PodSecurity,
+    PriorityClass,
+    Quota,
+    ReplicaFailure,
+    Retry,
+    RuntimeClass,
+    ServiceAccount,
+    Webhook,
+
+    // The choice of a node.
+    Affinity,
+    AntiAffinity,
+    Autoscaler,
+    Capacity,
+    HostPort,
+    NodeLabels,
+    Preemption,
+    Scheduler,
+    Scheduling,
+    SchedulingGates,
+    Spread,
+    Taints,
+
+    // Claims and volumes.
+    Claim,
+    Class,
+    Consumer,
+    InUse,
+    Lost,
+    Provisioner,
+    ReleasedVolume,
+    Volume,
+    VolumeInUse,
+    VolumeZone,
+    Volumes,
+
+    // The start of a pod.
+    Config,
+    Container,
+    Image,
+    Init,
+    RunAsNonRoot,
+    Setup,
+    StartError,
+    Starting,
+    Unbegun,
+
+    // A running container.
+    CrashLoop,
+    Lock,
+    Loopback,
+    OutOfMemory,
+    OwnService,
+    Permission,
+    Probe,
+    ProbeKills,
+    ReadinessGate,
+
+    // Deletion and disruption budgets.
+    Budget,
+    Content,
+    Finalizers,
+    Terminating,
+    Unhealthy,
+
+    // Nodes.
+    Cordoned,
+    DeadNode,
+    MissingNode,
+    Node,
+    Silent,
+    Tainted,
+
+    // Jobs and CronJobs.
+    BackOff,
+    BackoffLimit,
+    Concurrency,
+    Deadline,
+    Failed,
+    FailedIndexes,
+    FailurePolicy,
+    Missed,
+    Schedule,
+    Suspended,
+    TimeZone,
+
+    // Custom resources, including Argo Rollouts.
+    Aborted,
+    Condition,
+    Degraded,
+    Inconclusive,
+    InvalidSpec,
+    Phase,
+    Promotion,
+    Step,
+}
+
+impl Display for Reason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if *self == Self::Unspecified { Ok(()) } else { write!(f, "{self:?}") }
+    }
+}
