@@ -3,16 +3,11 @@
 use serde_json::Value;
 
 use crate::change::escape;
+use crate::model::knowledge::{NAMES, Words};
 use crate::target::Document;
 
 /// How many levels below `spec` a pod template is looked for.
 const MAX_DEPTH: usize = 5;
-/// The endings of kinds whose pods run to completion.
-const JOB_SUFFIXES: [&str; 5] = ["Job", "Run", "Runner", "Task", "Workflow"];
-/// The endings of kinds that only describe the pods of other objects.
-const PATTERN_SUFFIXES: [&str; 7] = ["Class", "Defaults", "Parameters", "Patch", "Policy", "Profile", "Template"];
-/// The words in a path that mark a template as an addition to what a controller generates.
-const OVERRIDE_WORDS: [&str; 3] = ["overlay", "override", "patch"];
 
 /// Why an object has no pod template that can be tested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,14 +40,14 @@ pub fn find(document: &Document) -> Result<String, Unusable> {
     collect(&document.json["spec"], &mut vec!["spec"], &mut found);
     let (pointer, template) = found.pop().ok_or(Unusable::Missing)?;
     let path = pointer.to_lowercase();
-    let kind_ends_with = |suffixes: &[&str]| suffixes.iter().any(|suffix| document.kind().ends_with(suffix));
+    let kind_ends_with = |suffixes: &Words| suffixes.suffix_of(document.kind()).is_some();
     let pod = &template["spec"];
     let containers = pod["containers"].as_array().map_or(&[][..], Vec::as_slice);
     // The image triggers of OpenShift fill in the images.
     let has_images = document.kind() == "DeploymentConfig" || containers.iter().all(|one| one["image"].is_string());
-    let is_override = kind_ends_with(&PATTERN_SUFFIXES) || OVERRIDE_WORDS.iter().any(|word| path.contains(word));
+    let is_override = kind_ends_with(&NAMES.pattern_kinds) || NAMES.override_fields.occurs_in(&path);
     let ends = matches!(pod["restartPolicy"].as_str(), Some("Never" | "OnFailure"));
-    if ends || kind_ends_with(&JOB_SUFFIXES) || path.contains("job") {
+    if ends || kind_ends_with(&NAMES.job_kinds) || path.contains("job") {
         Err(Unusable::Job)
     } else if !found.is_empty() {
         Err(Unusable::Several)

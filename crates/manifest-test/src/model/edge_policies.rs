@@ -8,36 +8,10 @@ use squall_edge::{ProfileName, Targets};
 use squall_network_policy::{Direction, Labels, Peer, PodView, Policy, blocks_ingress};
 
 use super::{Edge, Entry, Model, Object, Workload, items, text};
+use crate::model::knowledge::{INFRASTRUCTURE, ProxyKind, proxies};
 
 /// The label in which the apiserver repeats the name of each namespace.
 pub const NAMESPACE_NAME_LABEL: &str = "kubernetes.io/metadata.name";
-/// The namespaces into which ingress controllers are usually installed.
-const USUAL_NAMESPACES: [(ProfileName, &str); 7] = [
-    (ProfileName::IngressNginx, "ingress-nginx"),
-    (ProfileName::IngressNginx, "nginx-ingress"),
-    (ProfileName::Traefik, "traefik"),
-    (ProfileName::Traefik, "traefik-system"),
-    (ProfileName::Envoy, "envoy-gateway-system"),
-    (ProfileName::Envoy, "istio-ingress"),
-    (ProfileName::Envoy, "projectcontour"),
-];
-/// The words in the image of an ingress controller.
-const CONTROLLER_IMAGES: [&str; 5] = ["contour", "envoy", "ingress", "kong", "traefik"];
-/// The words, besides those of [`CONTROLLER_IMAGES`], in a peer that may mean an ingress controller.
-const CONTROLLER_WORDS: [&str; 12] = [
-    "ambassador",
-    "apisix",
-    "balancer",
-    "edge",
-    "emissary",
-    "gateway",
-    "infra",
-    "istio",
-    "kube-system",
-    "nginx",
-    "proxy",
-    "router",
-];
 /// The maximum number of peers in the policies of one workload. With more, the policies are not judged.
 const MAX_PEERS: usize = 100;
 
@@ -148,9 +122,10 @@ impl<'a> Policies<'a> {
         let of_gateways: Vec<&str> = parents.filter_map(|parent| parent["namespace"].as_str()).collect();
         let is_unrelated = |peer: &Value| {
             let (wanted, written) = (wanted(&peer["namespaceSelector"]), peer.to_string());
-            let mut words = CONTROLLER_IMAGES.iter().chain(&CONTROLLER_WORDS).chain(&of_gateways);
+            let mut words = proxies(ProxyKind::Ingress).chain(INFRASTRUCTURE.controller_peers.iter());
             (wanted.contains_key(NAMESPACE_NAME_LABEL) || wanted.contains_key("name"))
-                && !words.any(|word| written.contains(*word))
+                && !words.any(|word| written.contains(word))
+                && !of_gateways.iter().any(|word| written.contains(word))
         };
         let mut selecting = peers.iter().filter(|(_, peer)| peer["namespaceSelector"].is_object());
         let document = selecting.clone().next()?.0.document;
@@ -194,7 +169,7 @@ impl<'a> Policies<'a> {
         }
         let is_controller = |other: &&Workload| {
             other.object.namespace == workload.object.namespace
-                && CONTROLLER_IMAGES.iter().any(|word| other.container().image.contains(word))
+                && proxies(ProxyKind::Ingress).any(|word| other.container().image.contains(word))
         };
         let controllers = self.model.workloads.iter().filter(is_controller).take(MAX_PEERS).map(|one| self.view(one));
         // Some controllers run the pods of a Gateway in the Gateway's namespace.
@@ -225,11 +200,11 @@ fn is_outside(edge: &Edge) -> bool {
 fn other_controller(profile: ProfileName, peers: &[(&Object, &Value)]) -> Option<PolicyBlock> {
     let named = |peer: &Value| {
         let wanted = wanted(&peer["namespaceSelector"]);
-        USUAL_NAMESPACES.into_iter().find(|(_, name)| wanted.values().any(|value| value == name))
+        usual_namespaces().find(|(_, name)| wanted.values().any(|value| value == name))
     };
     let may_mean_own = |peer: &Value| {
         let written = peer.to_string();
-        let mut own = USUAL_NAMESPACES.iter().filter(|(owner, _)| *owner == profile);
+        let mut own = usual_namespaces().filter(|(owner, _)| *owner == profile);
         let is_for_any_pod = wanted(&peer["namespaceSelector"]).is_empty() && peer["namespaceSelector"].is_object();
         is_for_any_pod || written.contains("kube-system") || own.any(|(_, name)| written.contains(name))
     };
@@ -254,4 +229,14 @@ fn wanted(selector: &Value) -> Labels {
 fn labels(map: &Value) -> Labels {
     let entries = map.as_object().into_iter().flatten();
     entries.map(|(key, value)| (key.clone(), value.as_str().unwrap_or_default().to_owned())).collect()
+}
+
+/// Returns the namespaces into which ingress controllers are usually installed.
+fn usual_namespaces() -> impl Iterator<Item = (ProfileName, &'static str)> {
+    let lists = [
+        (ProfileName::IngressNginx, &INFRASTRUCTURE.nginx_namespaces),
+        (ProfileName::Traefik, &INFRASTRUCTURE.traefik_namespaces),
+        (ProfileName::Envoy, &INFRASTRUCTURE.envoy_namespaces),
+    ];
+    lists.into_iter().flat_map(|(profile, names)| names.iter().map(move |name| (profile, name)))
 }

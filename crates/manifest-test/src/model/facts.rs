@@ -55,6 +55,8 @@ pub struct Facts {
     pub users: Option<bool>,
     /// Whether two of the app's pods must never run at once.
     pub singleton: Option<bool>,
+    /// Whether the app is a database, a cache or a queue that you run but do not develop.
+    pub data_store: Option<bool>,
 }
 
 /// Facts about one container. They take precedence over the facts about its app.
@@ -89,6 +91,19 @@ pub enum ContainerRole {
     Backend,
     /// Plays no part in a request, as a log shipper does.
     Bystander,
+}
+
+impl ContainerRole {
+    /// Returns the value of `role` that states this role.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Proxy => "proxy",
+            Self::App => "app",
+            Self::Backend => "backend",
+            Self::Bystander => "bystander",
+        }
+    }
 }
 
 /// What a program does on its stop signal, which is usually SIGTERM.
@@ -223,6 +238,7 @@ impl Facts {
             }
             "users" => self.users = Some(boolean()?),
             "singleton" => self.singleton = Some(boolean()?),
+            "data-store" => self.data_store = Some(boolean()?),
             _ => {}
         }
         Ok(())
@@ -248,6 +264,7 @@ impl Facts {
             probes_need: if self.probes_need.is_empty() { fallback.probes_need } else { self.probes_need },
             users: self.users.or(fallback.users),
             singleton: self.singleton.or(fallback.singleton),
+            data_store: self.data_store.or(fallback.data_store),
         }
     }
 }
@@ -326,10 +343,11 @@ mod tests {
             ("probes-need", "db:5432, cache"),
             ("users", "false"),
             ("singleton", "true"),
+            ("data-store", "false"),
         ];
         let file = "{process: ./web, startsIn: 20s, answersIn: 50ms, onSigterm: drain, probesNeed: ['db:5432', cache], \
                     users: false, singleton: true, shutdownDelay: 8s, edge: {profile: aws-alb}, \
-                    containers: {sql: {role: backend, startsIn: 3s, shell: false}}}";
+                    dataStore: false, containers: {sql: {role: backend, startsIn: 3s, shell: false}}}";
         assert_eq!(annotated(&annotations).unwrap(), manifest::typed::<Facts>(file).unwrap());
         assert_eq!(annotated(&annotations).unwrap().starts_in, Some(Duration::from_secs(20)));
     }

@@ -4,16 +4,7 @@ use std::time::Duration;
 
 use squall_api::core::v1::{Container, LifecycleHandler};
 
-/// The names of shells.
-pub const SHELLS: [&str; 4] = ["ash", "bash", "dash", "sh"];
-/// The programs other than shells that hooks often run, and that an image without a shell does not have either.
-const UTILITIES: [&str; 7] = ["curl", "kill", "pkill", "rm", "sleep", "touch", "wget"];
-/// Images whose default command is a shell, which exits at once without a terminal.
-const BASE_IMAGES: [&str; 4] = ["alpine", "busybox", "debian", "ubuntu"];
-/// Commands that do nothing but print and exit.
-const TRIVIAL_COMMANDS: [&str; 4] = ["echo", "exit", "false", "true"];
-/// Commands that return at once, without waiting for the effect that they trigger.
-const BRIEF_COMMANDS: [&str; 8] = ["echo", "kill", "killall", "nginx", "pkill", "rm", "touch", "true"];
+use crate::model::knowledge::{COMMANDS, IMAGES};
 
 /// What the `preStop` hook of a container does.
 #[derive(Debug, Clone, PartialEq)]
@@ -93,14 +84,14 @@ impl PreStop {
 pub fn standard_program(hook: &LifecycleHandler) -> Option<&str> {
     let path = hook.exec.as_ref()?.command.first()?.as_str();
     let name = ["/usr/bin/", "/bin/"].into_iter().find_map(|directory| path.strip_prefix(directory)).unwrap_or(path);
-    (SHELLS.contains(&name) || UTILITIES.contains(&name)).then_some(name)
+    (COMMANDS.shells.contains(name) || COMMANDS.utilities.contains(name)).then_some(name)
 }
 
 /// Returns the mistake of a hook whose `sleep` command cannot work.
 #[must_use]
 pub fn malformed_sleep(hook: &LifecycleHandler) -> Option<MalformedSleep> {
     let command = &hook.exec.as_ref()?.command;
-    let is_shell = |word: &str| SHELLS.contains(&base_name(word));
+    let is_shell = |word: &str| COMMANDS.shells.contains(base_name(word));
     let is_sleep = |word: &str| base_name(word) == "sleep";
     let words: Vec<&str> =
         command.iter().flat_map(|item| item.split_whitespace()).map(|word| word.trim_matches(['"', '\''])).collect();
@@ -152,7 +143,7 @@ fn is_duration(word: &str) -> bool {
 #[must_use]
 pub fn exits_at_once(container: &Container) -> bool {
     let line: Vec<String> = container.command.iter().chain(&container.args).cloned().collect();
-    let is_base_image = BASE_IMAGES.iter().any(|base| {
+    let is_base_image = IMAGES.base_images.iter().any(|base| {
         let image = container.image.trim_start_matches("docker.io/").trim_start_matches("library/");
         image.split([':', '@']).next() == Some(base)
     });
@@ -160,8 +151,7 @@ pub fn exits_at_once(container: &Container) -> bool {
         return is_base_image && !container.stdin && !container.tty;
     }
     let is_plain = !line.iter().any(|word| word.contains(['$', '`', '|', '>', '<']));
-    let is_trivial =
-        |words: &Vec<&str>| words.first().is_some_and(|first| TRIVIAL_COMMANDS.contains(&base_name(first)));
+    let is_trivial = |words: &Vec<&str>| words.first().is_some_and(|first| COMMANDS.trivial.contains(base_name(first)));
     (is_base_image || !container.command.is_empty()) && is_plain && statements(&line).iter().all(is_trivial)
 }
 
@@ -191,7 +181,7 @@ fn statements(command: &[String]) -> Vec<Vec<&str>> {
 
 fn returns_at_once(words: &[&str]) -> bool {
     let has_substitution = words.iter().any(|word| word.contains(['$', '`', '|']));
-    !has_substitution && words.first().is_some_and(|program| BRIEF_COMMANDS.contains(&base_name(program)))
+    !has_substitution && words.first().is_some_and(|program| COMMANDS.brief.contains(base_name(program)))
 }
 
 fn sleep_time(words: &[&str]) -> Option<Duration> {

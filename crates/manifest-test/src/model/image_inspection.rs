@@ -7,7 +7,7 @@ use super::SelectedImage;
 use super::image::defects::{self, Defect, LaterCommands};
 use super::image::files::{Files, Lookup};
 use super::image::first_process::{self, FirstProcess};
-use super::known_images::DEFAULT_SIGNAL;
+use super::knowledge::DEFAULT_SIGNAL;
 use super::{MissingProgram, Model, Workload};
 
 /// What its image says about a container.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use squall_lab::runner::measurement::{ContainerTrace, Exit, Failure, OpenRequest};
 use squall_lab::scenario::Protocol;
 
-use super::{KnownShutdown, Shutdown, Source, Workload};
+use super::{Evidence, KnownShutdown, Shutdown, Workload};
 
 /// The bounds between the classes of start times, in seconds.
 const START_CLASSES: [u64; 6] = [2, 5, 15, 30, 60, 120];
@@ -110,7 +110,7 @@ impl Measured {
             timeout: expected.as_ref().and_then(|known| known.timeout),
             closes_silently: expected.is_some_and(|known| known.closes_silently),
             basis: measured,
-            source: Source::Measured,
+            evidence: Evidence::Measured,
         })
     }
 
@@ -182,7 +182,10 @@ mod tests {
                 let held = HeldConnections { request, closes_idle: None };
                 let trace = ContainerTrace { accepts_for, exit, held, ..ContainerTrace::default() };
                 let known = measured(trace).shutdown("SIGTERM", None).unwrap();
-                assert_eq!((known.behavior, known.delay.as_secs(), known.source), (behavior, delay, Source::Measured));
+                assert_eq!(
+                    (known.behavior, known.delay.as_secs(), known.evidence),
+                    (behavior, delay, Evidence::Measured)
+                );
             }
         }
     }

@@ -6,7 +6,6 @@ use std::time::Duration;
 use serde_json::Value;
 use squall_api::{duration, manifest};
 
-use super::container_roles::MESH_CONTAINERS;
 use super::{ContainerRole, KnownShutdown, Model, PreStop, Shutdown, Workload};
 
 /// The pod annotation with the settings of Istio's proxy, as YAML.
@@ -65,14 +64,17 @@ pub struct Mesh {
 }
 
 impl MeshKind {
+    /// All meshes.
+    pub const ALL: [Self; 4] = [Self::Istio, Self::Linkerd, Self::Consul, Self::Kuma];
+
     /// Returns the name of the injected container.
     #[must_use]
     pub const fn container_name(self) -> &'static str {
         match self {
-            Self::Istio => MESH_CONTAINERS[0],
-            Self::Linkerd => MESH_CONTAINERS[1],
-            Self::Consul => MESH_CONTAINERS[2],
-            Self::Kuma => MESH_CONTAINERS[3],
+            Self::Istio => "istio-proxy",
+            Self::Linkerd => "linkerd-proxy",
+            Self::Consul => "consul-dataplane",
+            Self::Kuma => "kuma-sidecar",
         }
     }
 

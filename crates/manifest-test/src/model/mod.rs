@@ -7,17 +7,15 @@
 //! - `stand_in` gives each workload of a custom kind a built-in workload with the same pods, and `custom` maps its fields
 //!   back to the manifest. `rollout` and `rollout_validation` read the strategy of an Argo Rollout.
 //! - `autoscalers` decides how many pods each workload has.
-//! - `traffic` finds the port that serves a workload's users.
-//! - `requests` describes what users send to that port, and `service_selection` the pods that get requests by mistake.
+//! - `profile` is the only code that guesses what an app is and does.
+//! - `requests` describes what users send to a workload.
 //! - `edge` describes the ingress controller or load balancer in front of it. `route_references` resolves the routes,
 //!   `edge_choice` chooses the profile, and `edge_policies` decides whether NetworkPolicies let the edge through.
 //!   `node_checks` describes a load balancer that sends only to nodes with pods.
-//! - `chain` is the path of a request through a pod, which `container_analysis` builds: `known_images` and `clues` say
-//!   what each container runs, `container_roles` and `mesh` find the proxies, and `known_shutdown` says how each stops.
+//! - `chain` is the path of a request through a pod, and `mesh` finds the proxy that a service mesh injects.
 //! - `cluster` describes the nodes and the storage of the user's cluster.
-//! - `settings` reads a workload's configuration, and `permissions` reads its RBAC rules.
+//! - `permissions` reads a workload's RBAC rules.
 //! - `pod_security` finds the Pod Security level of each namespace.
-//! - `role` infers what kind of program a workload is.
 //! - `facts` holds what the user states about an app.
 //! - `image_set` holds the real images of a test. `image_inspection` and `image` read their files, and `measured`
 //!   interprets what they did when they ran.
@@ -26,12 +24,7 @@
 mod api_versions;
 mod autoscalers;
 mod chain;
-mod clues;
 mod cluster;
-mod container_analysis;
-mod container_roles;
-#[cfg(test)]
-mod container_tests;
 mod custom;
 mod custom_validation;
 mod edge;
@@ -42,26 +35,21 @@ mod hooks;
 mod image;
 mod image_inspection;
 mod image_set;
-mod known_images;
-mod known_shutdown;
 mod links;
 mod measured;
 mod mesh;
 mod node_checks;
 mod permissions;
 mod pod_security;
+mod profile;
 mod programs;
 mod requests;
-mod role;
 mod rollout;
 mod rollout_validation;
 mod route_references;
-mod service_selection;
-mod settings;
 mod stand_in;
 #[cfg(test)]
 mod tests;
-mod traffic;
 mod upgrade;
 mod validation;
 mod workload;
@@ -81,7 +69,6 @@ pub use cluster::{
     Amount, Amounts, ClusterShape, Disk, Domains, Hang, MAX_REPLICAS, NodeGroup, NodeTaint, Placement,
     StorageClassShape, SurgeConflict, TestNode, VolumeKind, node_name, replace_cluster_block, without_node_names,
 };
-pub use container_roles::likely_server;
 pub use custom::{Custom, Dialect, Field};
 pub use edge::Edge;
 pub use edge_choice::{AUTO_MODE_GATE_LABEL, GATE_LABEL};
@@ -92,23 +79,29 @@ pub use image::defects::Defect;
 pub use image::first_process::FirstProcess;
 pub use image_inspection::Inspection;
 pub use image_set::{ImageSet, SelectedImage};
-pub use known_shutdown::{KnownShutdown, Source};
 pub use links::{Budget, Service, Webhook};
 pub use measured::{Measured, Measurement, stop_timeout};
 pub use mesh::{CONSUL_GRACE, CONSUL_LIFECYCLE, ISTIO_CONFIG, KUMA_DRAIN, LINKERD_WAIT, Mesh, MeshKind};
 pub use node_checks::NodeChecks;
 pub use pod_security::{ANY_NAMESPACE, NamespacePolicy};
+pub use profile::container_roles::likely_server;
+pub use profile::fact::{Evidence, Fact, Setting};
+pub use profile::knowledge;
+pub use profile::known_images::Tools;
+pub use profile::known_shutdown::KnownShutdown;
+pub use profile::role::{Role, Singleton};
+pub use profile::service_selection::{IntrudingJob, UnreadyAddresses};
+pub use profile::summary::{ContainerProfile, Profile};
+pub use profile::traffic::{Entry, is_operational_port, probe_port, probes};
 pub use programs::{ProgramPolicy, SIMULATED_PROGRAM, images};
 pub use requests::{MAX_GRPC_STATUS, Traffic};
-pub use role::{Role, Singleton};
 pub use rollout::{CanaryStep, Exposure, GATEWAY_PLUGIN, Gate, Method, ROLLOUT_HASH_LABEL, Rollout};
 pub use route_references::{FaultKind, Reference, RouteFault, name_stem, references};
-pub use service_selection::{IntrudingJob, UnreadyAddresses};
-pub use traffic::{Entry, is_operational_port, probe_port, probes};
 pub use upgrade::Upgrade;
 pub use validation::{Problem, ProblemKind};
 pub use workload::{Exclusion, HOSTNAME_LABEL, Pin, Strategy, Workload, ZONE_LABEL, is_zone_label};
 
+use self::profile::{container_analysis, known_images, known_shutdown, role, settings, traffic};
 use crate::target::{Document, Skipped, Target};
 
 /// The maximum number of workloads in one target.

@@ -8,9 +8,8 @@ use squall_edge::{ProfileName, Settings, Targets};
 use squall_lab::scenario::WorkloadKind;
 
 use super::{Service, Workload, text};
+use crate::model::knowledge::INFRASTRUCTURE;
 
-/// The words that mark a load balancer that watches endpoints instead of checking nodes.
-const WATCHING_BALANCERS: [&str; 5] = ["cilium", "kube-vip", "metallb", "purelb", "tailscale"];
 /// The prefix of the annotations for the load balancers of AWS.
 const AWS_PREFIX: &str = "service.beta.kubernetes.io/aws-load-balancer-";
 /// The default seconds between two checks of the AWS Load Balancer Controller.
@@ -38,7 +37,7 @@ pub fn find(workload: &Workload, service: &Service, detected: Option<&Settings>)
     let checks_nodes = service.spec.r#type == "LoadBalancer"
         && text(json, "/spec/externalTrafficPolicy") == "Local"
         && detected.is_none_or(|settings| settings.targets == Some(Targets::Service))
-        && !hints.any(|hint| WATCHING_BALANCERS.iter().any(|word| hint.contains(word)));
+        && !hints.any(|hint| INFRASTRUCTURE.watching_balancers.occurs_in(hint));
     let is_replaced_on_node =
         workload.needs_surge() && (workload.kind == WorkloadKind::DaemonSet || workload.stays_on_one_node());
     if !checks_nodes || is_replaced_on_node {

@@ -10,6 +10,7 @@ use squall_lab::scenario::Protocol;
 
 use super::facts::{duration_schema, read_duration};
 use super::{Entry, Model, Workload, items, probes, text};
+use crate::model::knowledge::PORTS;
 
 /// The highest gRPC status code.
 pub const MAX_GRPC_STATUS: u16 = 16;
@@ -24,30 +25,6 @@ const MAX_BODY_BYTES: usize = 64 << 10;
 const RESERVED_HEADERS: [&str; 5] = ["connection", "content-length", "host", "transfer-encoding", "upgrade"];
 /// A response time from which every request counts as a long one.
 const LONG_REQUEST: Duration = Duration::from_secs(2);
-/// The words in port names and `appProtocol` values that name a protocol other than HTTP.
-const TCP_WORDS: [&str; 16] = [
-    "amqp",
-    "amqps",
-    "dns",
-    "kafka",
-    "ldap",
-    "memcache",
-    "memcached",
-    "mongo",
-    "mongodb",
-    "mqtt",
-    "mysql",
-    "postgres",
-    "postgresql",
-    "redis",
-    "smtp",
-    "ssh",
-];
-/// The registered ports of such protocols.
-const TCP_PORTS: [i32; 18] =
-    [22, 25, 53, 389, 1433, 1521, 1883, 2181, 3306, 4222, 5432, 5671, 5672, 6379, 9042, 9092, 11211, 27017];
-/// The endings of the Ingress and Service annotations that name the protocol of the pods.
-const PROTOCOL_ANNOTATIONS: [&str; 3] = ["backend-protocol-version", "backend-protocol", "serversscheme"];
 
 /// The requests that the users of an app send. Squall infers what is absent.
 #[derive(Debug, Clone, Default, PartialEq, Deserialize, JsonSchema)]
@@ -163,7 +140,8 @@ fn hint(model: &Model, workload: &Workload, entry: &Entry) -> Option<Hint> {
     let annotated = || {
         let objects = route.map(|route| &route.json).into_iter().chain([service]);
         let annotations = objects.filter_map(|object| object["metadata"]["annotations"].as_object()).flatten();
-        PROTOCOL_ANNOTATIONS
+        PORTS
+            .protocol_annotations
             .iter()
             .find_map(|ending| named(annotations.clone().find(|(key, _)| key.ends_with(ending))?.1.as_str()?))
     };
@@ -179,9 +157,9 @@ fn hint(model: &Model, workload: &Workload, entry: &Entry) -> Option<Hint> {
         names.filter_map(named).next()
     };
     let by_number = || match entry.container_port? {
-        443 | 8443 => Some(Hint::Encrypted(Protocol::Http1)),
-        50051 => Some(Hint::Plain(Protocol::Grpc)),
-        number => TCP_PORTS.contains(&number).then_some(Hint::Plain(Protocol::Tcp)),
+        number if PORTS.https.contains(number) => Some(Hint::Encrypted(Protocol::Http1)),
+        number if PORTS.grpc.contains(number) => Some(Hint::Plain(Protocol::Grpc)),
+        number => PORTS.tcp.contains(number).then_some(Hint::Plain(Protocol::Tcp)),
     };
     declared().or_else(routed).or_else(annotated).or_else(probed).or_else(by_number).or_else(by_name)
 }
@@ -193,10 +171,10 @@ fn named(name: &str) -> Option<Hint> {
     name.replace("grpc-web", "http").split('-').find_map(|word| match word {
         "grpc" => Some(Hint::Plain(Protocol::Grpc)),
         "grpcs" => Some(Hint::Encrypted(Protocol::Grpc)),
-        "h2c" | "http2" => Some(Hint::Plain(Protocol::Http2)),
-        "http" | "http1" | "ws" => Some(Hint::Plain(Protocol::Http1)),
-        "https" | "ssl" | "tls" | "wss" => Some(Hint::Encrypted(Protocol::Http1)),
-        word => TCP_WORDS.contains(&word).then_some(Hint::Plain(Protocol::Tcp)),
+        _ if PORTS.http2_names.contains(word) => Some(Hint::Plain(Protocol::Http2)),
+        _ if PORTS.http_names.contains(word) => Some(Hint::Plain(Protocol::Http1)),
+        _ if PORTS.https_names.contains(word) => Some(Hint::Encrypted(Protocol::Http1)),
+        _ => PORTS.tcp_names.contains(word).then_some(Hint::Plain(Protocol::Tcp)),
     })
 }
 

@@ -11,11 +11,10 @@ use squall_edge::Settings;
 use squall_edge::routes::{self, Backend, BackendPort, RouteKind, Rule};
 
 use super::{Model, Service, items, text};
+use crate::model::knowledge::NAMES;
 use crate::target::Document;
 
 const GATEWAY_GROUP: &str = "gateway.networking.k8s.io";
-/// The name suffixes that only indicate the kind of an object.
-const KIND_SUFFIXES: [&str; 4] = ["-deploy", "-deployment", "-service", "-svc"];
 /// The maximum number of unknown Service names that are compared with the names of all Services.
 const MAX_UNKNOWN_NAMES: usize = 100;
 /// Words shorter than this are one letter apart without being typos, such as `api` and `app`, or `eu` and `ea`.
@@ -160,7 +159,7 @@ pub fn references(model: &Model) -> Vec<Reference> {
 /// Returns the name of a Service or a workload without a suffix that only indicates its kind, such as `-svc`.
 #[must_use]
 pub fn name_stem(name: &str) -> &str {
-    KIND_SUFFIXES.iter().find_map(|suffix| name.strip_suffix(suffix)).unwrap_or(name)
+    NAMES.kind_suffixes.iter().find_map(|suffix| name.strip_suffix(suffix)).unwrap_or(name)
 }
 
 fn key(backend: &Backend) -> [&str; 2] {

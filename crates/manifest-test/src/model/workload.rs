@@ -18,14 +18,13 @@ use super::settings::Settings;
 use super::stand_in::{self, StandIn};
 use super::{
     Autoscaler, Chain, Context, Edge, Entry, Facts, Inspection, MAX_WORKLOADS, Measurement, Model, Object, Placement,
-    Problem, ProblemKind, Program, Role, autoscalers, items, probe_port, text,
+    Problem, ProblemKind, Profile, Program, Role, autoscalers, items, probe_port, text,
 };
+use crate::model::knowledge::NAMES;
 use crate::pod_template::Unusable;
 
 /// The taint of a node that does not respond.
 const UNREACHABLE_TAINT: &str = "node.kubernetes.io/unreachable";
-/// The host directories that pods mount for sockets, devices and logs rather than for data.
-const NODE_SYSTEM_PATHS: [&str; 8] = ["/dev", "/etc", "/proc", "/run", "/sys", "/usr", "/var/log", "/var/run"];
 /// The maximum length of a title. Titles become parts of file names.
 const MAX_TITLE_LEN: usize = 100;
 
@@ -94,6 +93,8 @@ pub struct Workload {
     /// Whether this is a data store that the user runs but does not develop. The checks that roll out a broken version
     /// skip such a workload.
     pub is_back_end: bool,
+    /// Every fact with which the workload is tested, and how each is known.
+    pub profile: Profile,
 }
 
 /// How a new version replaces the pods of a workload.
@@ -268,6 +269,7 @@ impl Workload {
             dependencies: Vec::new(),
             role: Role::Server,
             is_back_end: false,
+            profile: Profile::default(),
         })
     }
 
@@ -358,7 +360,7 @@ impl Workload {
                 | "projected"
                 | "secret" => false,
                 "hostPath" => {
-                    !NODE_SYSTEM_PATHS.iter().any(|system| Path::new(text(source, "/path")).starts_with(system))
+                    !NAMES.node_system_paths.iter().any(|system| Path::new(text(source, "/path")).starts_with(system))
                 }
                 _ => source["readOnly"] != true,
             },

@@ -30,6 +30,7 @@ const LOCAL_KINDS: [&str; 10] = [
 /// Adds the upgrade to the model of a target that has another version.
 pub fn attach(model: &mut Model, context: &Context) {
     model.upgrade = paired(model, context);
+    model.confirm_with_old_version();
     let Some(transition) = Transition::of(model) else { return };
     let affected = affected_workloads(&transition);
     let title = |index: usize| model.workloads[index].title.clone();
@@ -53,6 +54,7 @@ pub fn attach_like(fixed: &mut Model, original: &Model, context: &Context) {
         Some(OtherVersion::Next(_)) => Some(Upgrade { other: paired(fixed, context)?.other, ..upgrade }),
         Some(OtherVersion::Previous(_) | OtherVersion::Running(_)) | None => Some(upgrade),
     });
+    fixed.confirm_with_old_version();
 }
 
 /// Builds the model of the other version. Each of its workloads gets the title of its counterpart, so that the pods of

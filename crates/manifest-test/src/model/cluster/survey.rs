@@ -13,6 +13,7 @@ use super::shape::{
     Amount, Amounts, ClusterShape, HOSTNAME_LABEL, NodeGroup, NodeTaint, StorageClassShape, VolumeKind, ZONE_LABEL,
 };
 use super::volumes::{is_default_class, text};
+use crate::model::knowledge::INFRASTRUCTURE;
 
 /// The prefixes of the taints that describe a passing state of a node.
 const TRANSIENT_TAINTS: [&str; 6] = [
@@ -131,6 +132,6 @@ fn has_autoscaler(nodes: &[Node], pods: &[Pod]) -> bool {
         node.metadata.labels.keys().chain(node.metadata.annotations.keys()).chain(taints)
     });
     let mut containers = pods.iter().flat_map(|pod| &pod.spec.containers);
-    keys.any(|key| ["karpenter.sh/", "cluster-autoscaler", "ClusterAutoscaler"].iter().any(|word| key.contains(word)))
+    keys.any(|key| INFRASTRUCTURE.node_autoscalers.occurs_in(key))
         || containers.any(|container| container.image.contains("/cluster-autoscaler"))
 }

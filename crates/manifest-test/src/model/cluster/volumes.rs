@@ -9,36 +9,8 @@ use serde_json::Value;
 use squall_api::manifest;
 
 use super::shape::{ClusterShape, VolumeKind};
+use crate::model::knowledge::INFRASTRUCTURE;
 
-/// Words in the name of a provisioner, a driver or a class that tell where its volumes can be used. The first match
-/// decides.
-const WORDS: [(VolumeKind, &[&str]); 3] = [
-    (
-        VolumeKind::Shared,
-        &[
-            "nfs",
-            "efs",
-            "cephfs",
-            "gluster",
-            "smb",
-            "cifs",
-            "azurefile",
-            "azure-file",
-            "file.csi",
-            "blob",
-            "filestore",
-            "fsx",
-            "s3",
-            "gcsfuse",
-            "juicefs",
-            "seaweedfs",
-            "lustre",
-            "manila",
-        ],
-    ),
-    (VolumeKind::Local, &["local", "hostpath", "host-path", "no-provisioner", "lvm", "zfs", "directpv", "manual"]),
-    (VolumeKind::Zonal, &["ebs.csi", "aws-ebs", "pd.csi", "gce-pd", "disk.csi.azure", "azure-disk"]),
-];
 /// The sources of a PersistentVolume that never keep a pod from starting.
 const SHARED_SOURCES: [&str; 5] = ["nfs", "cephfs", "glusterfs", "azureFile", "hostPath"];
 const DEFAULT_CLASS_ANNOTATION: &str = "storageclass.kubernetes.io/is-default-class";
@@ -79,7 +51,12 @@ impl VolumeKind {
     /// Returns the kind that the name of a provisioner, a driver or a class suggests.
     pub(super) fn suggested_by(name: &str) -> Self {
         let name = name.to_ascii_lowercase();
-        let found = WORDS.iter().find(|(_, words)| words.iter().any(|word| name.contains(word)));
+        let kinds = [
+            (Self::Shared, &INFRASTRUCTURE.shared_volumes),
+            (Self::Local, &INFRASTRUCTURE.local_volumes),
+            (Self::Zonal, &INFRASTRUCTURE.zonal_volumes),
+        ];
+        let found = kinds.iter().find(|(_, words)| words.occurs_in(&name));
         found.map_or(Self::Attached, |(kind, _)| *kind)
     }
 

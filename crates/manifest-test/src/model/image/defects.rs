@@ -6,13 +6,12 @@ use squall_api::core::v1::{Container, PodSpec};
 
 use super::files::{Files, Lookup};
 use super::first_process::{FirstProcess, inline_script};
+use crate::model::knowledge::COMMANDS;
 
 /// The commands and keywords of shells, which need no file.
 const BUILTINS: &str = ". : alias builtin case cd command declare echo eval exec exit export false for function hash \
                         if kill let local printf pwd read set shopt source test time trap true type ulimit umask unset \
                         until wait while";
-/// The programs with which a container can install further programs when it starts.
-const INSTALLERS: [&str; 9] = ["apk", "apt", "apt-get", "dnf", "install", "microdnf", "pip", "tar", "yum"];
 /// The names of Linux capabilities, in the order of their numbers.
 const CAPABILITIES: &str = "CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID SETPCAP LINUX_IMMUTABLE \
                             NET_BIND_SERVICE NET_BROADCAST NET_ADMIN NET_RAW IPC_LOCK IPC_OWNER SYS_MODULE SYS_RAWIO \
@@ -73,7 +72,7 @@ impl<'a> LaterCommands<'a> {
     pub fn missing_program(&self, command: &[String]) -> Option<String> {
         let program = missing_program(self.files, command)?;
         let name = program.rsplit('/').next()?;
-        let may_be_created = INSTALLERS.into_iter().chain([name]).any(|word| self.startup_words.contains(word));
+        let may_be_created = COMMANDS.installers.iter().chain([name]).any(|word| self.startup_words.contains(word));
         (!may_be_created).then_some(program)
     }
 

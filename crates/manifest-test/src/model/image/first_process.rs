@@ -6,12 +6,11 @@
 use std::path::Path;
 
 use super::files::{Files, Lookup};
-use crate::model::hooks::{SHELLS, base_name};
+use crate::model::hooks::base_name;
+use crate::model::knowledge::COMMANDS;
 
 /// The number of programs that a command is followed through.
 const MAX_DEPTH: usize = 8;
-/// The init programs, which pass a signal on to the rest of their command line.
-const INITS: [&str; 5] = ["catatonit", "docker-init", "dumb-init", "tini", "tini-static"];
 /// The words that start a statement without being its command.
 const KEYWORDS: [&str; 9] = ["!", "builtin", "command", "do", "elif", "else", "if", "then", "{"];
 /// The commands that cannot be the program of a container.
@@ -55,7 +54,7 @@ pub fn find(files: &Files<'_>, line: &[String]) -> FirstProcess {
 /// Returns the script of a command line such as `sh -ec SCRIPT`.
 pub fn inline_script(line: &[String]) -> Option<&str> {
     let (shell, rest) = line.split_first()?;
-    let (flags, operands) = split_flags(rest).filter(|_| SHELLS.contains(&base_name(shell)))?;
+    let (flags, operands) = split_flags(rest).filter(|_| COMMANDS.shells.contains(base_name(shell)))?;
     operands.first().filter(|_| flags.contains('c')).map(String::as_str)
 }
 
@@ -66,12 +65,14 @@ fn follow(files: &Files<'_>, line: &[String], depth: usize) -> Option<FirstProce
     let skip = |is_skipped: fn(&str) -> bool| rest.get(rest.iter().position(|word| !is_skipped(word))?..);
     match base_name(program) {
         "env" => follow(files, skip(|word| word.contains('='))?, depth),
-        "gosu" | "su-exec" => follow(files, rest.get(1..)?, depth),
-        name if INITS.contains(&name) => Some(match follow(files, skip(|word| word.starts_with('-'))?, depth)? {
-            FirstProcess::Shell { .. } => FirstProcess::ShellBelowInit,
-            other => other,
-        }),
-        name if SHELLS.contains(&name) => {
+        name if COMMANDS.user_switchers.contains(name) => follow(files, rest.get(1..)?, depth),
+        name if COMMANDS.inits.contains(name) => {
+            Some(match follow(files, skip(|word| word.starts_with('-'))?, depth)? {
+                FirstProcess::Shell { .. } => FirstProcess::ShellBelowInit,
+                other => other,
+            })
+        }
+        name if COMMANDS.shells.contains(name) => {
             let (flags, operands) = split_flags(rest)?;
             let (operand, arguments) = operands.split_first()?;
             if flags.contains('c') {
@@ -80,7 +81,7 @@ fn follow(files: &Files<'_>, line: &[String], depth: usize) -> Option<FirstProce
             }
             run(files, &Invocation { shell: &path, file: Some(operand), text: &files.text(operand)?, arguments }, depth)
         }
-        _ => match files.script(&path).filter(|script| SHELLS.contains(&base_name(&script.interpreter))) {
+        _ => match files.script(&path).filter(|script| COMMANDS.shells.contains(base_name(&script.interpreter))) {
             Some(script) => {
                 let Lookup::Found(shell) = files.find(&script.interpreter) else { return None };
                 let file = path.to_str();
@@ -118,7 +119,7 @@ fn run(files: &Files<'_>, script: &Invocation<'_>, depth: usize) -> Option<First
     if let Some(command) = last.strip_prefix("exec ").filter(|_| is_simple) {
         let process = follow(files, &expand(command, script.arguments)?, depth)?;
         // An earlier branch or changed arguments may start something else, so claim no mistake then.
-        let may_differ = replacements > 1 || has_word(&["shift"]) || INITS.iter().any(|init| joined.contains(init));
+        let may_differ = replacements > 1 || has_word(&["shift"]) || COMMANDS.inits.occurs_in(&joined);
         return Some(process).filter(|process| !may_differ || matches!(process, FirstProcess::Program(_)));
     }
     if replacements > 0 || has_word(&["trap", "eval"]) || statements.iter().any(|one| runs_unknown_code(one, script)) {
@@ -161,7 +162,7 @@ fn unquote(word: &str) -> &str {
 fn replaces_shell(statement: &str) -> bool {
     let words: Vec<&str> = words(statement).collect();
     let Some(position) = words.iter().position(|word| *word == "exec") else { return false };
-    let is_subcommand = matches!(words[..position].last(), Some(&("bundle" | "npm" | "pnpm" | "yarn")));
+    let is_subcommand = words[..position].last().is_some_and(|word| COMMANDS.package_managers.contains(word));
     let rest = &words[position + 1..];
     !is_subcommand && (rest.is_empty() || !rest.iter().all(|word| word.contains(['<', '>'])))
 }

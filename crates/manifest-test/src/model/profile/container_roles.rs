@@ -6,55 +6,15 @@ use std::collections::BTreeSet;
 use squall_api::core::v1::Container;
 
 use super::clues::Clues;
-use super::{
-    ContainerRole, PreStop, is_operational_port, known_images, known_shutdown, probe_port, probes, repository_name,
+use super::fact::Fact;
+use super::knowledge::{NAMES, ProxyKind, proxies};
+use crate::model::{
+    ContainerRole, MeshKind, PreStop, is_operational_port, known_images, known_shutdown, probe_port, probes,
+    repository_name,
 };
 
 /// The maximum number of containers that a request passes.
 const MAX_PATH_LEN: usize = 8;
-/// The words in the name or the image of a proxy in front of an app.
-const PROXY_WORDS: [&str; 9] =
-    ["caddy", "envoy", "haproxy", "httpd", "nginx", "openresty", "proxy", "traefik", "varnish"];
-/// The names of database proxies, without separators.
-const BACKEND_NAMES: [&str; 7] = ["alloydb", "cloudsql", "dbproxy", "pgbouncer", "pgpool", "proxysql", "sqlproxy"];
-/// The words in the name or the image of a container that plays no part in a request.
-const BYSTANDER_WORDS: [&str; 33] = [
-    "agent",
-    "alloy",
-    "backup",
-    "celery",
-    "collector",
-    "cron",
-    "datadog",
-    "debug",
-    "exporter",
-    "filebeat",
-    "fluent",
-    "fluentbit",
-    "fluentd",
-    "jaeger",
-    "log",
-    "logger",
-    "logging",
-    "logrotate",
-    "logs",
-    "metrics",
-    "opentelemetry",
-    "otel",
-    "promtail",
-    "reload",
-    "reloader",
-    "sidekiq",
-    "statsd",
-    "sync",
-    "telegraf",
-    "vector",
-    "watcher",
-    "worker",
-    "xray",
-];
-/// The containers that service meshes inject.
-pub const MESH_CONTAINERS: [&str; 4] = ["istio-proxy", "linkerd-proxy", "consul-dataplane", "kuma-sidecar"];
 
 /// A container that may be on the path.
 pub struct Candidate<'a> {
@@ -108,6 +68,50 @@ pub fn path(candidates: &[Candidate<'_>], front: usize, port: Option<i32>) -> Ve
             }
         }
     }
+}
+
+/// Returns the role of a container with its evidence. `path` holds the containers that a request passes.
+pub fn role(candidates: &[Candidate<'_>], path: &[Hop], hop: &Hop) -> Fact<ContainerRole> {
+    let Candidate { container, stated, .. } = &candidates[hop.index];
+    let role = hop.role;
+    if *stated == Some(role) {
+        return Fact::stated(role, "role");
+    }
+    if candidates.len() == 1 {
+        return Fact::declared(role, "it is the only container");
+    }
+    if known_images::find(&container.image).is_some_and(|known| known.role == Some(role)) {
+        return Fact::of_image(role, format!("the image {} is a proxy", repository_name(&container.image)));
+    }
+    let place = path.iter().position(|other| other.index == hop.index).unwrap_or(path.len());
+    let call = |caller: &Hop, callee: &Hop| {
+        let port = callee.port.filter(|port| candidates[caller.index].clues.calls(*port))?;
+        let [caller, callee] = [caller, callee].map(|hop| &candidates[hop.index].container.name);
+        Some(format!("the settings of {caller} name port {port} of {callee}"))
+    };
+    let declared = match role {
+        ContainerRole::Proxy => path.get(place + 1).and_then(|next| call(hop, next)),
+        ContainerRole::App if place == 0 => {
+            let port = hop.port.filter(|port| container.ports.iter().any(|own| own.container_port == *port));
+            port.map(|port| format!("it declares port {port}, which gets the requests"))
+        }
+        ContainerRole::App | ContainerRole::Backend => path[..place].iter().rev().find_map(|caller| call(caller, hop)),
+        ContainerRole::Bystander => None,
+    };
+    let named = |word: Option<&str>, otherwise: &str| {
+        word.map_or_else(|| otherwise.to_owned(), |word| format!("its name or image contains {word}"))
+    };
+    let guess = || match role {
+        ContainerRole::Proxy => {
+            named(find_word(container, proxies(ProxyKind::Reverse)), "it seems to pass requests on")
+        }
+        ContainerRole::App => "no other container is more likely to be the app".to_owned(),
+        ContainerRole::Backend => "its name or image suggests a database proxy".to_owned(),
+        ContainerRole::Bystander => {
+            named(find_word(container, NAMES.bystanders.iter()), "nothing sends requests to it")
+        }
+    };
+    declared.map_or_else(|| Fact::guessed(role, guess()), |reason| Fact::declared(role, reason))
 }
 
 /// Returns the container to which `proxy` passes requests; `None` if it handles them itself.
@@ -197,7 +201,10 @@ fn may_be_app(candidate: &Candidate<'_>) -> bool {
 fn may_be_named_app(candidate: &Candidate<'_>) -> bool {
     let container = candidate.container;
     let is_store = known_images::find(&container.image).is_some_and(|known| known.is_store);
-    candidate.stated.is_none() && !is_store && !is_database_proxy(container) && !has_word(container, &["exporter"])
+    candidate.stated.is_none()
+        && !is_store
+        && !is_database_proxy(container)
+        && find_word(container, NAMES.exporters.iter()).is_none()
 }
 
 fn backend(app: &Candidate<'_>, other: &Candidate<'_>, index: usize) -> Option<Hop> {
@@ -230,29 +237,31 @@ fn ports(candidate: &Candidate<'_>) -> Vec<i32> {
     let known = known_shutdown::commanded_server(container).or_else(|| known_images::find(&container.image));
     probed
         .chain(candidate.exposed.iter().copied())
-        .chain(known.into_iter().flat_map(|known| known.ports).copied())
+        .chain(known.into_iter().flat_map(|known| &known.ports).copied())
         .collect()
 }
 
-fn has_word(container: &Container, list: &[&str]) -> bool {
-    let mut words = known_images::words(&container.name).chain(known_images::words(repository_name(&container.image)));
-    words.any(|word| list.contains(&word))
+/// Returns the first of the words that the name or the image of a container has.
+fn find_word<'a>(container: &Container, mut list: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+    let words = || known_images::words(&container.name).chain(known_images::words(repository_name(&container.image)));
+    list.find(|wanted| words().any(|word| word == *wanted))
 }
 
 fn is_proxy(container: &Container) -> bool {
     let known = known_images::find(&container.image).and_then(|known| known.role);
-    (known == Some(ContainerRole::Proxy) || has_word(container, &PROXY_WORDS)) && !is_database_proxy(container)
+    (known == Some(ContainerRole::Proxy) || find_word(container, proxies(ProxyKind::Reverse)).is_some())
+        && !is_database_proxy(container)
 }
 
 /// Whether a container is a well-known proxy for a database.
 pub fn is_database_proxy(container: &Container) -> bool {
     let names = format!("{} {}", container.name, repository_name(&container.image)).replace(['-', '_'], "");
     known_images::find(&container.image).is_some_and(|known| known.role == Some(ContainerRole::Backend))
-        || BACKEND_NAMES.iter().any(|name| names.contains(name))
+        || proxies(ProxyKind::Database).any(|name| names.contains(name))
 }
 
 fn is_bystander(container: &Container) -> bool {
-    has_word(container, &BYSTANDER_WORDS)
-        || MESH_CONTAINERS.contains(&container.name.as_str())
-        || repository_name(&container.image) == "k8s-sidecar"
+    find_word(container, NAMES.bystanders.iter()).is_some()
+        || MeshKind::ALL.iter().any(|mesh| mesh.container_name() == container.name)
+        || NAMES.bystander_images.contains(repository_name(&container.image))
 }

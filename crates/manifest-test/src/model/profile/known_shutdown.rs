@@ -5,15 +5,14 @@ use std::time::Duration;
 use squall_api::core::v1::Container;
 
 use super::clues::Clues;
-use super::hooks::{SHELLS, base_name};
-use super::known_images::{self, DEFAULT_SIGNAL, Known};
-use super::{FirstProcess, Inspection, Shutdown, repository_name};
+use super::fact::Evidence;
+use super::knowledge::{COMMANDS, DEFAULT_SIGNAL, Known};
+use super::known_images;
+use crate::model::hooks::base_name;
+use crate::model::{FirstProcess, Inspection, Shutdown, repository_name};
 
 /// The delay of an app with `onSigterm: delay` and no `shutdownDelay`.
 const DEFAULT_DELAY: Duration = Duration::from_secs(5);
-/// The commands that run the rest of their command line, and pass signals on to it.
-const WRAPPERS: [&str; 12] =
-    ["bundle", "dumb-init", "env", "exec", "pipenv", "poetry", "python", "python3", "run", "tini", "uv", "ddtrace-run"];
 
 /// What a container is known to do on its stop signal.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,18 +28,7 @@ pub struct KnownShutdown {
     /// How this is known, as a clause: "the image nginx stops on SIGQUIT and finishes open requests".
     pub basis: String,
     /// The kind of evidence.
-    pub source: Source,
-}
-
-/// The evidence for a shutdown behavior, from the weakest to the strongest.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Source {
-    /// The container's command, settings or image suggest it.
-    Inferred,
-    /// The user has stated it.
-    Stated,
-    /// The real container has shown it.
-    Measured,
+    pub evidence: Evidence,
 }
 
 /// What the command line of a container starts.
@@ -60,18 +48,25 @@ enum Launch<'a> {
 }
 
 impl KnownShutdown {
-    pub(super) fn new(behavior: Shutdown, basis: String) -> Self {
-        Self { behavior, delay: Duration::ZERO, timeout: None, closes_silently: false, basis, source: Source::Inferred }
+    pub(in crate::model) fn new(behavior: Shutdown, basis: String) -> Self {
+        Self {
+            behavior,
+            delay: Duration::ZERO,
+            timeout: None,
+            closes_silently: false,
+            basis,
+            evidence: Evidence::Guessed,
+        }
     }
 
     /// Whether the evidence is strong enough for an error. A measurement shows that a server lingers only with a
     /// connection that is busy at the signal, which those of a fast app rarely are.
     #[must_use]
     pub fn is_certain(&self) -> bool {
-        match self.source {
-            Source::Inferred => false,
-            Source::Stated => true,
-            Source::Measured => self.behavior != Shutdown::Linger,
+        match self.evidence {
+            Evidence::Guessed | Evidence::KnownImage | Evidence::Declared | Evidence::OldVersion => false,
+            Evidence::Stated => true,
+            Evidence::Measured => self.behavior != Shutdown::Linger,
         }
     }
 
@@ -81,7 +76,7 @@ impl KnownShutdown {
         let delay = if behavior == Shutdown::Delay { delay.unwrap_or(DEFAULT_DELAY) } else { Duration::ZERO };
         Some(Self {
             delay,
-            source: Source::Stated,
+            evidence: Evidence::Stated,
             ..Self::new(behavior, format!("`onSigterm: {behavior}` is stated"))
         })
     }
@@ -95,15 +90,19 @@ pub fn infer(
     is_first_process: bool,
 ) -> Option<KnownShutdown> {
     let launch = inspected_launch(container, image);
+    let of_shell = |behavior, basis: &str| {
+        let evidence = if image.is_some() { Evidence::KnownImage } else { Evidence::Declared };
+        KnownShutdown { evidence, ..KnownShutdown::new(behavior, basis.to_owned()) }
+    };
     if matches!(launch, Launch::DeafShell) {
         let basis = "its command runs in a shell without `exec`, which does not pass the signal on";
-        return is_first_process.then(|| KnownShutdown::new(Shutdown::Ignore, basis.to_owned()));
+        return is_first_process.then(|| of_shell(Shutdown::Ignore, basis));
     }
     if image
         .is_some_and(|image| image.first_process == FirstProcess::ShellBelowInit && image.stop_signal == DEFAULT_SIGNAL)
     {
         let basis = "its command runs in a shell without `exec`, whose exit on the signal ends the container";
-        return Some(KnownShutdown::new(Shutdown::Immediate, basis.to_owned()));
+        return Some(of_shell(Shutdown::Immediate, basis));
     }
     let usual = of_server(image.map_or(container, |image| &image.effective), &launch);
     let timeout = clues.timeout.or(usual.as_ref().and_then(|usual| usual.timeout));
@@ -126,7 +125,7 @@ pub fn infer(
 
 /// Returns the signal that stops a container, unless that is SIGTERM by default.
 pub fn stop_signal(container: &Container) -> Option<&str> {
-    let of_image = || known_images::find(&container.image).map(|known| known.signal);
+    let of_image = || known_images::find(&container.image).map(|known| known.signal.as_str());
     declared_signal(container).or_else(|| of_image().filter(|signal| *signal != DEFAULT_SIGNAL))
 }
 
@@ -150,23 +149,29 @@ fn declared_signal(container: &Container) -> Option<&str> {
 /// Returns the shutdown of a well-known server with its default settings.
 fn of_server(container: &Container, launch: &Launch<'_>) -> Option<KnownShutdown> {
     let image = known_images::find(&container.image);
-    let of_image = |known: &'static Known| (known, format!("the image {}", repository_name(&container.image)));
-    let (known, subject) = match launch {
+    let of_image = |known: &'static Known| {
+        (known, Evidence::KnownImage, format!("the image {}", repository_name(&container.image)))
+    };
+    let (known, evidence, subject) = match launch {
         Launch::EntryPoint => of_image(image?),
         Launch::Program(program) => match image.filter(|known| known.is_started_by(program)) {
             Some(known) => of_image(known),
-            None => (known_images::server(program)?, format!("the command {program}")),
+            None => (known_images::server(program)?, Evidence::Declared, format!("the command {program}")),
         },
         Launch::InspectedProgram(program) => {
             let known = image.filter(|known| known.is_started_by(program)).or_else(|| known_images::server(program));
-            (known.or_else(|| known_images::with_server(program))?, format!("the image runs {program}, which"))
+            (
+                known.or_else(|| known_images::with_server(program))?,
+                Evidence::KnownImage,
+                format!("the image runs {program}, which"),
+            )
         }
         Launch::DeafShell | Launch::UnknownShell | Launch::Script => return None,
     };
     let signal = stop_signal(container).unwrap_or(DEFAULT_SIGNAL);
-    let skips_delay = container.command.iter().chain(&container.args).any(|word| word == "--level=debug");
+    let skips_delay =
+        container.command.iter().chain(&container.args).any(|word| Some(word) == known.no_delay_with.as_ref());
     let behavior = match known.behavior? {
-        // podinfo does not wait at this log level.
         Shutdown::Delay if skips_delay => Shutdown::Finish,
         behavior if signal == known.signal => behavior,
         // The images that choose another signal do so because SIGTERM is a fast stop for their server.
@@ -177,6 +182,7 @@ fn of_server(container: &Container, launch: &Launch<'_>) -> Option<KnownShutdown
         delay: Duration::from_secs(if behavior == Shutdown::Delay { known.delay_seconds } else { 0 }),
         closes_silently: matches!(launch, Launch::Program("gunicorn") | Launch::InspectedProgram("gunicorn"))
             && has_threaded_workers(container),
+        evidence,
         timeout: known.timeout_seconds.map(Duration::from_secs),
         ..KnownShutdown::new(behavior, format!("{subject} stops on {signal} and {}", describe(behavior)))
     })
@@ -228,7 +234,7 @@ fn launch(container: &Container) -> Launch<'_> {
         [] => Launch::EntryPoint,
         [first, ..] if !has_command && (first.starts_with('-') || runs_arguments == Some(false)) => Launch::EntryPoint,
         [shell, flags @ .., script]
-            if SHELLS.contains(&base_name(shell))
+            if COMMANDS.shells.contains(base_name(shell))
                 && flags.last().is_some_and(|flag| flag.starts_with('-') && flag.contains('c')) =>
         {
             // The shells of Alpine and bash replace themselves with the last command of a script.
@@ -270,6 +276,6 @@ fn script_launch(script: &str, runs_last_directly: bool) -> Launch<'_> {
 /// Returns the program that a command line starts, after any wrappers, options and variables.
 fn program<'a>(words: impl Iterator<Item = &'a str>) -> Launch<'a> {
     let mut names = words.filter(|word| !word.starts_with('-') && !word.contains('=')).map(base_name);
-    let is_wrapper = |name: &str| WRAPPERS.contains(&name) || name.starts_with("docker-entrypoint");
+    let is_wrapper = |name: &str| COMMANDS.wrappers.contains(name) || name.starts_with("docker-entrypoint");
     names.find(|name| !is_wrapper(name)).map_or(Launch::Script, Launch::Program)
 }

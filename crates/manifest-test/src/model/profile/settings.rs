@@ -7,10 +7,8 @@ use serde_json::Value;
 use squall_api::core::v1::Probe;
 use squall_lab::scenario::WorkloadKind;
 
-use super::{Model, Object, Workload};
-
-/// The flags that precede a host name in the commands of probes.
-const HOST_FLAGS: [&str; 5] = ["--host", "-h", "-vz", "-z", "-zv"];
+use super::knowledge::COMMANDS;
+use crate::model::{Model, Object, Workload};
 
 /// What can be inferred from the configuration of a workload.
 #[derive(Debug, Clone, Default)]
@@ -59,7 +57,7 @@ impl Settings {
             let mut values = compact.split(option).skip(1).filter_map(|rest| rest.lines().next().or(Some("")));
             values.next().map(|value| !["=false", ": false", "=0", ": 0"].iter().any(|off| value.contains(off)))
         };
-        self.uses_sqlite |= compact.contains("sqlite");
+        self.uses_sqlite |= COMMANDS.embedded_databases.occurs_in(&compact);
         self.leader_election = self.leader_election.or_else(|| is_on("leaderelect"));
     }
 
@@ -121,7 +119,7 @@ fn workload_settings(
         for text in container.command.iter().chain(&container.args).cloned().chain(variables) {
             settings.add_text(&text, namespace, hosts);
         }
-        let probed = super::probes(container).filter_map(|probe| probed_service(probe, namespace, hosts));
+        let probed = crate::model::probes(container).filter_map(|probe| probed_service(probe, namespace, hosts));
         settings.services.extend(probed);
     }
     workload.facts.probes_need.iter().for_each(|host| settings.add_text(host, namespace, hosts));
@@ -150,7 +148,7 @@ fn probed_hosts(probe: &Probe) -> Vec<&str> {
     let command = probe.handler.exec.iter().flat_map(|exec| &exec.command);
     let words: Vec<&str> =
         command.flat_map(|word| word.split([' ', '=', '"', '\''])).filter(|word| !word.is_empty()).collect();
-    let after_flag = words.windows(2).filter(|pair| HOST_FLAGS.contains(&pair[0])).map(|pair| pair[1]);
+    let after_flag = words.windows(2).filter(|pair| COMMANDS.host_flags.contains(pair[0])).map(|pair| pair[1]);
     let in_url = words.iter().filter_map(|word| word.split_once("://")?.1.rsplit('@').next()?.split([':', '/']).next());
     after_flag.chain(in_url).collect()
 }
@@ -159,7 +157,7 @@ impl Model {
     /// Returns the Service that an `exec` probe connects to, if that Service belongs to one of the workload's
     /// dependencies.
     #[must_use]
-    pub fn probed_dependency(&self, workload: &Workload, probe: &Probe) -> Option<&super::Service> {
+    pub fn probed_dependency(&self, workload: &Workload, probe: &Probe) -> Option<&crate::model::Service> {
         let services = workload.dependencies.iter().flat_map(|index| &self.workloads[*index].services);
         let candidates = services.map(|index| {
             let object = &self.services[*index].object;

@@ -1,7 +1,7 @@
 //! Tests of what is inferred about the containers of a pod.
 
-use super::{Shutdown, Workload};
 use crate::fixtures::{edited, model};
+use crate::model::{Shutdown, Workload};
 
 const IMAGE: &str = "image: shop/web:1";
 
@@ -138,8 +138,8 @@ fn mesh_follows_from_the_pod_and_its_namespace() {
         ("annotations: {linkerd.io/inject: enabled}", "", Some(Some(0))),
         ("annotations: {linkerd.io/inject: enabled}", "linkerd.io/inject: disabled", None),
         ("labels: {}", consul, Some(Some(30))),
-        ("labels: {}", &format!("{consul}, {}: 'false'", super::CONSUL_LIFECYCLE), Some(Some(0))),
-        ("labels: {}", &format!("{consul}, {}: '3'", super::CONSUL_GRACE), Some(Some(3))),
+        ("labels: {}", &format!("{consul}, {}: 'false'", crate::model::CONSUL_LIFECYCLE), Some(Some(0))),
+        ("labels: {}", &format!("{consul}, {}: '3'", crate::model::CONSUL_GRACE), Some(Some(3))),
         ("labels: {kuma.io/sidecar-injection: enabled}", "", Some(Some(30))),
         ("labels: {kuma.io/sidecar-injection: enabled}", "kuma.io/sidecar-drain-time: 1m", Some(Some(60))),
     ] {

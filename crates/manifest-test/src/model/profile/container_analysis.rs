@@ -7,15 +7,15 @@ use squall_api::core::v1::{Container, LifecycleHandler};
 
 use super::clues::Configurations;
 use super::container_roles::{self, Candidate, Hop};
-use super::hooks::{SHELLS, base_name, malformed_sleep, standard_program};
+use super::fact::{Evidence, Fact, Setting};
+use super::knowledge::{COMMANDS, ProxyKind, proxies};
 use super::known_images::{self, Tools};
-use super::{
+use super::summary::ContainerProfile;
+use crate::model::hooks::{base_name, malformed_sleep, standard_program};
+use crate::model::{
     Chain, ContainerRole, KnownShutdown, Member, Mesh, MissingProgram, Model, Position, PreStop, Program, Role,
-    Singleton, Source, Workload, known_shutdown, mesh, probe_port, probes,
+    Shutdown, Singleton, Workload, known_shutdown, mesh, probe_port, probes,
 };
-
-/// The images that answer their health checks by themselves, without the server behind them.
-const SELF_CHECKING_PROXIES: [&str; 3] = ["kube-rbac-proxy", "oauth2-proxy", "oauth-proxy"];
 
 /// Fills in the chain of each workload.
 pub fn analyze(model: &mut Model) {
@@ -31,11 +31,15 @@ pub fn analyze(model: &mut Model) {
         // The resources of an injected proxy are unknown, and invented ones could violate a quota or a limit.
         let is_simulated = can_forward(workload) && !limited.contains(namespace);
         let mesh = mesh.map(|mesh| Mesh { is_simulated, ..mesh });
-        chains.push(Chain { mesh, ..chain(model, workload, &mut configurations) });
+        let (chain, containers) = chain(model, workload, &mut configurations);
+        chains.push((Chain { mesh, ..chain }, containers));
     }
-    for (workload, chain) in model.workloads.iter_mut().zip(chains) {
+    for (workload, (chain, containers)) in model.workloads.iter_mut().zip(chains) {
         workload.chain = chain;
+        workload.profile.containers = containers;
+        workload.profile.listens = super::role::listens(workload);
     }
+    model.confirm_with_old_version();
 }
 
 /// Whether requests are followed through the pod. That needs simulated containers, and matters only if another pod can
@@ -50,7 +54,11 @@ fn can_forward(workload: &Workload) -> bool {
         && !workload.runs_images
 }
 
-fn chain<'a>(model: &Model, workload: &'a Workload, configurations: &mut Configurations<'a>) -> Chain {
+fn chain<'a>(
+    model: &Model,
+    workload: &'a Workload,
+    configurations: &mut Configurations<'a>,
+) -> (Chain, Vec<ContainerProfile>) {
     let pod = workload.pod();
     let sidecars = pod.init_containers.iter().enumerate().filter(|(_, container)| container.restart_policy.is_some());
     let positions: Vec<Position> = (0..pod.containers.len())
@@ -85,14 +93,55 @@ fn chain<'a>(model: &Model, workload: &'a Workload, configurations: &mut Configu
     let front = hops.first().filter(|_| can_forward(workload)).map(|hop| &candidates[hop.index]);
     let doubtful = (others.clone().map(|index| &candidates[index]))
         .filter(|other| front.is_some_and(|front| container_roles::may_be_behind(front, other)));
-    Chain {
+    let others: Vec<Hop> =
+        others.clone().map(|index| Hop { index, role: ContainerRole::Bystander, port: None }).collect();
+    let chain = Chain {
         doubtful: doubtful.map(|other| other.container.name.clone()).collect(),
-        bystanders: others.map(|index| member(&Hop { index, role: ContainerRole::Bystander, port: None })).collect(),
+        bystanders: others.iter().map(member).collect(),
         mesh: None,
         is_guessed: hops.iter().skip(1).any(|hop| candidates[hop.index].stated.is_none()),
         is_probed_through_proxy: !is_app_probed
             && hops.iter().any(|hop| passes_probe_on(workload, &candidates[hop.index], hop)),
         path,
+    };
+    let profiles = (chain.members().zip(hops.iter().chain(&others)))
+        .map(|(member, hop)| profile(workload, member, container_roles::role(&candidates, &hops, hop)))
+        .collect();
+    (chain, profiles)
+}
+
+fn profile(workload: &Workload, member: &Member, role: Fact<ContainerRole>) -> ContainerProfile {
+    let setting = |key, value: &str| Setting {
+        container: Some(member.name.clone()),
+        ..Setting::new(&workload.object.name, key, value)
+    };
+    let starts_in = match (member.starts_in, workload.measured(&member.name)) {
+        (Some(time), _) => Fact::stated(Some(time), "startsIn"),
+        (None, Some(measured)) if measured.starts_in.is_some() => {
+            Fact::new(measured.starts_in, Evidence::Measured, measured.describe_start().unwrap_or_default())
+        }
+        (None, _) => Fact::guessed(None, "each check assumes a time").settled_by(setting("startsIn", "DURATION")),
+    };
+    let shutdown = match &member.shutdown {
+        Some(known) => Fact::new(known.behavior, known.evidence, &known.basis),
+        None => Fact::guessed(Shutdown::ASSUMED, "most servers finish their open requests"),
+    };
+    let programs = match workload.inspections.get(&member.name) {
+        Some(image) => Some(Fact::of_image(
+            if image.has_sleep { Tools::Shell } else { Tools::None },
+            "the files of its image show it",
+        )),
+        None => tools(workload, member.container(workload)),
+    };
+    let programs = programs
+        .map_or_else(|| Fact::guessed(None, "its image is not well known"), |fact| fact.implies(Some(fact.value)));
+    let shell = setting("shell", if programs.value == Some(Tools::None) { "false" } else { "true" });
+    ContainerProfile {
+        name: member.name.clone(),
+        role: role.settled_by(setting("role", member.role.name())),
+        starts_in,
+        shutdown: Fact { setting: Some(setting("onSigterm", shutdown.value.name())), ..shutdown },
+        programs: programs.settled_by(shell),
     }
 }
 
@@ -117,10 +166,7 @@ fn member(workload: &Workload, candidate: &Candidate<'_>, position: Position, ho
         ContainerRole::Proxy if is_main => inferred.or(of_app),
         ContainerRole::Proxy | ContainerRole::Backend | ContainerRole::Bystander => inferred,
     };
-    let tools = match own.shell {
-        Some(has_shell) => Some(if has_shell { Tools::Shell } else { Tools::None }),
-        None => tools(container),
-    };
+    let tools = tools(workload, container).map(|fact| fact.value);
     let hook = container.lifecycle.as_ref().and_then(|lifecycle| lifecycle.pre_stop.as_ref());
     let malformed = hook.and_then(malformed_sleep);
     let mut missing_programs = match image {
@@ -133,7 +179,7 @@ fn member(workload: &Workload, candidate: &Candidate<'_>, position: Position, ho
     }
     let intended = malformed.and_then(|sleep| sleep.intended);
     let expected = KnownShutdown::stated(own.on_sigterm, own.shutdown_delay).or(unstated);
-    let stated = expected.as_ref().filter(|known| known.source == Source::Stated).map(|known| known.behavior);
+    let stated = expected.as_ref().filter(|known| known.evidence == Evidence::Stated).map(|known| known.behavior);
     // The test cluster makes every container's program PID 1, which ignores more signals than other processes do.
     let shutdown =
         match image.zip(measured).filter(|(_, measured)| is_left_to_signal && (is_first_process || measured.exits)) {
@@ -166,14 +212,16 @@ fn member(workload: &Workload, candidate: &Candidate<'_>, position: Position, ho
 
 /// Returns the standard programs of a container. A command or a probe that runs a shell shows that the image has it,
 /// whatever the name of the image suggests.
-fn tools(container: &Container) -> Option<Tools> {
+fn tools(workload: &Workload, container: &Container) -> Option<Fact<Tools>> {
+    if let Some(has_shell) = workload.facts.containers.get(&container.name).and_then(|facts| facts.shell) {
+        return Some(Fact::stated(if has_shell { Tools::Shell } else { Tools::None }, "shell"));
+    }
     let probed = probes(container).filter_map(|probe| probe.handler.exec.as_ref()?.command.first());
     let used: Vec<&str> = container.command.first().into_iter().chain(probed).map(|path| base_name(path)).collect();
-    match known_images::tools(&container.image) {
-        _ if used.contains(&"bash") => Some(Tools::Shell),
-        Some(Tools::None) | None if used.iter().any(|program| SHELLS.contains(program)) => Some(Tools::Shell),
-        tools => tools,
-    }
+    let of_image = known_images::tools(&container.image);
+    let lacks_only_bash = of_image.as_ref().is_some_and(|fact| fact.value == Tools::WithoutBash);
+    let shell = used.into_iter().find(|name| *name == "bash" || (!lacks_only_bash && COMMANDS.shells.contains(name)));
+    shell.map(|shell| Fact::declared(Tools::Shell, format!("its command or a probe runs {shell}"))).or(of_image)
 }
 
 fn missing_programs(container: &Container, tools: Tools) -> Vec<MissingProgram> {
@@ -207,7 +255,7 @@ fn is_reachable(candidate: &Candidate<'_>, port: i32) -> bool {
 /// Whether a proxy may pass the probe that makes it ready on to the app.
 fn passes_probe_on(workload: &Workload, proxy: &Candidate<'_>, hop: &Hop) -> bool {
     let container = proxy.container;
-    let checks_itself = SELF_CHECKING_PROXIES.iter().any(|name| container.image.contains(name));
+    let checks_itself = proxies(ProxyKind::SelfChecking).any(|name| container.image.contains(name));
     let mut gates = container.readiness_probe.iter().chain(&container.startup_probe);
     hop.role == ContainerRole::Proxy
         && gates.any(|probe| {

@@ -7,41 +7,11 @@ use serde_json::Value;
 use squall_api::core::v1::{Container, Probe, ServicePort};
 use squall_api::intstr::IntOrString;
 
-use super::{Model, Reference, Service, Workload, references, repository_name, text};
+use super::fact::{Evidence, Fact};
+use super::knowledge::{IMAGES, INFRASTRUCTURE, NAMES, PORTS};
+use super::known_images;
+use crate::model::{Model, Reference, Service, Workload, references, repository_name, text};
 use crate::target::Document;
-
-/// The words that mark a port or a Service as used for monitoring.
-const OPERATIONAL_WORDS: [&str; 18] = [
-    "debug",
-    "exporter",
-    "health",
-    "healthcheck",
-    "healthz",
-    "liveness",
-    "metric",
-    "metrics",
-    "monitor",
-    "monitoring",
-    "pprof",
-    "probe",
-    "probes",
-    "prom",
-    "prometheus",
-    "readiness",
-    "stats",
-    "telemetry",
-];
-/// The kinds that route traffic to the Services that they name, and whose rules Squall does not interpret.
-const ROUTE_KINDS: [&str; 8] = [
-    "APIService",
-    "HTTPProxy",
-    "IngressRoute",
-    "Route",
-    "TCPRoute",
-    "TLSRoute",
-    "TargetGroupBinding",
-    "VirtualService",
-];
 
 /// Where users reach a workload.
 #[derive(Debug, Clone, PartialEq)]
@@ -83,7 +53,7 @@ pub fn routes(model: &Model) -> Routes {
     }
     for document in model.custom.iter().map(|index| model.document(*index)).chain(model.api_services()) {
         let mut names = Vec::new();
-        if ROUTE_KINDS.contains(&document.kind()) {
+        if INFRASTRUCTURE.route_kinds.contains(document.kind()) {
             collect_names(&document.json["spec"], &mut names);
         }
         let namespace = Some(document.text("/spec/service/namespace")).filter(|name| !name.is_empty());
@@ -122,8 +92,9 @@ fn collect_names<'a>(value: &'a Value, names: &mut Vec<&'a str>) {
 }
 
 /// Returns the best candidate for the entry of a workload. Exposed ports are preferred, and a headless Service is the
-/// last choice.
-pub fn entry(model: &Model, workload: &Workload, routes: &Routes) -> Option<Entry> {
+/// last choice. Without a candidate, returns the weakest of the reasons for which the ports have no users.
+pub fn entry(model: &Model, workload: &Workload, routes: &Routes) -> Result<Entry, Fact<bool>> {
+    let mut objections = Vec::new();
     let mut candidates = Vec::new();
     for index in &workload.services {
         let service = &model.services[*index];
@@ -139,8 +110,14 @@ pub fn entry(model: &Model, workload: &Workload, routes: &Routes) -> Option<Entr
             let route = references.iter().find(|reference| reference.port_index == Some(port_index));
             let is_routed = route.is_some();
             let is_balanced = service.spec.r#type == "LoadBalancer" && service.spec.ports.len() == 1;
-            let is_operational = !is_routed && !is_balanced && !carries_users(workload, service, port);
-            if (is_operational && workload.facts.users != Some(true)) || model.is_intruder(service, port, workload) {
+            let objection = objection(workload, service, port).filter(|_| !is_routed && !is_balanced);
+            let is_operational = objection.is_some();
+            let objection = objection.filter(|_| workload.facts.users != Some(true)).or_else(|| {
+                let reason = format!("the Service {} seems to select it by mistake", service.object.name);
+                model.is_intruder(service, port, workload).then(|| Fact::guessed(false, reason))
+            });
+            if let Some(objection) = objection {
+                objections.push(objection);
                 continue;
             }
             let is_external = ["LoadBalancer", "NodePort"].contains(&service.spec.r#type.as_str());
@@ -170,22 +147,56 @@ pub fn entry(model: &Model, workload: &Workload, routes: &Routes) -> Option<Entr
             }
         }
     }
-    candidates.into_iter().min_by_key(|(rank, _)| *rank).map(|(_, entry)| entry)
+    candidates.into_iter().min_by_key(|(rank, _)| *rank).map(|(_, entry)| entry).ok_or_else(|| {
+        let weakest = objections.into_iter().min_by_key(|objection| objection.evidence);
+        weakest.unwrap_or_else(|| Fact::declared(false, "no Service sends TCP traffic to its pods"))
+    })
 }
 
-fn carries_users(workload: &Workload, service: &Service, port: &ServicePort) -> bool {
+/// Returns why a port of a Service has no users; `None` if it may have some.
+fn objection(workload: &Workload, service: &Service, port: &ServicePort) -> Option<Fact<bool>> {
     let number = workload.resolve_port(&port.target_port);
     let container = number.and_then(|number| workload.owner_of_port(number)).unwrap_or(&workload.pod().containers[0]);
-    let declared = container.ports.iter().find(|declared| Some(declared.container_port) == number);
-    let image = repository_name(&container.image);
-    let is_operational = is_operational_port(&port.name)
-        || port.target_port.as_str().is_some_and(is_operational_port)
-        || (declared.is_some_and(|declared| is_operational_port(&declared.name)) && port.name.is_empty())
-        || service.object.name.ends_with("-metrics")
-        || image.ends_with("exporter")
-        || image.ends_with("-metrics");
-    let is_for_peers = service.is_headless() && service.spec.publish_not_ready_addresses;
-    !is_operational && !is_for_peers
+    let (image, name) = (repository_name(&container.image), &service.object.name);
+    if service.is_headless() && service.spec.publish_not_ready_addresses {
+        return Some(Fact::declared(false, format!("the Service {name} only lets its pods find each other")));
+    }
+    if known_images::is_one_of(&container.image, &IMAGES.exporters) {
+        return Some(Fact::of_image(false, format!("the image {image} only exports metrics")));
+    }
+    let declared = container.ports.iter().find(|own| Some(own.container_port) == number && port.name.is_empty());
+    let mut names = [&*port.name].into_iter().chain(port.target_port.as_str()).chain(declared.map(|own| &*own.name));
+    let reason = (names.find(|name| is_operational_port(name)).map(|name| format!("its port is named {name}")))
+        .or_else(|| NAMES.metrics_service_suffixes.suffix_of(name).map(|_| format!("its Service is named {name}")))
+        .or_else(|| NAMES.exporter_suffixes.suffix_of(image).map(|end| format!("its image name ends with {end}")))?;
+    Some(Fact::guessed(false, reason))
+}
+
+/// Returns whether the app listens on the port of its entry. A Service that points to a port is no evidence, because
+/// chart templates give one to every app.
+pub fn listens(workload: &Workload, entry: &Entry) -> Fact<bool> {
+    let Some(port) = entry.container_port else {
+        return Fact::declared(false, format!("no container declares a port named {}", entry.port.target_port));
+    };
+    let owner = workload.owner_of_port(port);
+    let container = owner.unwrap_or_else(|| workload.container());
+    let name = &container.name;
+    let is_probed = probes(container).filter_map(probe_port).any(|one| workload.resolve_port(&one) == Some(port));
+    let usual = known_images::find(&container.image).map(|known| &known.ports);
+    let exposed = workload.inspections.get(name).map(|image| &image.ports).or(usual);
+    if workload.measured(name).is_some_and(|measured| measured.protocol.is_some()) {
+        Fact::new(true, Evidence::Measured, format!("container {name} has responded"))
+    } else if is_probed {
+        Fact::declared(true, format!("container {name} is probed on port {port}"))
+    } else if owner.is_some() {
+        Fact::declared(true, format!("container {name} declares port {port}"))
+    } else if workload.facts.users == Some(true) {
+        Fact::stated(true, "users")
+    } else if exposed.is_some_and(|ports| ports.contains(&port)) {
+        Fact::of_image(true, format!("the image {} serves on port {port}", repository_name(&container.image)))
+    } else {
+        Fact::guessed(true, format!("only a Service points to port {port}"))
+    }
 }
 
 /// Whether the name of a port shows that the port is used for metrics, health checks or debugging.
@@ -193,7 +204,7 @@ fn carries_users(workload: &Workload, service: &Service, port: &ServicePort) -> 
 pub fn is_operational_port(name: &str) -> bool {
     name.split('-').any(|part| {
         let part = part.trim_start_matches("https").trim_start_matches("http");
-        OPERATIONAL_WORDS.contains(&part)
+        PORTS.operational_names.contains(part)
     })
 }
 

@@ -5,30 +5,11 @@ use squall_api::core::v1::ServicePort;
 use squall_api::labels::{Labels, Selector};
 use squall_lab::scenario::WorkloadKind;
 
-use super::{Entry, Model, Object, Service, Workload, is_operational_port, items, name_stem, repository_name, text};
+use super::knowledge::NAMES;
+use crate::model::{
+    Entry, Model, Object, Service, Workload, is_operational_port, items, name_stem, repository_name, text,
+};
 
-/// The words in a name or a command that mark a program that takes no requests.
-const WORKER_WORDS: [&str; 16] = [
-    "beat",
-    "celery",
-    "consumer",
-    "consumers",
-    "cron",
-    "horizon",
-    "job",
-    "jobs",
-    "migrate",
-    "migration",
-    "migrations",
-    "queue",
-    "scheduler",
-    "sidekiq",
-    "worker",
-    "workers",
-];
-/// The words in a name that mark another version of the same server.
-const VERSION_WORDS: [&str; 10] =
-    ["baseline", "blue", "canary", "green", "legacy", "new", "next", "old", "preview", "stable"];
 /// The Helm hooks that run while a release has users.
 const LIVE_HOOKS: [&str; 2] = ["upgrade", "rollback"];
 
@@ -100,7 +81,7 @@ impl Model {
         let mut declared = workload.running_containers().flat_map(|container| &container.ports);
         let has_other_port = declared.any(|port| !is_operational_port(&port.name));
         let is_other_program = is_other_image || own.command != other.command;
-        let is_version = words(&workload.object.name).any(|word| VERSION_WORDS.contains(&word) || is_numbered(word));
+        let is_version = words(&workload.object.name).any(|word| NAMES.versions.contains(word) || is_numbered(word));
         (is_other_image && has_other_port) || (declaring.is_some() && is_other_program && !is_mentioned && !is_version)
     }
 
@@ -139,8 +120,8 @@ fn shared_port(service: &Service, port: &ServicePort) -> Option<i32> {
 /// Whether the name or the command of a workload marks it as a worker, with a word that neither `server` nor the
 /// Service has.
 fn is_worker_of(workload: &Workload, server: &Workload, service: &Service) -> bool {
-    let mut words_of_worker = WORKER_WORDS.iter().filter(|word| has_word(workload, word));
-    words_of_worker.any(|word| !has_word(server, word) && !words(&service.object.name).any(|one| one == *word))
+    let mut words_of_worker = NAMES.workers.iter().filter(|word| has_word(workload, word));
+    words_of_worker.any(|word| !has_word(server, word) && !words(&service.object.name).any(|one| one == word))
 }
 
 /// Whether a word is in the name of a workload, or in its command outside the options. `--workers 4` marks no worker.

@@ -9,34 +9,9 @@ use squall_api::core::v1::Container;
 use squall_api::duration;
 
 use super::container_roles::is_database_proxy;
-use super::{Model, Shutdown, Workload};
+use super::knowledge::COMMANDS;
+use crate::model::{Model, Shutdown, Workload};
 
-/// The options that make servers keep serving for a while after SIGTERM. All options are written in lower case and
-/// without separators.
-const DELAY_OPTIONS: [&str; 6] = [
-    "lameduck",
-    "minsigtermdelay",
-    "requestacceptgracetimeout",
-    "shutdowndelay",
-    "shutdowngraceperiod",
-    "waitbeforeshutdown",
-];
-/// The options that make a database proxy wait for the pooled connections of its app.
-const POOL_DELAY_OPTIONS: [&str; 2] = ["maxsigtermdelay", "termtimeout"];
-/// The options that limit how long gunicorn, HAProxy, Traefik, php-fpm, uvicorn, Spring Boot and nginx wait for open
-/// requests.
-const TIMEOUT_OPTIONS: [&str; 7] = [
-    "gracefultimeout",
-    "hardstopafter",
-    "lifecyclegracetimeout",
-    "processcontroltimeout",
-    "timeoutgracefulshutdown",
-    "timeoutpershutdownphase",
-    "workershutdowntimeout",
-];
-/// The options with which proxies name the server behind them.
-const UPSTREAM_OPTIONS: [&str; 8] =
-    ["upstream", "proxypass", "fastcgi", "uwsgipass", "grpcpass", "reverseproxy", "defaultbackend", "portvalue"];
 const LOOPBACK_HOSTS: [&str; 2] = ["localhost", "127.0.0.1"];
 const WILDCARD_HOST: &str = "0.0.0.0";
 /// How many words after an upstream option are searched for its address, as in `upstream app { server ADDRESS`.
@@ -181,20 +156,20 @@ impl Clues {
         self.has_socket |= text.contains("unix:");
         self.has_server_block |= text.contains("server {");
         let compact = without_separators(&text);
-        self.has_upstream |= UPSTREAM_OPTIONS.iter().any(|option| compact.contains(option));
-        let upstreams = UPSTREAM_OPTIONS.iter().flat_map(|option| compact.split(*option).skip(1));
+        self.has_upstream |= COMMANDS.upstream_options.occurs_in(&compact);
+        let upstreams = COMMANDS.upstream_options.iter().flat_map(|option| compact.split(option).skip(1));
         self.upstream_ports.extend(upstreams.filter_map(local_upstream_port));
-        for value in values(&compact, &DELAY_OPTIONS) {
+        for value in values(&compact, COMMANDS.delay_options.iter()) {
             self.has_delay |= value.is_on();
             self.delay = self.delay.max(value.duration().filter(|time| !time.is_zero()));
         }
-        for value in values(&compact, &POOL_DELAY_OPTIONS) {
+        for value in values(&compact, COMMANDS.pool_delay_options.iter()) {
             self.has_pool_delay |= value.is_on();
             self.pool_delay = self.pool_delay.max(value.duration().filter(|time| !time.is_zero()));
         }
-        let timeouts = values(&compact, &TIMEOUT_OPTIONS).filter_map(|value| value.duration());
+        let timeouts = values(&compact, COMMANDS.timeout_options.iter()).filter_map(|value| value.duration());
         self.timeout = self.timeout.max(timeouts.filter(|time| !time.is_zero()).max());
-        for value in values(&compact, &["shutdown"]).filter(|value| value.suffix.is_empty()) {
+        for value in values(&compact, ["shutdown"].into_iter()).filter(|value| value.suffix.is_empty()) {
             match value.text {
                 "graceful" => self.behavior = Some(Shutdown::Finish),
                 "immediate" => self.behavior = Some(Shutdown::Immediate),
@@ -271,8 +246,8 @@ impl OptionValue<'_> {
 }
 
 /// Returns the value at each occurrence of one of the options.
-fn values<'a>(compact: &'a str, options: &'a [&str]) -> impl Iterator<Item = OptionValue<'a>> {
-    options.iter().flat_map(|option| compact.split(*option).skip(1)).map(|rest| {
+fn values<'a>(compact: &'a str, options: impl Iterator<Item = &'a str>) -> impl Iterator<Item = OptionValue<'a>> {
+    options.flat_map(|option| compact.split(option).skip(1)).map(|rest| {
         let rest = head(rest);
         let (suffix, rest) = rest.split_at(rest.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(rest.len()));
         let mut words =

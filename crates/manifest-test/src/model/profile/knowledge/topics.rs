@@ -1,0 +1,164 @@
+//! The types of the files with word lists. The documentation of each field says what its list means.
+
+use serde::Deserialize;
+
+use super::list::{List, Words};
+
+/// Words in the names of images, containers, workloads, ports and paths. A match is only a guess.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Names {
+    /// The words in the names of images that store data.
+    pub data_stores: Words,
+    /// What may follow such a word, as in `mongodb` and `postgresql`.
+    pub data_store_endings: Words,
+    /// The name suffixes of images that work with a data store but hold no data themselves.
+    pub data_tools: Words,
+    /// The last words of names that mark a database.
+    pub databases: Words,
+    /// The names of images that by default keep sessions or a database inside the pod.
+    pub local_state: Words,
+    /// The endings of the paths at which apps keep data.
+    pub data_path_suffixes: Words,
+    /// The directories below which apps keep data.
+    pub data_path_prefixes: Words,
+    /// The words in a path below such a directory that mark temporary files.
+    pub cache_paths: Words,
+    /// The host directories that pods mount for sockets, devices and logs rather than for data.
+    pub node_system_paths: Words,
+    /// The words in the name or the image of a container that plays no part in a request.
+    pub bystanders: Words,
+    /// The whole names of the images of such containers.
+    pub bystander_images: Words,
+    /// The words in the name or the image of a container that only exports metrics.
+    pub exporters: Words,
+    /// The name suffixes of images that only export metrics.
+    pub exporter_suffixes: Words,
+    /// The name suffixes of Services that only expose metrics.
+    pub metrics_service_suffixes: Words,
+    /// The words in a name or a command that mark a program that takes no requests.
+    pub workers: Words,
+    /// The words in a name that mark another version of the same server.
+    pub versions: Words,
+    /// The name suffixes that only indicate the kind of an object.
+    pub kind_suffixes: Words,
+    /// The words in the path of a registry that mirrors Docker Hub's official images.
+    pub mirrors: Words,
+    /// The words in a tag that mark an image without a shell.
+    pub shell_less_tags: Words,
+    /// The words in a tag that mark the variant with a shell of an image that usually has none.
+    pub shell_tags: Words,
+    /// The names of labels that say what a pod does, best first.
+    pub role_labels: Words,
+    /// The labels whose values change with each release.
+    pub version_labels: Words,
+    /// The endings of custom kinds whose pods run to completion.
+    pub job_kinds: Words,
+    /// The endings of custom kinds that only describe the pods of other objects.
+    pub pattern_kinds: Words,
+    /// The words in the path of a pod template that mark it as an addition to what a controller generates.
+    pub override_fields: Words,
+}
+
+/// The numbers and the names of ports. A match is only a guess.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Ports {
+    /// The ports of SQL Server, Oracle, ZooKeeper, etcd, MySQL, PostgreSQL, AMQP, Redis, Cassandra, memcached and
+    /// MongoDB.
+    pub data_stores: List<i32>,
+    /// The ports of protocols other than HTTP.
+    pub tcp: List<i32>,
+    /// The ports of HTTPS.
+    pub https: List<i32>,
+    /// The ports of gRPC.
+    pub grpc: List<i32>,
+    /// The words in port names and `appProtocol` values that name a protocol other than HTTP.
+    pub tcp_names: Words,
+    /// The words that name HTTP/1.
+    pub http_names: Words,
+    /// The words that name HTTP in TLS.
+    pub https_names: Words,
+    /// The words that name HTTP/2 without TLS.
+    pub http2_names: Words,
+    /// The endings of the Ingress and Service annotations that name the protocol of the pods.
+    pub protocol_annotations: Words,
+    /// The names of ports that serve users.
+    pub user_names: Words,
+    /// The words that mark a port as used for monitoring.
+    pub operational_names: Words,
+}
+
+/// Programs, their options and their messages. Options are written in lower case and without separators.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Commands {
+    /// The names of shells.
+    pub shells: Words,
+    /// The programs other than shells that hooks often run, and that an image without a shell does not have either.
+    pub utilities: Words,
+    /// The commands that do nothing but print and exit.
+    pub trivial: Words,
+    /// The commands that return at once, without waiting for the effect that they trigger.
+    pub brief: Words,
+    /// The commands that run the rest of their command line, and pass signals on to it.
+    pub wrappers: Words,
+    /// The init programs, which pass a signal on to the rest of their command line.
+    pub inits: Words,
+    /// The programs that replace themselves with a command that runs as another user.
+    pub user_switchers: Words,
+    /// The programs whose subcommand `exec` is not the one of the shell.
+    pub package_managers: Words,
+    /// The programs with which a container can install further programs when it starts.
+    pub installers: Words,
+    /// The flags that precede a host name in the commands of probes.
+    pub host_flags: Words,
+    /// The options that make servers keep serving for a while after SIGTERM.
+    pub delay_options: Words,
+    /// The options that make a database proxy wait for the pooled connections of its app.
+    pub pool_delay_options: Words,
+    /// The options that limit how long a server waits for open requests.
+    pub timeout_options: Words,
+    /// The options with which proxies name the server behind them.
+    pub upstream_options: Words,
+    /// The words in a setting that name a database inside the pod.
+    pub embedded_databases: Words,
+    /// The words in a name, an image or a flag that suggest that changed files are read again.
+    pub reload_words: Words,
+    /// The texts in a pod that show that it stops its proxy, or that a mesh injects the proxy as a native sidecar.
+    pub proxy_stoppers: Words,
+    /// How programs print the error `EROFS`.
+    pub read_only_errors: Words,
+    /// The signs that such an error is about the kernel's files.
+    pub kernel_files: Words,
+}
+
+/// The names of what runs in a cluster beside the apps: controllers, load balancers and storage.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Infrastructure {
+    /// The kinds that route traffic to the Services that they name, and whose rules Squall does not interpret.
+    pub route_kinds: Words,
+    /// The namespaces into which ingress-nginx is usually installed.
+    pub nginx_namespaces: Words,
+    /// The namespaces into which Traefik is usually installed.
+    pub traefik_namespaces: Words,
+    /// The namespaces into which controllers that are built on Envoy are usually installed.
+    pub envoy_namespaces: Words,
+    /// The words, besides those of ingress proxies, in a NetworkPolicy peer that may mean an ingress controller.
+    pub controller_peers: Words,
+    /// The words that mark a load balancer that watches endpoints instead of checking nodes.
+    pub watching_balancers: Words,
+    /// The parts of the annotation names with which controllers restart a workload when its configuration changes.
+    pub reloader_annotations: Words,
+    /// The words in the name of a node label that many nodes have.
+    pub node_group_labels: Words,
+    /// The words in a label, an annotation or a taint of a node that mark an autoscaler.
+    pub node_autoscalers: Words,
+    /// The words in the name of a provisioner, a driver or a class whose volumes any node can use.
+    pub shared_volumes: Words,
+    /// The words of those whose volumes belong to one node.
+    pub local_volumes: Words,
+    /// The words of those whose volumes belong to one zone.
+    pub zonal_volumes: Words,
+}
