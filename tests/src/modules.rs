@@ -39,7 +39,8 @@ pub fn files_with_extension(dir: &Path, extension: &str) -> Vec<PathBuf> {
 
 /// Returns the text of a file without comments and test code. Test code extends from `#[cfg(test)]` to the semicolon or
 /// closing brace that ends the item.
-fn production_code(file: &Path) -> String {
+#[must_use]
+pub fn production_code(file: &Path) -> String {
     let text = std::fs::read_to_string(file).unwrap_or_default();
     let mut lines = text.lines().map(|line| line.split("//").next().unwrap_or_default());
     let mut code_lines = Vec::new();

@@ -16,7 +16,7 @@ use squall_lab::scenario::{Scenario, built_in};
 use squall_referee::invariants;
 use squall_tests::Ctl;
 use squall_tests::markdown::{CodeBlock, Document};
-use squall_tests::modules::{Graph, files_with_extension, sources};
+use squall_tests::modules::{Graph, files_with_extension, production_code, sources};
 
 /// The maximum length of a file, without its tests.
 const MAX_LINES: usize = 450;
@@ -193,6 +193,32 @@ fn each_fault_and_each_invariant_is_in_its_list() {
             "docs/reference/crash-lab.md lacks {}",
             invariant.rule.name
         );
+    }
+}
+
+#[test]
+fn each_rule_is_registered_and_named_only_inside_rules() {
+    let dir = root().join("crates/manifest-test/src/rules");
+    let pages = files_with_extension(&dir, "md");
+    let modules: BTreeSet<&str> = pages.iter().filter_map(|page| page.parent()?.file_name()?.to_str()).collect();
+    let registry = fs::read_to_string(dir.join("mod.rs")).unwrap();
+    let lines = registry.lines().skip_while(|line| *line != "registry! {").skip(1).take_while(|line| *line != "}");
+    assert_eq!(lines.map(|line| line.trim_matches([' ', ','])).collect::<BTreeSet<_>>(), modules);
+    for module in &modules {
+        let declaration = fs::read_to_string(dir.join(module).join("mod.rs")).unwrap();
+        assert!(declaration.contains(&format!("id: {:?}", module.replace('_', "-"))), "{module} has another id");
+    }
+    // The modules of the rules are private, so only an identifier could name a rule. Those of one word are also the
+    // names of fields.
+    let ids = modules.iter().filter(|module| module.contains('_')).map(|module| module.replace('_', "-"));
+    let comparisons =
+        ["rule.id ==", "rule.id !=", "rule.id() == \"", "rule.id() != \"", "match finding.rule", "Rule::named"];
+    let forbidden: Vec<String> = ids.map(|id| format!("{id:?}")).chain(comparisons.map(str::to_owned)).collect();
+    let is_outside = |path: &PathBuf| !path.starts_with(&dir) && !path.to_string_lossy().ends_with("tests.rs");
+    for path in ["crates/manifest-test", "ctl"].iter().flat_map(|name| sources(&root().join(name))).filter(is_outside) {
+        let code = production_code(&path);
+        let found = forbidden.iter().find(|text| code.contains(*text));
+        assert_eq!(found, None, "{} names a rule; add a property to its declaration instead", path.display());
     }
 }
 

@@ -9,20 +9,7 @@ use squall_referee::evidence::CauseKind;
 use crate::check::Check;
 use crate::finding::{Finding, Severity};
 use crate::observation::{ClientKind, ClientObservation, Observation};
-use crate::rule::Rule;
-
-/// The rules whose findings depend on how an app starts and stops, and which a real run can therefore refute.
-const REFUTABLE: [Rule; 7] = [
-    Rule::ContainerExitsEarly,
-    Rule::ContainerStartsLate,
-    Rule::GracePeriod,
-    Rule::HookProgram,
-    Rule::LostRequests,
-    Rule::PreStop,
-    Rule::Readiness,
-];
-/// The rules about open requests. A real app may respond too quickly for a rollout to show their problem.
-const ABOUT_OPEN_REQUESTS: [Rule; 3] = [Rule::KeptConnections, Rule::LongRequests, Rule::ShellSignal];
+use crate::rule::Property;
 
 /// How a check on real containers compares with its simulation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
@@ -64,10 +51,10 @@ impl RealRun {
     pub fn compared_with(mut self, simulated: &[Finding]) -> Self {
         let has_error = |about_open_requests: bool| {
             let mut errors = simulated.iter().filter(|one| self.concerns(one) && one.severity == Severity::Error);
-            errors.any(|one| ABOUT_OPEN_REQUESTS.contains(&one.rule) == about_open_requests)
+            errors.any(|one| one.rule.has(Property::AboutOpenRequests) == about_open_requests)
         };
         let is_new = |finding: &&Finding| {
-            let about_open_requests = ABOUT_OPEN_REQUESTS.contains(&finding.rule);
+            let about_open_requests = finding.rule.has(Property::AboutOpenRequests);
             let is_same =
                 |one: &Finding| self.concerns(one) && one.rule == finding.rule && one.severity <= finding.severity;
             let is_known = simulated.iter().any(is_same) || has_error(about_open_requests);
@@ -103,9 +90,11 @@ impl RealRun {
                 }
             }
             Agreement::RealPasses => {
-                for finding in findings.iter_mut().filter(|one| self.concerns(one) && REFUTABLE.contains(&one.rule)) {
-                    // A probe also guards against a future version that starts slowly or not at all.
-                    if finding.rule == Rule::Readiness && finding.checks.iter().any(|one| one.has_broken_version()) {
+                for finding in findings.iter_mut().filter(|one| self.concerns(one) && one.rule.has(Property::Refutable))
+                {
+                    if finding.rule.has(Property::GuardsBrokenVersions)
+                        && finding.checks.iter().any(|one| one.has_broken_version())
+                    {
                         finding.checks.retain(|check| check.has_broken_version());
                     } else {
                         finding.severity = finding.severity.max(Severity::Advice);
@@ -127,6 +116,7 @@ mod tests {
     use super::*;
     use crate::fixtures::{edited, model};
     use crate::observation::fixtures::{behavior, losing};
+    use crate::rule::Rule;
     use crate::rules;
 
     #[test]
@@ -151,7 +141,7 @@ mod tests {
             };
             let run = run.compared_with(&findings);
             run.correct(&mut findings);
-            let severities = findings.iter().filter(|one| one.rule == Rule::PreStop).map(|one| one.severity);
+            let severities = findings.iter().filter(|one| one.rule == Rule::named("pre-stop")).map(|one| one.severity);
             assert_eq!((run.agreement, severities.collect()), (agreement, Vec::from_iter(severity)), "{lost:?}");
         }
     }

@@ -13,7 +13,7 @@ use crate::finding::{Finding, Status};
 use crate::model::Model;
 use crate::report::visible;
 use crate::repository::Repository;
-use crate::rule::Rule;
+use crate::rule::Property;
 
 /// The first line of a baseline, without the format version that follows it.
 const HEADER: &str = "# squall test baseline, format ";
@@ -106,8 +106,7 @@ fn format_1_lines(model: &Model, finding: &Finding) -> Vec<String> {
     let Some(title) = finding.workload.map(|index| &model.workloads[index].title) else {
         return vec![finding.message.clone(), format!("{}: {}", finding.object, finding.message)];
     };
-    let never_works =
-        matches!(finding.rule, Rule::NeverWorks | Rule::Selector | Rule::TargetPort).then_some("never works");
+    let never_works = finding.rule.has(Property::NeverWorksInFormat1).then_some("never works");
     finding
         .checks
         .iter()

@@ -13,6 +13,7 @@ use squall_lab::runner::Backend;
 
 use crate::agreement::{Agreement, RealRun};
 use crate::check::Check;
+use crate::existing;
 use crate::files::FileUses;
 use crate::finding::Finding;
 use crate::model::{Context, Model, Role, Shutdown};
@@ -22,7 +23,7 @@ use crate::project::Ignore;
 use crate::rules;
 use crate::runner::{Progress, ProgressCallback, Purpose, Runner};
 use crate::schedule::{self, Job, Subject};
-use crate::upgrade::{self, Transition, existing};
+use crate::upgrade::{self, Transition};
 use crate::verification::{self, Results, Stage};
 use crate::versions::Base;
 
@@ -169,7 +170,7 @@ async fn run_subjects(
 fn find(model: &Model, behaviors: &[Behavior], options: &Options) -> Vec<Finding> {
     let mut findings = rules::find(model, behaviors);
     if let Some(transition) = Transition::of(model) {
-        findings.splice(0..0, upgrade::rules::find(&transition, behaviors, &options.checks, &findings));
+        findings.splice(0..0, rules::find_in_upgrade(&transition, behaviors, &options.checks, &findings));
     }
     findings.iter_mut().for_each(|finding| Ignore::apply(&options.ignores, model, finding));
     findings

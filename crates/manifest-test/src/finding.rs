@@ -37,6 +37,8 @@ pub struct Finding {
     pub assumption: Option<&'static str>,
     /// What the finding is based on, in full. It takes the place of `assumption` in reports.
     pub basis: Option<String>,
+    /// Whether the problem keeps the workload from working at all.
+    pub is_fatal: bool,
     /// How to resolve the problem.
     pub remedy: Remedy,
     /// Whether the user has accepted the finding.
@@ -236,6 +238,7 @@ impl Finding {
             checks: Vec::new(),
             assumption: None,
             basis: None,
+            is_fatal: false,
             remedy: Remedy::None,
             status: Status::New,
         }
@@ -245,6 +248,12 @@ impl Finding {
     #[must_use]
     pub fn advice_if(self, condition: bool) -> Self {
         Self { severity: if condition { Severity::Advice } else { self.severity }, ..self }
+    }
+
+    /// Records that the problem keeps the workload from working at all.
+    #[must_use]
+    pub fn fatal(self) -> Self {
+        Self { is_fatal: true, ..self }
     }
 
     /// Sets the cause.

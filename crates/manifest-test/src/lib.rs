@@ -29,6 +29,7 @@ mod comparison;
 mod edit;
 mod engine;
 mod escape;
+mod existing;
 pub mod files;
 mod finding;
 #[cfg(test)]
@@ -64,7 +65,7 @@ pub use edit::Edits;
 pub use engine::{Options, Outcome, test};
 pub use escape::shell_word;
 pub use repository::Repository;
-pub use rule::Rule;
+pub use rule::{Declaration, Proof, Property, Rule};
 pub use runner::{Progress, journal};
 pub use upgrade::attach as attach_upgrade;
 

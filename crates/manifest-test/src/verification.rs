@@ -14,7 +14,7 @@ use crate::finding::{Finding, Fix, Remedy, Verification};
 use crate::model::Model;
 use crate::observation::Behavior;
 use crate::plan::Variant;
-use crate::rule::Rule;
+use crate::rule::Property;
 use crate::target::Target;
 use crate::versions::OtherVersion;
 
@@ -130,7 +130,7 @@ impl Experiment {
 
     /// Returns the kind of cluster. A wrong spread constraint does its harm only if a node is tainted.
     pub fn variant(&self, findings: &[Finding]) -> Variant {
-        match self.judged.iter().any(|index| findings[*index].rule == Rule::Spread) {
+        match self.judged.iter().any(|index| findings[*index].rule.has(Property::DependsOnPlacement)) {
             true => Variant::TaintedNode,
             false => Variant::Usual,
         }
@@ -157,8 +157,7 @@ impl Results<'_> {
     /// Records in the fix of a finding what the experiment showed.
     pub fn judge(&self, finding: &mut Finding) {
         let affected = affected(self.original, finding);
-        // A hook or a probe for one container moves the loss to the next container, until that one's fix is added.
-        let is_partial = self.stage == Stage::Alone && matches!(finding.rule, Rule::PreStop | Rule::Readiness);
+        let is_partial = self.stage == Stage::Alone && finding.rule.has(Property::FixMovesLoss);
         let (Some(index), Remedy::Fix(fix)) = (finding.workload, &mut finding.remedy) else { return };
         let Some(fixed) = self.fixed else {
             fix.verification.regressions = vec!["the manifests become invalid".to_owned()];
@@ -200,6 +199,7 @@ mod tests {
     use crate::fixtures::{edited, model};
     use crate::observation::fixtures::{behavior, losing};
     use crate::observation::{Observation, StartFailure};
+    use crate::rule::Rule;
     use crate::rules;
 
     /// Returns two unrelated workloads, each of which needs a second pod and a budget, and their behavior in a drain.
@@ -253,30 +253,30 @@ mod tests {
     #[test]
     fn fixes_that_need_each_other_are_verified() {
         let results = verified(|rules| {
-            let has_both = rules.contains(&Rule::Replicas) && rules.contains(&Rule::Budget);
+            let has_both = rules.contains(&Rule::named("replicas")) && rules.contains(&Rule::named("budget"));
             drained(losing(CauseKind::Gap, if has_both { 0 } else { 50 }))
         });
-        assert_eq!(results, [(Rule::Replicas, true), (Rule::Budget, true)]);
+        assert_eq!(results, [(Rule::named("replicas"), true), (Rule::named("budget"), true)]);
     }
 
     #[test]
     fn fix_that_does_harm_alone_is_withheld_and_left_out() {
-        let results = verified(|rules| match rules.contains(&Rule::Replicas) {
+        let results = verified(|rules| match rules.contains(&Rule::named("replicas")) {
             true => {
                 let start_failure = Some(StartFailure::NoResponse(String::new()));
                 vec![Behavior { start_failure, ..Behavior::default() }; 2]
             }
             false => drained(losing(CauseKind::Gap, 0)),
         });
-        assert_eq!(results, [(Rule::Replicas, false), (Rule::Budget, true)]);
+        assert_eq!(results, [(Rule::named("replicas"), false), (Rule::named("budget"), true)]);
     }
 
     #[test]
     fn fixes_that_do_harm_together_are_withheld() {
         let results = verified(|rules| {
-            let eviction_rejected = rules.contains(&Rule::Replicas) && rules.contains(&Rule::Budget);
+            let eviction_rejected = rules.contains(&Rule::named("replicas")) && rules.contains(&Rule::named("budget"));
             drained(Observation { eviction_rejected, ..losing(CauseKind::Gap, 0) })
         });
-        assert_eq!(results, [(Rule::Replicas, false), (Rule::Budget, false)]);
+        assert_eq!(results, [(Rule::named("replicas"), false), (Rule::named("budget"), false)]);
     }
 }

@@ -10,7 +10,7 @@ use super::overlay::Overlay;
 use super::plain::Plain;
 use super::translator::{Translator, VerifiedFix};
 use crate::model::Model;
-use crate::rule::Rule;
+use crate::rule::Property;
 use crate::target::Input;
 
 /// The number of fixes that are confirmed one by one after they failed together. Each takes a run of Helm or kustomize.
@@ -90,7 +90,8 @@ impl<'a> Selection<'a> {
         let mut rejected: Vec<usize> = self.obstacles.keys().copied().collect();
         while let Some(missing) = rejected.pop().map(|index| self.fixes[index].finding) {
             for (index, VerifiedFix { finding, .. }) in self.fixes.iter().enumerate() {
-                let is_dependent = finding.workload == missing.workload && needs(finding.rule, missing.rule);
+                let is_dependent =
+                    finding.workload == missing.workload && finding.rule.has(Property::FixNeeds(missing.rule.id));
                 if is_dependent && !self.obstacles.contains_key(&index) {
                     let reason = format!("it was verified together with the fix for {}; make both", missing.rule);
                     self.obstacles.insert(index, reason);
@@ -118,17 +119,4 @@ impl<'a> Selection<'a> {
     fn reject(&mut self, fix: usize, error: &anyhow::Error) {
         self.obstacles.insert(fix, format!("{error:#}"));
     }
-}
-
-/// Whether the fix of `rule` must not be applied without the fix of `other` for the same workload.
-///
-/// Verification shows that each fix is harmless alone, except that a hook or a probe for one container may move the
-/// loss to the next container. A chart's budget may also require the second pod, and would block drains without it.
-const fn needs(rule: Rule, other: Rule) -> bool {
-    matches!(
-        (rule, other),
-        (Rule::PreStop, Rule::PreStop | Rule::ContainerExitsEarly | Rule::GracePeriod)
-            | (Rule::Readiness, Rule::ContainerStartsLate)
-            | (Rule::Budget, Rule::Replicas)
-    )
 }

@@ -47,7 +47,7 @@ impl Project {
 
     /// Returns the edits and the obstacles of a fix for the replicas, and of a budget that was verified with it.
     async fn plan(&self) -> (Vec<Rewrite>, Vec<String>) {
-        let (replicas, budget) = (finding(Rule::Replicas), finding(Rule::Budget));
+        let (replicas, budget) = (finding(Rule::named("replicas")), finding(Rule::named("budget")));
         let changes = [set("/spec/replicas", 4), Change::Add(json!({"kind": "New"}))];
         let fixes = [fix(&replicas, &changes[..1]), fix(&budget, &changes[1..])];
         let mut files = self.files();
@@ -154,7 +154,7 @@ async fn file_that_changes_before_it_is_written_is_kept() {
 #[tokio::test]
 async fn shared_file_is_edited_only_if_the_targets_agree() {
     let project = Project::new();
-    let finding = finding(Rule::PreStop);
+    let finding = finding(Rule::named("pre-stop"));
     for (seconds, conflicts) in [(9, 0), (20, 1)] {
         let changes = [set(HOOK, 9), set(HOOK, seconds)];
         let fixes = [fix(&finding, &changes[..1]), fix(&finding, &changes[1..])];
@@ -172,7 +172,7 @@ fn custom_kind_gets_a_json_patch_and_the_replicas_field_is_edited() {
     let rollout = json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "metadata": {"name": "a-web"}});
     super::merge::merge(&mut project.model.target.documents[0].json, &rollout);
     project.model.target.boundary = crate::boundary::Boundary::default().with([&project.root]);
-    let (finding, changes) = (finding(Rule::PreStop), [set(HOOK, 9), set("/spec/replicas", 4)]);
+    let (finding, changes) = (finding(Rule::named("pre-stop")), [set(HOOK, 9), set("/spec/replicas", 4)]);
     let fixes = [fix(&finding, &changes)];
     let changes = Overlay::new(&project.model.target, &project.root, &fixes).changes(&[0], &mut project.files());
     expect![[r#"

@@ -1,7 +1,6 @@
 //! The text of each check's manual page.
 
 use crate::check::Check;
-use crate::rule::Rule;
 
 /// The parts of a check's page, in addition to [`Check::description`].
 pub struct CheckText {
@@ -9,10 +8,6 @@ pub struct CheckText {
     pub applies_to: &'static str,
     /// What can go wrong in the event that the check reproduces.
     pub problem: &'static str,
-    /// The rule whose failing example the page shows.
-    pub example: Rule,
-    /// The rules that report what the check exposes.
-    pub rules: &'static [Rule],
     /// What the check does not show.
     pub limits: &'static str,
 }
@@ -47,20 +42,6 @@ const UPGRADE: CheckText = CheckText {
     applies_to: "workloads that a change affects, and charts whose selectors or names contain their version",
     problem: "Two versions can each work alone, while the step from one to the other does not. A Service changes at \
         once, but its pods change one by one.",
-    example: Rule::ServiceChange,
-    rules: &[
-        Rule::ImmutableField,
-        Rule::ServiceChange,
-        Rule::PolicyChange,
-        Rule::RemovedConfig,
-        Rule::StaleConfig,
-        Rule::RenamedWorkload,
-        Rule::LostData,
-        Rule::BlockedUpgrade,
-        Rule::HelmOwnership,
-        Rule::Stuck,
-        Rule::LostRequests,
-    ],
     limits: "The check compares manifests. It does not know whether two versions of your app can share a database or \
         call each other. `--only rollout` includes this check.",
 };
@@ -68,8 +49,6 @@ const UPGRADE: CheckText = CheckText {
 const ROLLBACK: CheckText = CheckText {
     applies_to: "the workloads of the check `upgrade`, if a cluster accepts both directions",
     problem: "A rollback is needed when something is already wrong, so it must not cause a second outage.",
-    example: Rule::NoRollback,
-    rules: &[Rule::NoRollback],
     limits: "Helm's rollback hooks do not run, and a database migration is not undone. `--only rollout` includes this \
         check.",
 };
@@ -78,25 +57,6 @@ const ROLLOUT: CheckText = CheckText {
     applies_to: "workloads with a rolling or `Recreate` strategy",
     problem: "Every release replaces all pods. Requests fail if a pod receives them before it listens or \
         after it exits, or if no pod is ready.",
-    example: Rule::PreStop,
-    rules: &[
-        Rule::PreStop,
-        Rule::Readiness,
-        Rule::HookProgram,
-        Rule::KeptConnections,
-        Rule::LongRequests,
-        Rule::ContainerExitsEarly,
-        Rule::ContainerStartsLate,
-        Rule::ReadinessGate,
-        Rule::Strategy,
-        Rule::SharedDisk,
-        Rule::HostPort,
-        Rule::AntiAffinity,
-        Rule::SurgeRoom,
-        Rule::Deadline,
-        Rule::Stuck,
-        Rule::LostRequests,
-    ],
     limits: "The new version behaves like the current one, so the check does not find incompatibilities \
         between two versions.",
 };
@@ -105,8 +65,6 @@ const NEVER_READY: CheckText = CheckText {
     applies_to: "all workloads except data stores",
     problem: "A release that never starts listening should stall while the old pods keep serving. Without \
         a readiness probe, it replaces them instead.",
-    example: Rule::Readiness,
-    rules: &[Rule::Readiness, Rule::StatefulSetUndo],
     limits: "Squall undoes the rollout itself. Kubernetes never does that automatically.",
 };
 
@@ -114,8 +72,6 @@ const CRASH: CheckText = CheckText {
     applies_to: "all workloads except data stores and StatefulSets",
     problem: "A release that crashes soon after it becomes ready can replace working pods before the first \
         crash is visible.",
-    example: Rule::MinReady,
-    rules: &[Rule::MinReady, Rule::BadVersion],
     limits: "Squall chose the eight seconds. A version that crashes later than `minReadySeconds` still \
         replaces working pods.",
 };
@@ -124,8 +80,6 @@ const ERRORS: CheckText = CheckText {
     applies_to: "workloads with users, except data stores",
     problem: "Kubernetes rolls out any version that passes its probes. The check shows how many requests \
         such a version fails before it is undone.",
-    example: Rule::BadVersion,
-    rules: &[Rule::BadVersion, Rule::PreStop],
     limits: "No manifest prevents the error responses, so they produce only a note.",
 };
 
@@ -133,8 +87,6 @@ const NO_IMAGE: CheckText = CheckText {
     applies_to: "all workloads except data stores and StatefulSets",
     problem: "A mistyped or unpushed image tag should stall the rollout while the old pods keep serving. \
         If the strategy removes the old pods first, users see an outage until the undo.",
-    example: Rule::Strategy,
-    rules: &[],
     limits: "The missing image is simulated. Squall does not check that your images exist in a registry.",
 };
 
@@ -142,8 +94,6 @@ const SLOW_START: CheckText = CheckText {
     applies_to: "all workloads except data stores",
     problem: "An app sometimes starts slowly, for example with a cold cache. Its probes and its progress \
         deadline must allow for that.",
-    example: Rule::Startup,
-    rules: &[Rule::Startup, Rule::Readiness, Rule::Deadline],
     limits: "Squall chose the 40 seconds, so the findings of `startup` and `deadline` in this check are \
         advice.",
 };
@@ -152,8 +102,6 @@ const UNDO: CheckText = CheckText {
     applies_to: "all workloads except data stores",
     problem: "An undo deletes new pods that have only just started, and recreates old ones. It should not \
         fail any request.",
-    example: Rule::PreStop,
-    rules: &[Rule::PreStop, Rule::Readiness, Rule::Strategy, Rule::LostRequests],
     limits: "Both versions work. The check does not cover data that the new version has already migrated.",
 };
 
@@ -161,8 +109,6 @@ const SCALE: CheckText = CheckText {
     applies_to: "Deployments and StatefulSets that can scale up, except data stores and singletons",
     problem: "An autoscaler or an operator may change the number of replicas during a rollout. That should \
         not fail any request.",
-    example: Rule::PreStop,
-    rules: &[Rule::PreStop, Rule::Readiness, Rule::Strategy, Rule::LostRequests],
     limits: "The load does not change, so the check does not measure capacity.",
 };
 
@@ -170,8 +116,6 @@ const DRAIN: CheckText = CheckText {
     applies_to: "all workloads",
     problem: "Node upgrades evict pods. A workload must stay available during the evictions, and must not \
         block them forever.",
-    example: Rule::Budget,
-    rules: &[Rule::Budget, Rule::BlockingBudget, Rule::Replicas, Rule::PreStop, Rule::Readiness, Rule::LostRequests],
     limits: "No node is added while another is drained. If `cluster.nodes` leaves a workload only one node, the \
         check does not run for it.",
 };
@@ -180,8 +124,6 @@ const NO_ROOM: CheckText = CheckText {
     applies_to: "rolling updates with a surge pod that needs CPU, memory, a host port or a node of its own",
     problem: "With fewer than four replicas, the default strategy removes no old pod until an additional pod is \
         ready. The rollout never starts if no node can take that pod.",
-    example: Rule::AntiAffinity,
-    rules: &[Rule::HostPort, Rule::AntiAffinity, Rule::SurgeRoom],
     limits: "Squall takes the room away itself, so a stall is no error by default. If you state `cluster.nodes`, \
         the check runs only for the workloads for which they have too little free capacity. It sends no requests.",
 };
@@ -190,8 +132,6 @@ const FAILOVER: CheckText = CheckText {
     applies_to: "workloads with a rolling or `Recreate` strategy",
     problem: "A rollout pauses while the control plane elects new leaders. The workload should keep \
         serving, and the rollout should then finish.",
-    example: Rule::PreStop,
-    rules: &[Rule::PreStop, Rule::Readiness, Rule::Strategy, Rule::LostRequests],
     limits: "The check uses Squall's control plane. The failover of your cluster may take a different \
         time.",
 };
@@ -200,8 +140,6 @@ const NODE_DIES: CheckText = CheckText {
     applies_to: "all workloads",
     problem: "A node can fail without a drain. The workload stays available only if it has ready pods on \
         other nodes.",
-    example: Rule::Replicas,
-    rules: &[Rule::Replicas, Rule::Spread, Rule::PreStop, Rule::NodeFailure],
     limits: "Requests to the dead node fail until it is marked as not ready. No manifest prevents that, \
         so they produce only a note.",
 };
@@ -210,8 +148,6 @@ const NODE_LOST: CheckText = CheckText {
     applies_to: "workloads with users and a single pod, and Deployments with their own toleration for a dead node",
     problem: "Pods on a dead node are replaced only when their toleration expires. Until then, \
         the workload has fewer pods, and a workload with a single pod is down.",
-    example: Rule::DeadNode,
-    rules: &[Rule::DeadNode],
     limits: "The node returns if a pod is not replaced after the default toleration of 300 seconds, so a longer \
         outage is cut short. On real processes, Squall skips most of the toleration and adds it to the outage.",
 };
@@ -220,8 +156,6 @@ const ZONE: CheckText = CheckText {
     applies_to: "workloads with users",
     problem: "A zone outage stops several nodes at once. The workload stays available only if it has ready \
         pods in another zone.",
-    example: Rule::OneZone,
-    rules: &[Rule::OneZone, Rule::Replicas, Rule::Spread, Rule::NodeFailure],
     limits: "Only one zone fails. If `cluster.nodes` has a single zone, the check does not run.",
 };
 
@@ -229,8 +163,6 @@ const BACK_END: CheckText = CheckText {
     applies_to: "workloads whose configuration names a database or a queue",
     problem: "If a probe depends on a back end, an outage of the back end restarts all pods or removes \
         them from the Service.",
-    example: Rule::DeepLiveness,
-    rules: &[Rule::DeepLiveness, Rule::DeepReadiness],
     limits: "Squall assumes that a simulated app and its HTTP probes respond without their back ends. If \
         the probes do not, set the fact `probesNeed`.",
 };
@@ -238,16 +170,12 @@ const BACK_END: CheckText = CheckText {
 const WEBHOOK: CheckText = CheckText {
     applies_to: "workloads that an admission webhook intercepts",
     problem: "An admission webhook that fails closed blocks the creation of pods while it is down.",
-    example: Rule::Webhook,
-    rules: &[Rule::Webhook],
     limits: "Only webhooks that the tested manifests configure are considered.",
 };
 
 const QUOTA: CheckText = CheckText {
     applies_to: "workloads in a namespace with a ResourceQuota",
     problem: "A rolling update needs quota for its surge pods, and stalls without it.",
-    example: Rule::Quota,
-    rules: &[Rule::Quota],
     limits: "Squall fills the quota itself, so a stall produces only a note.",
 };
 
@@ -255,7 +183,5 @@ const AUTOSCALER: CheckText = CheckText {
     applies_to: "workloads with an autoscaler",
     problem: "If a manifest sets `replicas`, applying it removes the pods that the autoscaler has added, \
         even under load.",
-    example: Rule::Autoscaled,
-    rules: &[Rule::Autoscaled, Rule::LostRequests],
     limits: "The check does not test whether the autoscaler's metrics and thresholds suit your load.",
 };

@@ -1,7 +1,7 @@
 //! The manual pages of the checks and rules, as Markdown.
 //!
 //! `--explain` and SARIF output include these pages, and the `tests` module writes them to `docs/reference`. The text
-//! of a rule is in `rules/ID.md`, and the text of a check is in the `checks` module.
+//! of a rule is in `page.md` in the rule's directory, and the text of a check is in the `checks` module.
 
 mod checks;
 #[cfg(test)]
@@ -10,7 +10,7 @@ mod tests;
 use squall_cluster::own_name;
 
 use crate::check::Check;
-use crate::rule::Rule;
+use crate::rule::{Proof, Rule};
 
 /// The prefix of an `--explain` topic that selects a rule. It is needed if a check has the same name as the rule.
 const RULE_PREFIX: &str = "rules/";
@@ -45,17 +45,26 @@ pub fn check_path(check: Check) -> String {
 #[must_use]
 pub fn rule_page(rule: Rule) -> String {
     let fix = format!("## Fix\n\n{}\n\n", rule.remedy());
-    format!("# Rule `{rule}`\n\n{}\n\n{}", rule.problem(), rule.documentation().replacen("## Fix\n\n", &fix, 1))
+    let proof = match rule.proof {
+        Proof::Manifests => "the manifests",
+        Proof::Image => "the real image",
+        Proof::PatternAndRun => "a pattern in the manifests, which a run must confirm",
+        Proof::Run => "a run",
+    };
+    let preview = if rule.is_preview { " The rule is in preview, so it never fails a test." } else { "" };
+    let sections = rule.documentation().replacen("## Fix\n\n", &fix, 1);
+    format!("# Rule `{rule}`\n\n{}\n\nDecided by: {proof}.{preview}\n\n{sections}", rule.problem())
 }
 
 /// Returns the page of a check.
 #[must_use]
 pub fn check_page(check: Check) -> String {
     let text = checks::text(check);
+    let shown = example_rule(check);
     let remedies: Vec<String> =
-        text.rules.iter().map(|rule| format!("- [`{rule}`](../rules/{rule}.md): {}", rule.remedy())).collect();
+        rules_of(check).map(|rule| format!("- [`{rule}`](../rules/{rule}.md): {}", rule.remedy())).collect();
     let fix = if remedies.is_empty() {
-        format!("No rule is based on this check. For the example: {}", text.example.remedy())
+        format!("No rule is based on this check. For the example: {}", shown.map_or("", Rule::remedy))
     } else {
         format!("The fix depends on the rule that reports the finding:\n\n{}", remedies.join("\n"))
     };
@@ -63,11 +72,21 @@ pub fn check_page(check: Check) -> String {
         format!("# Check `{check}`\n\n{}", check.description()),
         format!("Applies to: {}.", text.applies_to),
         format!("## Problem\n\n{}", text.problem),
-        format!("## Failing example\n\n{}", example(text.example)),
+        format!("## Failing example\n\n{}", shown.map_or("", example)),
         format!("## Fix\n\n{fix}"),
         format!("## Limits\n\n{}\n", text.limits),
     ];
     sections.join("\n\n")
+}
+
+/// Returns the rules that report what a check exposes.
+fn rules_of(check: Check) -> impl Iterator<Item = Rule> {
+    Rule::ALL.iter().copied().filter(move |rule| rule.checks.contains(&check))
+}
+
+/// Returns the rule whose failing example the page of a check shows.
+fn example_rule(check: Check) -> Option<Rule> {
+    Rule::ALL.iter().copied().find(|rule| rule.example_of.contains(&check))
 }
 
 /// Returns the `--explain` topic of a rule.

@@ -15,10 +15,10 @@ use crate::model::{Context, Model};
 use crate::observation::fixtures::{behavior, losing};
 use crate::observation::{Behavior, Observation, StartFailure};
 use crate::rules;
-use crate::upgrade::{self, Transition};
+use crate::upgrade::Transition;
 use crate::versions::DeployTool;
 
-const GENERATED: &str = "<!-- Generated from crates/manifest-test/src/manual. \
+const GENERATED: &str = "<!-- Generated from crates/manifest-test/src. \
     To update: UPDATE_EXPECT=1 cargo test -p squall-manifest-test -->\n\n";
 
 const RULES_INTRODUCTION: &str = "\
@@ -67,15 +67,15 @@ fn failing_example_of_each_rule_triggers_the_rule() {
 #[test]
 fn failing_example_of_each_check_needs_only_that_check() {
     for &check in Check::ALL {
-        let text = checks::text(check);
-        let model = example_model(text.example);
+        let rule = example_rule(check).unwrap();
+        let model = example_model(rule);
         assert!(check.applies(&model, &model.workloads[0]), "{check} does not apply to its example");
-        let mut behaviors = symptoms(text.example, &model);
+        let mut behaviors = symptoms(rule, &model);
         for behavior in &mut behaviors {
             behavior.observations.retain(|observed, _| *observed == check);
         }
         let found = found_rules(&model, &behaviors);
-        assert_eq!(found.contains(&text.example), text.rules.contains(&text.example), "{check}: {found:?}");
+        assert_eq!(found.contains(&rule), rule.checks.contains(&check), "{check}: {found:?}");
     }
 }
 
@@ -95,7 +95,7 @@ fn rule_pages_are_current() {
     let mut pages = Vec::new();
     for &rule in Rule::ALL {
         index.push_str(&format!("| [`{rule}`]({rule}.md) | {} |\n", rule.problem()));
-        let checks = Check::ALL.iter().filter(|check| checks::text(**check).rules.contains(&rule));
+        let checks = rule.checks.iter();
         let checks: Vec<String> = checks.map(|check| format!("[`{check}`](../checks/{check}.md)")).collect();
         let checks = if checks.is_empty() { String::new() } else { format!("- Checks: {}\n", checks.join(", ")) };
         pages.push((rule_path(rule), format!("{}\n## See also\n\n{checks}{RULE_LINKS}", rule_page(rule))));
@@ -115,15 +115,34 @@ fn check_pages_are_current() {
     assert_current("docs/reference/checks", index, pages);
 }
 
-/// Asserts that `dir` contains exactly the index and the pages, and that the table of contents lists each of them.
+#[test]
+fn table_of_contents_lists_the_checks_and_the_rules() {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/SUMMARY.md");
+    let checks: Vec<&str> = Check::ALL.iter().map(|check| check.name()).collect();
+    let rules: Vec<&str> = Rule::ALL.iter().map(|rule| rule.id()).collect();
+    let mut summary = String::new();
+    for line in fs::read_to_string(&path).unwrap().lines() {
+        match [("checks", &checks), ("rules", &rules)]
+            .iter()
+            .find(|(dir, _)| line.contains(&format!("(reference/{dir}/")))
+        {
+            Some((dir, names)) if line.ends_with("/index.md)") => {
+                summary.push_str(&format!("{line}\n"));
+                summary.extend(names.iter().map(|name| format!("  - [{name}](reference/{dir}/{name}.md)\n")));
+            }
+            Some(_) => {}
+            None => summary.push_str(&format!("{line}\n")),
+        }
+    }
+    expect_file![path].assert_eq(&summary);
+}
+
+/// Asserts that `dir` contains exactly the index and the pages.
 fn assert_current(dir: &str, index: String, mut pages: Vec<(String, String)>) {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let summary = fs::read_to_string(root.join("docs/SUMMARY.md")).unwrap();
     pages.push((format!("{dir}/index.md"), index));
     for (path, text) in &pages {
         expect_file![root.join(path)].assert_eq(&format!("{GENERATED}{text}"));
-        let link = format!("({})", path.trim_start_matches("docs/"));
-        assert!(summary.contains(&link), "docs/SUMMARY.md does not list {path}");
     }
     let expected: BTreeSet<PathBuf> = pages.iter().map(|(path, _)| root.join(path)).collect();
     let present: BTreeSet<PathBuf> = fs::read_dir(root.join(dir)).unwrap().map(|entry| entry.unwrap().path()).collect();
@@ -139,13 +158,11 @@ fn example_model(rule: Rule) -> Model {
     }
     let (_, manifest) = example(rule).split_once("```yaml\n").unwrap();
     let model = Model::new(target(manifest.strip_suffix("```").unwrap()), &Context::default());
-    if !matches!(rule, Rule::Rejected | Rule::Duplicate) {
+    if !matches!(rule.id, "refused" | "duplicate") {
         assert_eq!(model.problems, [], "the example of {rule} is invalid");
     }
-    match rule {
-        Rule::MissingProgram | Rule::RunAsNonRoot | Rule::FileCapability | Rule::ShellSignal => {
-            with_image(model, "Cmd: [server], User: app")
-        }
+    match rule.proof {
+        Proof::Image => with_image(model, "Cmd: [server], User: app"),
         _ => model,
     }
 }
@@ -154,18 +171,18 @@ fn example_model(rule: Rule) -> Model {
 fn symptoms(rule: Rule, model: &Model) -> Vec<Behavior> {
     let obstacle = |blocker| Obstacle { blocker, ..Obstacle::default() };
     let stalled = |blocker| Observation { stall: Some(obstacle(blocker)), ..Observation::default() };
-    let (check, observation) = match rule {
-        Rule::NeverWorks => {
+    let (check, observation) = match rule.id {
+        "never-works" => {
             let failure = StartFailure::NotReady(obstacle(Some(Blocker::Unschedulable)));
             return vec![Behavior { start_failure: Some(failure), ..Behavior::default() }];
         }
-        Rule::Stuck => (Check::Rollout, stalled(Some(Blocker::PodsRejected))),
-        Rule::LostRequests => (Check::Rollout, losing(CauseKind::Gap, 9)),
-        Rule::BadVersion => (Check::Errors, losing(CauseKind::ErrorResponse, 9)),
-        Rule::NodeFailure => (Check::NodeDies, losing(CauseKind::Fault, 9)),
-        Rule::StatefulSetUndo => (Check::NeverReady, stalled(None)),
-        Rule::HostPort | Rule::AntiAffinity | Rule::SurgeRoom => (Check::NoRoom, stalled(Some(Blocker::Unschedulable))),
-        Rule::Quota => (Check::Quota, stalled(None)),
+        "stuck" => (Check::Rollout, stalled(Some(Blocker::PodsRejected))),
+        "lost-requests" => (Check::Rollout, losing(CauseKind::Gap, 9)),
+        "bad-version" => (Check::Errors, losing(CauseKind::ErrorResponse, 9)),
+        "node-failure" => (Check::NodeDies, losing(CauseKind::Fault, 9)),
+        "stateful-set-undo" => (Check::NeverReady, stalled(None)),
+        "host-port" | "anti-affinity" | "surge-room" => (Check::NoRoom, stalled(Some(Blocker::Unschedulable))),
+        "quota" => (Check::Quota, stalled(None)),
         _ => return worst_behaviors(model),
     };
     assert!(check.applies(model, &model.workloads[0]), "{check} does not apply to the example of {rule}");
@@ -174,6 +191,6 @@ fn symptoms(rule: Rule, model: &Model) -> Vec<Behavior> {
 
 fn found_rules(model: &Model, behaviors: &[Behavior]) -> BTreeSet<Rule> {
     let of_upgrade =
-        Transition::of(model).map(|transition| upgrade::rules::find(&transition, behaviors, Check::ALL, &[]));
+        Transition::of(model).map(|transition| rules::find_in_upgrade(&transition, behaviors, Check::ALL, &[]));
     rules::find(model, behaviors).iter().chain(of_upgrade.iter().flatten()).map(|finding| finding.rule).collect()
 }

@@ -22,7 +22,7 @@ use crate::model::Model;
 use crate::observation::Behavior;
 use crate::plan;
 use crate::repository::Repository;
-use crate::rule::Rule;
+use crate::rule::Property;
 use crate::target::{Skipped, TargetKind};
 
 /// The number of successful comparisons that the description of a verification lists.
@@ -120,8 +120,10 @@ impl Report {
                 tried: String::new(),
             });
         } else if finding.severity == Severity::Note {
-            let behavior =
-                finding.workload.map(|index| &target.behaviors[index]).filter(|_| finding.rule == Rule::NodeFailure);
+            let behavior = finding
+                .workload
+                .map(|index| &target.behaviors[index])
+                .filter(|_| finding.rule.has(Property::HiddenByRetries));
             let tried = behavior.and_then(effect_of_retries);
             entry.details.extend(tried.iter().map(|tried| format!("with retries: {tried}")));
             self.notes.push(NoteSummary { app, text: entry.message.clone(), tried: tried.unwrap_or_default() });

@@ -4,7 +4,7 @@ use super::*;
 
 fn finding(message: &str, severity: Severity, status: FindingStatus) -> FindingReport {
     FindingReport {
-        rule: Rule::Selector,
+        rule: Rule::named("selector"),
         severity,
         status,
         reason: None,

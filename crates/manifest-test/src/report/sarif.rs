@@ -121,7 +121,7 @@ mod tests {
 
     fn finding(file: &str, target: &str, status: FindingStatus) -> FindingReport {
         FindingReport {
-            rule: Rule::PreStop,
+            rule: Rule::named("pre-stop"),
             severity: Severity::Error,
             status,
             reason: None,

@@ -6,7 +6,6 @@ use super::workload::fatal_finding;
 use super::{SkippedReport, visible};
 use crate::engine::TargetOutcome;
 use crate::observation::StartFailure;
-use crate::rule::Rule;
 use crate::target::{Document, Skipped};
 
 /// The kinds that affect API requests on a real cluster, but have no effect on the test cluster.
@@ -52,21 +51,18 @@ pub fn unfinished(target: &TargetOutcome) -> Vec<Skipped> {
 /// Describes the objects other than workloads that were not tested.
 pub fn untested_objects(target: &TargetOutcome) -> Vec<String> {
     let model = &target.model;
-    let reported: BTreeSet<&str> = target
-        .findings
-        .iter()
-        .filter(|finding| finding.rule == Rule::Selector)
-        .map(|finding| &*finding.cause)
-        .collect();
+    let reported: BTreeSet<&str> =
+        target.findings.iter().filter(|finding| finding.is_fatal).map(|finding| &*finding.object).collect();
     let mut sentences = Vec::new();
-    for service in model.services.iter().filter(|service| !reported.contains(&*service.object.name)) {
+    for service in &model.services {
+        let document = model.document(service.object.document);
         let is_udp = !service.workloads.is_empty() && service.spec.ports.iter().any(|port| port.protocol != "TCP");
         let reason = match service.selects_nothing {
+            true if reported.contains(&*document.title()) => continue,
             true => "it selects no pod of these files",
             false if is_udp => "only TCP is tested",
             false => continue,
         };
-        let document = model.document(service.object.document);
         sentences.push(format!("{} ({}: {reason})", document.title(), document.location("/spec/selector")));
     }
     let skipped: BTreeSet<&str> = model.skipped.iter().map(|skipped| skipped.what.as_str()).collect();

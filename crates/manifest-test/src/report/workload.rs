@@ -8,25 +8,13 @@ use super::{ClientRow, Row, WorkloadReport, summary, visible};
 use crate::check::Check;
 use crate::engine::TargetOutcome;
 use crate::finding::{Finding, Severity, Status};
-use crate::model::{Defect, Method, Model, Workload};
+use crate::model::{Method, Model, Workload};
 use crate::observation::{Cause, ClientKind, ClientObservation, Observation, describe_cause_kind};
-use crate::rule::Rule;
 
 /// Returns the finding that says that a workload does not work at all, if there is one.
 pub fn fatal_finding(target: &TargetOutcome, index: usize) -> Option<&Finding> {
-    let has_no_endpoints =
-        target.model.workloads[index].entry.as_ref().is_some_and(|entry| entry.container_port.is_none());
-    let mut defects = target.model.workloads[index].inspections.values().flat_map(|image| &image.defects);
-    let never_becomes_ready =
-        defects.any(|defect| !matches!(defect, Defect::MissingProgram { field: "livenessProbe", .. }));
-    target.findings.iter().filter(|finding| finding.workload == Some(index)).find(|finding| match finding.rule {
-        Rule::NeverWorks | Rule::Selector | Rule::RunAsNonRoot | Rule::FileCapability => {
-            !matches!(finding.status, Status::Ignored(_))
-        }
-        Rule::MissingProgram => never_becomes_ready && !matches!(finding.status, Status::Ignored(_)),
-        Rule::TargetPort => has_no_endpoints && !matches!(finding.status, Status::Ignored(_)),
-        _ => false,
-    })
+    let mut own = target.findings.iter().filter(|finding| finding.workload == Some(index));
+    own.find(|finding| finding.is_fatal && !matches!(finding.status, Status::Ignored(_)))
 }
 
 /// Says what counted as healthy for each real program, unless that is a successful response or what the user stated.

@@ -1,8 +1,8 @@
 //! Says for which apps a finding about shutdown holds: for the user's program, for a known image, for any app, or only
 //! for an app with certain behaviors.
 
-use super::Case;
-use super::shutdown::whole_seconds;
+use super::case::Case;
+use super::stop_times::whole_seconds;
 use crate::check::Check;
 use crate::finding::Symptom;
 use crate::model::Shutdown;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::json;
 use squall_referee::evidence::CauseKind;
 
-use super::{Case, POD};
+use super::case::{Case, POD};
 use crate::change::Change;
 use crate::check::Check;
 use crate::finding::Symptom;

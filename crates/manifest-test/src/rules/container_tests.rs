@@ -8,7 +8,8 @@ use crate::model::{Context, Model};
 use crate::rule::Rule;
 use crate::{rules, verification};
 
-const RULES: [Rule; 3] = [Rule::HookProgram, Rule::ContainerExitsEarly, Rule::ContainerStartsLate];
+const RULES: [Rule; 3] =
+    [super::hook_program::RULE, super::container_exits_early::RULE, super::container_starts_late::RULE];
 const PROXY: [&str; 2] = ["shop/web:1", "nginx"];
 const HOOK: &str = "{sleep: {seconds: 5}}";
 const NO_HOOK: [&str; 2] = ["lifecycle: {preStop: {sleep: {seconds: 5}}}", "tty: false"];
@@ -76,7 +77,7 @@ fn missing_hook_behind_a_mesh_proxy_stays_pre_stop() {
     for mesh in [ISTIO, LINKERD] {
         let model = model(&edited(&[mesh, NO_HOOK]));
         let found = rules::find(&model, &worst_behaviors(&model));
-        let finding = found.iter().find(|finding| finding.rule == Rule::PreStop).unwrap();
+        let finding = found.iter().find(|finding| finding.rule == Rule::named("pre-stop")).unwrap();
         assert_eq!((finding.cause.as_str(), finding.severity), ("no-hook", Severity::Error));
     }
 }

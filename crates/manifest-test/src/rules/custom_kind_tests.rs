@@ -67,21 +67,33 @@ fn fixes_set_only_fields_that_the_kind_has() {
                      strategy: {canary: {}}, workloadRef: {kind: Deployment, name: web, scaleDown: onsuccess}}}";
     let hook = "Error 0/spec/template/spec/containers/0/lifecycle/preStop";
     for (text, rule, expected) in [
-        (rollout("{canary: {maxUnavailable: 3}}"), Rule::Strategy, "Error 0/spec/strategy/canary/maxUnavailable"),
-        (edited(&[NO_HOOK, ["+", reference]]), Rule::PreStop, hook),
-        (edited(&[["+", reference]]), Rule::MinReady, "Advice 3/spec/minReadySeconds"),
-        (clone_set(NO_MIN_READY), Rule::MinReady, "Advice 0/spec/minReadySeconds"),
+        (
+            rollout("{canary: {maxUnavailable: 3}}"),
+            Rule::named("strategy"),
+            "Error 0/spec/strategy/canary/maxUnavailable",
+        ),
+        (edited(&[NO_HOOK, ["+", reference]]), Rule::named("pre-stop"), hook),
+        (edited(&[["+", reference]]), Rule::named("min-ready"), "Advice 3/spec/minReadySeconds"),
+        (clone_set(NO_MIN_READY), Rule::named("min-ready"), "Advice 0/spec/minReadySeconds"),
         (
             clone_set(["minReadySeconds: 10", "updateStrategy: {maxUnavailable: 90%}"]),
-            Rule::Strategy,
+            Rule::named("strategy"),
             "Error 0/spec/updateStrategy/maxUnavailable",
         ),
-        (config(["minReadySeconds: 10", "strategy: {type: Recreate}"]), Rule::Strategy, "Error None"),
-        (unknown(NO_HOOK).replace("  template:", "  pods:"), Rule::PreStop, &hook.replace("template", "pods")),
-        (unknown(NO_HOOK).replace("  selector: {matchLabels: {app: web}}\n", ""), Rule::PreStop, "Advice None"),
-        (unknown(NO_MIN_READY), Rule::MinReady, "Advice None"),
-        (unknown(["replicas: 3", "replicas: 1"]), Rule::Replicas, "Error 0/spec/replicas"),
-        (unknown(["replicas: 3", "size: 3"]), Rule::Replicas, "Advice None"),
+        (config(["minReadySeconds: 10", "strategy: {type: Recreate}"]), Rule::named("strategy"), "Error None"),
+        (
+            unknown(NO_HOOK).replace("  template:", "  pods:"),
+            Rule::named("pre-stop"),
+            &hook.replace("template", "pods"),
+        ),
+        (
+            unknown(NO_HOOK).replace("  selector: {matchLabels: {app: web}}\n", ""),
+            Rule::named("pre-stop"),
+            "Advice None",
+        ),
+        (unknown(NO_MIN_READY), Rule::named("min-ready"), "Advice None"),
+        (unknown(["replicas: 3", "replicas: 1"]), Rule::named("replicas"), "Error 0/spec/replicas"),
+        (unknown(["replicas: 3", "size: 3"]), Rule::named("replicas"), "Advice None"),
     ] {
         assert_eq!(remedy(&text, rule), expected, "{text}");
     }
@@ -99,7 +111,7 @@ fn knative_service_has_users_and_gets_only_advice() {
 fn autoscaler_can_target_a_rollout() {
     let scaler = "{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: web}, spec: {minReplicas: \
                   4, maxReplicas: 9, scaleTargetRef: {apiVersion: argoproj.io/v1alpha1, kind: Rollout, name: web}}}";
-    assert_eq!(remedy(&format!("{}---\n{scaler}", rollout("{canary: {}}")), Rule::Autoscaled), "Error None");
+    assert_eq!(remedy(&format!("{}---\n{scaler}", rollout("{canary: {}}")), Rule::named("autoscaled")), "Error None");
 }
 
 #[test]
@@ -119,7 +131,7 @@ fn mistakes_that_argo_rejects_are_errors() {
     ] {
         let first = findings(&rollout(strategy)).remove(0);
         assert!(first.fails() && first.message.contains(expected), "{strategy}: {}", first.message);
-        assert_eq!((first.rule, first.location.line), (Rule::Rejected, 6), "{strategy}");
+        assert_eq!((first.rule, first.location.line), (Rule::named("refused"), 6), "{strategy}");
     }
 }
 
@@ -131,8 +143,8 @@ fn http_route_needs_both_services() {
     );
     let route = "{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: web}, \
                  spec: {rules: [{backendRefs: [{name: web, port: 80}]}]}}";
-    assert_eq!(remedy(&text, Rule::Route), "Advice None");
-    assert_eq!(remedy(&format!("{text}---\n{route}"), Rule::Route), "Error None");
+    assert_eq!(remedy(&text, Rule::named("route")), "Advice None");
+    assert_eq!(remedy(&format!("{text}---\n{route}"), Rule::named("route")), "Error None");
 }
 
 #[test]
@@ -152,7 +164,7 @@ fn note_says_how_many_users_a_broken_version_reaches() {
         ("{blueGreen: {activeService: web, autoPromotionEnabled: false}}", "no users until it is promoted"),
     ] {
         let found = find(&model(&rollout(strategy)), &[behavior([(Check::Errors, Observation::default())])]);
-        let note = found.iter().find(|finding| finding.rule == Rule::BadVersion).unwrap();
+        let note = found.iter().find(|finding| finding.rule == Rule::named("bad-version")).unwrap();
         assert!(note.message.contains(expected), "{strategy}: {}", note.message);
     }
 }

@@ -1,23 +1,12 @@
-//! Limits the findings about a workload of a custom kind to what is known about that kind. The other rules see only its
+//! Limits the findings about a workload of a custom kind to what is known about that kind. The rules see only its
 //! built-in stand-in.
 
-use super::Case;
+use super::case::Case;
+use super::{budget, min_ready, replicas, strategy};
 use crate::change::Change;
 use crate::finding::{Finding, Remedy, Severity};
 use crate::model::{Custom, Dialect, Method};
-use crate::rule::Rule;
-
-/// The rules whose findings depend on how pods are replaced.
-const STRATEGY_RULES: [Rule; 8] = [
-    Rule::AntiAffinity,
-    Rule::HostPort,
-    Rule::LostRequests,
-    Rule::ReadinessGate,
-    Rule::SharedDisk,
-    Rule::Strategy,
-    Rule::Stuck,
-    Rule::SurgeRoom,
-];
+use crate::rule::{Property, Rule};
 
 /// Withdraws a remedy that the kind may not support, and lowers an error that its controller may prevent to advice.
 pub fn qualify(case: &Case<'_>, mut finding: Finding) -> Finding {
@@ -35,7 +24,7 @@ pub fn qualify(case: &Case<'_>, mut finding: Finding) -> Finding {
         finding = finding.with_decision(text, Vec::new());
     }
     let is_doubtful = !custom.has_selector
-        || (!custom.has_strategy && STRATEGY_RULES.contains(&finding.rule))
+        || (!custom.has_strategy && finding.rule.has(Property::DependsOnStrategy))
         || (!is_supported && matches!(custom.dialect, Dialect::Unknown));
     if is_doubtful {
         let stand_in = case.workload.object.kind_name();
@@ -60,23 +49,25 @@ fn supports(case: &Case<'_>, custom: &Custom, change: &Change) -> bool {
 
 /// Describes what to do instead of a change that is made for a Deployment.
 fn alternative(custom: &Custom, rule: Rule) -> String {
-    let text = match (&custom.dialect, rule) {
-        (Dialect::Rollout(rollout), _) if rollout.method == Method::Canary => {
+    let text = match &custom.dialect {
+        Dialect::Rollout(rollout) if rollout.method == Method::Canary => {
             "A Rollout has no strategy Recreate. A canary without steps, with `maxSurge: 0` and `maxUnavailable: 1`, \
              stops an old pod first. With one pod, each rollout then costs an outage."
         }
-        (Dialect::Rollout(_), _) => {
+        Dialect::Rollout(_) => {
             "This strategy runs a complete set of new pods beside the old ones. Make that possible, or use a canary \
              without `trafficRouting`, with `maxUnavailable: 1`."
         }
-        (Dialect::DeploymentConfig, Rule::Strategy) => {
+        Dialect::DeploymentConfig if rule == strategy::RULE => {
             "Use the strategy Rolling, if two versions can run side by side."
         }
-        (Dialect::Knative, Rule::Replicas) => {
+        Dialect::Knative if rule == replicas::RULE => {
             "The annotation `autoscaling.knative.dev/min-scale: \"2\"` in the template keeps two pods running."
         }
-        (Dialect::Knative, Rule::MinReady) => "Give a new revision only a small `percent` in `spec.traffic` at first.",
-        (Dialect::Unknown, Rule::Budget) => {
+        Dialect::Knative if rule == min_ready::RULE => {
+            "Give a new revision only a small `percent` in `spec.traffic` at first."
+        }
+        Dialect::Unknown if rule == budget::RULE => {
             "Add a PodDisruptionBudget with a number in `minAvailable`, unless the controller creates one. \
              `maxUnavailable` works only if the kind has a `scale` subresource."
         }

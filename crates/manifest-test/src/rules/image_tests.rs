@@ -9,12 +9,12 @@ use crate::rule::Rule;
 use crate::{change, rules, verification};
 
 const RULES: [Rule; 6] = [
-    Rule::MissingProgram,
-    Rule::HookProgram,
-    Rule::RunAsNonRoot,
-    Rule::FileCapability,
-    Rule::ShellSignal,
-    Rule::NeverWorks,
+    super::missing_program::RULE,
+    super::hook_program::RULE,
+    super::run_as_non_root::RULE,
+    super::file_capability::RULE,
+    super::shell_signal::RULE,
+    super::never_works::RULE,
 ];
 
 /// Returns the model of a container with some fields, whose image has the configuration `config`.

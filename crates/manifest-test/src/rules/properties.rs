@@ -6,13 +6,14 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 use proptest::sample::Index;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
+use serde_json::Value;
 use squall_referee::evidence::Obstacle;
 
 use super::*;
 use crate::change::escape;
 use crate::finding::Remedy;
 use crate::fixtures::{target, worst_behaviors};
-use crate::model::Context;
+use crate::model::{Context, Role, Singleton};
 use crate::verification;
 
 /// The manifests, with a `@` for each choice.
@@ -130,25 +131,8 @@ const CHOICES: [&[&str]; 19] = [
     ],
 ];
 
-/// The rules that can propose a fix. Each entry lists the existing fields that the rule's fix may change, as suffixes
-/// of JSON pointers.
-const EDITS: [(Rule, &[&str]); 15] = [
-    (Rule::Selector, &["/selector/app"]),
-    (Rule::TargetPort, &["/targetPort"]),
-    (Rule::Readiness, &[]),
-    (Rule::Startup, &[]),
-    (Rule::PreStop, &["/sleep/seconds", "/command/1", "/terminationGracePeriodSeconds"]),
-    (Rule::GracePeriod, &["/terminationGracePeriodSeconds"]),
-    (Rule::HostPort, &["/maxUnavailable"]),
-    (Rule::AntiAffinity, &["/maxUnavailable"]),
-    (Rule::Strategy, &["/strategy/type", "/maxUnavailable"]),
-    (Rule::Replicas, &["/replicas"]),
-    (Rule::Spread, &[]),
-    (Rule::Budget, &[]),
-    (Rule::BlockingBudget, &["/minAvailable", "/maxUnavailable"]),
-    (Rule::MinReady, &["/minReadySeconds"]),
-    (Rule::Deadline, &["/progressDeadlineSeconds"]),
-];
+/// The number of rules whose fixes the generated manifests are known to need.
+const EXERCISED_RULES: usize = 15;
 
 /// Collects the JSON pointers of the values in `old` that are missing or different in `new`.
 fn differences(old: &Value, new: &Value, pointer: &str, found: &mut Vec<String>) {
@@ -181,6 +165,10 @@ fn check_fixes(text: &str) -> Vec<Rule> {
         return Vec::new();
     }
     let findings = find(&model, &behaviors(&model));
+    for finding in &findings {
+        let undeclared = finding.checks.iter().find(|check| !finding.rule.checks.contains(check));
+        assert_eq!(undeclared, None, "{} declares its checks", finding.rule);
+    }
     let together = Model::new(verification::apply(&model.target, findings.iter().filter_map(Finding::fix)), &context);
     assert_eq!(together.problems, [], "all fixes together are valid");
     assert!(together.workloads[0].budgets.len() <= 1, "no second budget");
@@ -198,8 +186,7 @@ fn check_fixes(text: &str) -> Vec<Rule> {
         for (old, new) in model.target.documents.iter().zip(&fixed.target.documents) {
             differences(&old.json, &new.json, "", &mut changed);
         }
-        let (_, allowed) = EDITS.iter().find(|(rule, _)| *rule == finding.rule).unwrap();
-        changed.retain(|pointer| !allowed.iter().any(|suffix| pointer.ends_with(suffix)));
+        changed.retain(|pointer| !finding.rule.overwrites.iter().any(|suffix| pointer.ends_with(suffix)));
         assert_eq!(changed, [""; 0], "{}: nothing that the user wrote is lost", finding.rule);
         let again = find(&fixed, &behaviors(&fixed));
         let is_same = |other: &Finding| other.rule == finding.rule && other.cause == finding.cause;
@@ -225,5 +212,5 @@ fn every_fix_is_valid_keeps_what_the_user_wrote_and_is_final() {
         Ok(())
     });
     result.unwrap();
-    assert_eq!(exercised.into_inner(), EDITS.map(|(rule, _)| rule).into(), "every rule with a fix was exercised");
+    assert!(exercised.borrow().len() >= EXERCISED_RULES, "only {:?} proposed a fix", exercised.borrow());
 }

@@ -5,7 +5,9 @@ use super::*;
 use crate::finding::{Remedy, Severity};
 use crate::fixtures::{edited, model, target, worst_behaviors, yaml};
 use crate::model::Context;
+use crate::rule::Property;
 use crate::verification;
+use serde_json::Value;
 
 const HOOK: &str = "{sleep: {seconds: 5}}";
 const ONE_POD: [&str; 2] = ["replicas: 3", "replicas: 1"];
@@ -22,7 +24,7 @@ const VOLUME: [&str; 2] =
 /// Returns the findings for the worst possible behavior, without notes and without the catch-all rule `lost-requests`.
 fn findings(model: &Model) -> Vec<Finding> {
     let mut findings = find(model, &worst_behaviors(model));
-    findings.retain(|finding| finding.severity != Severity::Note && finding.rule != Rule::LostRequests);
+    findings.retain(|finding| finding.severity != Severity::Note && finding.rule != Rule::named("lost-requests"));
     findings
 }
 
@@ -127,4 +129,19 @@ fn fixes_respect_the_fields_around_them() {
         fixed(&[["topologySpreadConstraints:", "#"]], 0, "/spec/template/spec/topologySpreadConstraints/0"),
         yaml(expected)
     );
+}
+
+#[test]
+fn declarations_are_complete_and_name_only_rules_that_exist() {
+    for rule in Rule::ALL {
+        assert!(rule.problem.ends_with('.') && rule.remedy.ends_with('.'), "{rule}");
+        assert_eq!(Rule::ALL.iter().filter(|other| *other == rule).count(), 1, "{rule}");
+        let needed = rule.properties.iter().filter_map(|property| match property {
+            Property::FixNeeds(id) | Property::ChartNeeds(id) => Some(id),
+            _ => None,
+        });
+        for id in rule.supersedes.iter().chain(needed) {
+            assert!(Rule::ALL.iter().any(|other| other.id == *id), "{rule} names {id}");
+        }
+    }
 }

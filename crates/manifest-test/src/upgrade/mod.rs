@@ -5,17 +5,14 @@
 //! - `transition` is the step from one version to the other, and `difference` finds the changed fields.
 //! - `admission` decides which updates a cluster rejects.
 //! - `scope` pairs the workloads, and chooses those to test.
-//! - `rules` derives the findings that only an upgrade shows, and `existing` marks those that the old version has too.
 
-mod admission;
-mod difference;
-pub mod existing;
-mod needs;
-mod release;
-pub mod rules;
+pub mod admission;
+pub mod difference;
+pub mod needs;
+pub mod release;
 mod scope;
-mod tool;
-mod transition;
+pub mod tool;
+pub mod transition;
 
 pub use release::{Item, Release};
 pub use scope::{attach, attach_like};

@@ -55,7 +55,7 @@ impl DeployTool {
     }
 
     /// Whether the tool deletes the objects that the new version no longer has.
-    pub(super) const fn prunes(self) -> bool {
+    pub(crate) const fn prunes(self) -> bool {
         matches!(self, Self::KubectlPrune | Self::Helm | Self::Argocd)
     }
 
@@ -71,7 +71,7 @@ impl DeployTool {
     }
 
     /// Whether an object is a definition that Helm installs from the directory `crds`, and never touches again.
-    pub(super) fn installs_once(self, item: &Item<'_>) -> bool {
+    pub(crate) fn installs_once(self, item: &Item<'_>) -> bool {
         let is_outside_release = match item.is_from_cluster() {
             true => item.annotation("meta.helm.sh/release-name").is_empty(),
             false => item.document.is_from_crds,
@@ -83,7 +83,7 @@ impl DeployTool {
     }
 
     /// Whether the tool updates an object in place, as a part of the release.
-    pub(super) fn manages(self, item: &Item<'_>) -> bool {
+    pub(crate) fn manages(self, item: &Item<'_>) -> bool {
         !self.is_hook(item) && !self.installs_once(item) && item.document.lender.is_none()
     }
 
@@ -128,7 +128,7 @@ impl DeployTool {
     }
 
     /// Whether an annotation keeps the tool from deleting an object.
-    pub(super) fn spares(self, item: &Item<'_>) -> bool {
+    pub(crate) fn spares(self, item: &Item<'_>) -> bool {
         match self {
             Self::Kubectl | Self::KubectlPrune => item.lists("kustomize.toolkit.fluxcd.io/prune", "disabled"),
             Self::Helm => item.lists("helm.sh/resource-policy", "keep"),
@@ -137,7 +137,7 @@ impl DeployTool {
     }
 
     /// Whether an annotation lets the tool delete and create an object that it cannot update.
-    pub(super) fn forces(self, item: &Item<'_>) -> bool {
+    pub(crate) fn forces(self, item: &Item<'_>) -> bool {
         match self {
             Self::Kubectl | Self::KubectlPrune => item.lists("kustomize.toolkit.fluxcd.io/force", "enabled"),
             Self::Helm => false,
@@ -146,12 +146,12 @@ impl DeployTool {
     }
 
     /// Whether an annotation makes the tool delete and create an object in every upgrade.
-    pub(super) fn always_recreates(self, item: &Item<'_>) -> bool {
+    pub(crate) fn always_recreates(self, item: &Item<'_>) -> bool {
         self.waits_for_workloads() && self.forces(item) && item.lists(ARGO_OPTIONS, "Replace=true")
     }
 
     /// Whether an object still exists when the next upgrade starts.
-    pub(super) fn leaves_in_place(self, item: &Item<'_>) -> bool {
+    pub(crate) fn leaves_in_place(self, item: &Item<'_>) -> bool {
         let is_cleaned_up =
             item.lists(HELM_DELETE_POLICY, "hook-succeeded") || item.lists(ARGO_DELETE_POLICY, "HookSucceeded");
         let expires = item.key.is("Job") && !item.json()["spec"]["ttlSecondsAfterFinished"].is_null();
@@ -159,7 +159,7 @@ impl DeployTool {
     }
 
     /// Whether the tool fails to create a hook if the object exists already.
-    pub(super) fn collides_with_old_hook(self, item: &Item<'_>) -> bool {
+    pub(crate) fn collides_with_old_hook(self, item: &Item<'_>) -> bool {
         let has_policy = !item.annotation(HELM_DELETE_POLICY).is_empty();
         self == Self::Helm && has_policy && !item.lists(HELM_DELETE_POLICY, "before-hook-creation")
     }

@@ -15,7 +15,7 @@ use crate::edit::translator::{Step, Translator, VerifiedFix};
 use crate::edit::yaml::to_block_yaml;
 use crate::model::Model;
 use crate::report::patch;
-use crate::rule::Rule;
+use crate::rule::Property;
 use crate::target::{ChartInput, Input, Target};
 
 /// The [`Translator`] of a chart.
@@ -55,20 +55,19 @@ impl<'a> Chart<'a> {
 
     async fn solve(&mut self, model: &Model, input: &'a ChartInput) -> Result<()> {
         let search = self.search.insert(Search::new(self.target, input, self.fixes).await?);
-        // Many charts render a budget only if there are several replicas.
-        let mut replicas = BTreeMap::new();
         let mut fixes: Vec<_> =
             self.fixes.iter().enumerate().filter(|(_, fix)| !is_plain(&self.plain, search, fix)).collect();
-        fixes.sort_by_key(|(_, fix)| (fix.finding.rule != Rule::Replicas, fix.finding.severity));
+        // For example, many charts render a budget only if there are several replicas.
+        let needs = |fix: &VerifiedFix<'_>, other: &VerifiedFix<'_>| {
+            fix.finding.rule.has(Property::ChartNeeds(other.finding.rule.id))
+                && fix.finding.workload == other.finding.workload
+        };
+        fixes.sort_by_key(|(_, fix)| (!self.fixes.iter().any(|other| needs(other, fix)), fix.finding.severity));
         for (index, fix) in fixes {
             let workload = fix.finding.workload.map_or(0, |workload| model.workloads[workload].object.document);
-            let given =
-                replicas.get(&workload).filter(|_| fix.finding.rule == Rule::Budget).map_or(&[][..], Vec::as_slice);
-            let solution = search.solve(fix, workload, given).await?;
-            if fix.finding.rule == Rule::Replicas {
-                replicas.insert(workload, solution.values.clone());
-            }
-            self.solutions.insert(index, solution);
+            let needed = self.solutions.iter().filter(|(other, _)| needs(fix, &self.fixes[**other]));
+            let given: Vec<Change> = needed.flat_map(|(_, solution)| solution.values.clone()).collect();
+            self.solutions.insert(index, search.solve(fix, workload, &given).await?);
         }
         Ok(())
     }

@@ -1,0 +1,74 @@
+//! Separates the findings that a change introduces from those that the old version has too.
+
+use std::collections::BTreeSet;
+
+use crate::check::Check;
+use crate::finding::{Finding, Severity, Status};
+use crate::model::Model;
+use crate::observation::Behavior;
+use crate::rule::Property;
+use crate::rules;
+use crate::upgrade::Transition;
+
+/// Returns the old workloads to observe, and the checks to run on them, in order to tell which findings are new.
+pub fn needed_runs(transition: &Transition<'_>, findings: &[Finding]) -> (BTreeSet<usize>, BTreeSet<Check>) {
+    let mut workloads = BTreeSet::new();
+    let mut checks = BTreeSet::new();
+    for finding in findings.iter().filter(|finding| finding.severity != Severity::Note && finding.status == Status::New)
+    {
+        let is_tested = |index: &usize| !transition.new.model.is_unaffected(&transition.new.model.workloads[*index]);
+        let Some(old) = finding.workload.filter(is_tested).and_then(|new| transition.predecessors.get(&new)) else {
+            continue;
+        };
+        if !finding.checks.iter().any(|check| check.has_two_versions()) {
+            workloads.insert(*old);
+            // Any check shows whether the pods start.
+            checks.extend(finding.checks.iter().copied().chain(finding.checks.is_empty().then_some(Check::Rollout)));
+        }
+    }
+    (workloads, checks)
+}
+
+/// Marks the findings that the old version has too. Of those, it drops the notes and what concerns untested workloads.
+/// `before` and `after` have the behavior of each old and of each new workload.
+pub fn mark(transition: &Transition<'_>, before: &[Behavior], after: &[Behavior], findings: &mut Vec<Finding>) {
+    let known = old_findings(transition, before, after);
+    for finding in findings.iter_mut().filter(|finding| finding.status == Status::New) {
+        let is_same_subject = |old: &Finding| match finding.workload {
+            Some(new) => old.workload.is_some() && transition.predecessors.get(&new) == old.workload.as_ref(),
+            None => old.workload.is_none() && old.object == finding.object,
+        };
+        let is_same = |old: &Finding| old.rule == finding.rule && old.cause == finding.cause && is_same_subject(old);
+        if known.iter().any(|old| is_same(old) && old.severity <= finding.severity) {
+            finding.status = Status::Existing;
+        }
+    }
+    let model = transition.new.model;
+    findings.retain(|finding| {
+        let is_untested = finding.workload.is_some_and(|index| model.is_unaffected(&model.workloads[index]));
+        finding.status != Status::Existing || !(is_untested || finding.severity == Severity::Note)
+    });
+}
+
+fn old_findings(transition: &Transition<'_>, before: &[Behavior], after: &[Behavior]) -> Vec<Finding> {
+    let old: &Model = transition.old.model;
+    let mut findings = rules::find(old, before);
+    // A hook that hangs in every upgrade also hangs if the old version is deployed again.
+    let same = (0..old.workloads.len()).map(|index| (index, index)).collect();
+    findings.extend(rules::of_transition(&Transition::new(old, old, transition.tool, same), before));
+    // Where pods run depends on their names, which any change alters. So whether they share a node in one version and
+    // not in the other is chance. Judge the old manifests by the new runs for that, and for the notes.
+    let mut borrowed = before.to_vec();
+    for (new, old_workload, new_workload) in transition.pairs() {
+        let [old_pod, new_pod] = [old_workload, new_workload].map(|workload| workload.pod());
+        if old_pod.affinity == new_pod.affinity
+            && old_pod.topology_spread_constraints == new_pod.topology_spread_constraints
+        {
+            borrowed[transition.predecessors[&new]] = after[new].clone();
+        }
+    }
+    let is_by_chance =
+        |finding: &Finding| finding.rule.has(Property::DependsOnPlacement) || finding.severity == Severity::Note;
+    findings.extend(rules::find(old, &borrowed).into_iter().filter(is_by_chance));
+    findings
+}

@@ -1,0 +1,75 @@
+//! The rule `blocking-budget`.
+
+use serde_json::Value;
+use squall_lab::scenario::WorkloadKind;
+
+use crate::change::Change;
+use crate::check::Check;
+use crate::finding::{Finding, Symptom};
+use crate::rule::{Declaration, Proof, Rule};
+use crate::rules::case::Case;
+use crate::rules::detector::Detector;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "blocking-budget",
+    problem: "A PodDisruptionBudget allows no eviction, so a drain never finishes.",
+    remedy: "Cover each pod by one budget, which allows at least one eviction.",
+    page: include_str!("page.md"),
+    checks: &[Check::Drain],
+    proof: Proof::PatternAndRun,
+    overwrites: &["/minAvailable", "/maxUnavailable"],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Workload(blocking), Detector::Workload(overlapping)];
+
+/// Reports a budget that allows no eviction, and so blocks every drain.
+fn blocking(case: &Case<'_>) -> Option<Finding> {
+    let budget = case.model.blocking_budget(case.workload)?;
+    let checks = case.checks_showing(Symptom::EvictionRejected, &[Check::Drain])?;
+    let (field, amount) = match (&budget.spec.max_unavailable, &budget.spec.min_available) {
+        (Some(amount), _) => ("maxUnavailable", amount),
+        (None, amount) => ("minAvailable", amount.as_ref()?),
+    };
+    let pointer = format!("/spec/{field}");
+    let pods = if budget.pods == 1 { "1 pod".to_owned() } else { format!("{} pods", budget.pods) };
+    let message = format!("{field}: {amount} of {pods} allows no eviction, so a drain never finishes");
+    let finding = case.finding_in(budget.object.document, RULE, &pointer, message, checks).caused_by("no-eviction");
+    // Propose no fix for very small workloads. The budget may protect a single pod because the app cannot run twice. A
+    // data store with two replicas needs both for a quorum.
+    let smallest = if case.workload.kind == WorkloadKind::StatefulSet || case.workload.is_back_end { 3 } else { 2 };
+    let expects_more = amount.as_int().is_some_and(|count| count > budget.pods);
+    if budget.pods < smallest || budget.workloads.len() > 1 || budget.covers_untested || expects_more {
+        let text = "Add a pod if the app supports that. Otherwise allow one eviction (maxUnavailable: 1), which may \
+                    cost a short outage in each drain. Keep the budget only if an operator is to move these pods by \
+                    hand.";
+        return Some(finding.with_decision(text, Vec::new()));
+    }
+    let value: Value = match (&budget.spec.max_unavailable, amount.as_str()) {
+        (Some(_), _) => 1.into(),
+        (None, Some(_)) => format!("{}%", i64::from(budget.pods - 1) * 100 / i64::from(budget.pods)).into(),
+        (None, None) => (budget.pods - 1).into(),
+    };
+    let change = Change::Set { document: budget.object.document, pointer, value };
+    Some(finding.with_fix(
+        vec![change],
+        Symptom::EvictionRejected,
+        Some("the workload runs with one pod fewer during a drain"),
+    ))
+}
+
+/// Reports pods that several budgets cover. Kubernetes does not evict such pods.
+fn overlapping(case: &Case<'_>) -> Option<Finding> {
+    let [first, second, ..] = case.workload.budgets.as_slice() else { return None };
+    let [first, second] = [first, second].map(|index| &case.model.budgets[*index].object);
+    let message = format!(
+        "the pods of {} are also covered by the budget {}, and Kubernetes evicts no pod that has two, so a drain \
+         never finishes",
+        case.workload.title, first.name,
+    );
+    let finding = case.finding_in(second.document, RULE, "/spec/selector", message, Vec::new());
+    let finding = finding
+        .caused_by("two-budgets")
+        .with_decision("Remove one of the budgets, or narrow its selector.", Vec::new());
+    (case.workload.kind != WorkloadKind::DaemonSet).then_some(finding)
+}

@@ -1,0 +1,95 @@
+//! The rule `budget`.
+
+use serde_json::{Value, json};
+use squall_api::manifest;
+use squall_lab::scenario::WorkloadKind;
+
+use crate::change::Change;
+use crate::check::Check;
+use crate::finding::Finding;
+use crate::model::{Pin, Role};
+use crate::rule::{Declaration, Proof, Property, Rule};
+use crate::rules::case::Case;
+use crate::rules::detector::Detector;
+use crate::rules::second_pod::second_pod;
+use crate::target::TargetKind;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "budget",
+    problem: "A drain evicts all pods at once.",
+    remedy: "Add a PodDisruptionBudget.",
+    page: include_str!("page.md"),
+    checks: &[Check::Drain],
+    proof: Proof::PatternAndRun,
+    properties: &[Property::FixNeeds("replicas"), Property::ChartNeeds("replicas")],
+    example_of: &[Check::Drain],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Workload(missing)];
+
+/// The minor version of Kubernetes from which `unhealthyPodEvictionPolicy` is on by default.
+const EVICTION_POLICY_SINCE: u32 = 27;
+
+/// Reports a workload without a budget. Drains may then evict all of its pods at once.
+fn missing(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let is_replicated = match workload.role {
+        Role::Server => workload.replicas > 1 || second_pod(case).is_ok(),
+        Role::ReplicatedStore => workload.replicas > 1,
+        Role::Singleton(_) | Role::Controller { .. } | Role::Worker => false,
+    };
+    if !is_replicated
+        || !workload.budgets.is_empty()
+        || workload.kind == WorkloadKind::DaemonSet
+        || workload.pin() == Some(Pin::Node)
+    {
+        return None;
+    }
+    // A budget that Squall could not read, such as one of an older API version, may cover these pods.
+    let documents = case.model.target.documents.iter().filter(|document| document.kind() == "PodDisruptionBudget");
+    if documents.count() > case.model.objects_of("PodDisruptionBudget").count() {
+        return None;
+    }
+    let (symptom, checks) = case.outage(&[Check::Drain])?;
+    let message = match workload.replicas {
+        1 => "it has no PodDisruptionBudget, so drains could evict a second pod together with the first",
+        _ => "it has no PodDisruptionBudget, so drains of several nodes evict all of its pods at once",
+    };
+    let finding = case.finding(RULE, "", message, checks).shown_by(symptom);
+    if workload.shares_selector {
+        let text = "Its selector also matches other pods, which a budget would count and protect too. Give its pods a \
+                    label of their own, and add a budget with maxUnavailable: 1 for that label.";
+        return Some(finding.with_decision(text, Vec::new()));
+    }
+    // Reuse the workload's selector, because it is immutable. Other pod labels, such as the version, change with the
+    // next release.
+    let mut spec = json!({"maxUnavailable": 1, "selector": case.selector()?});
+    if case.is_server() && case.has_kubernetes(EVICTION_POLICY_SINCE) {
+        // Without this policy, crashing pods would block every drain.
+        spec["unhealthyPodEvictionPolicy"] = "AlwaysAllow".into();
+    }
+    let budget =
+        json!({"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": metadata(case), "spec": spec});
+    Some(finding.with_fix(
+        vec![Change::Add(budget)],
+        symptom,
+        Some("a drain waits until each evicted pod has been replaced"),
+    ))
+}
+
+/// Returns the metadata of a new budget. The name is not in use yet. The namespace is set only if the workload's
+/// manifest hard-codes one.
+fn metadata(case: &Case<'_>) -> Value {
+    let object = &case.workload.object;
+    let target = &case.model.target;
+    let is_free = |name: &String| !case.model.objects_of("PodDisruptionBudget").any(|other| other.name == *name);
+    let stem = &case.workload.title;
+    let name = [stem.clone()].into_iter().chain((2..).map(|number| format!("{stem}-{number}"))).find(is_free);
+    let mut metadata = json!({"name": name});
+    let is_release_namespace = matches!(target.kind, TargetKind::Chart { .. }) && object.namespace == target.namespace;
+    if !manifest::meta(&case.model.document(object.document).json, "namespace").is_empty() && !is_release_namespace {
+        metadata["namespace"] = object.namespace.as_str().into();
+    }
+    metadata
+}

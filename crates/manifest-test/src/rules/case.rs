@@ -1,0 +1,145 @@
+//! The input of the rules about one workload, and the parts that their findings share.
+
+use serde_json::Value;
+use squall_referee::evidence::CauseKind;
+
+use crate::change::Change;
+use crate::check::Check;
+use crate::finding::{Finding, Severity, Symptom};
+use crate::model::{Entry, Field, Model, Role, Singleton, Workload};
+use crate::observation::Behavior;
+use crate::rule::Rule;
+
+/// The JSON pointer of the pod specification in a workload.
+pub const POD: &str = "/spec/template/spec";
+/// The number of parts of a container's JSON pointer, including the empty part before the first slash.
+const CONTAINER_POINTER_PARTS: usize = 6;
+
+/// Everything that is known about one workload.
+pub struct Case<'a> {
+    pub model: &'a Model,
+    pub index: usize,
+    pub workload: &'a Workload,
+    pub behavior: &'a Behavior,
+}
+
+impl Case<'_> {
+    /// Returns those of `checks` in which the workload showed a symptom with any seed, or `None` if there are no such checks.
+    pub fn checks_showing(&self, symptom: Symptom, checks: &[Check]) -> Option<Vec<Check>> {
+        let shows = |check: &Check| self.behavior.trials(*check).iter().any(|trial| symptom.measure(trial) > 0);
+        Some(checks.iter().copied().filter(shows).collect::<Vec<_>>()).filter(|checks| !checks.is_empty())
+    }
+
+    /// Returns how an outage showed, and in which of `checks`. Terminating pods can hide an outage until the simulated
+    /// app has started. That is no proof for the real app, so it counts unless the user has stated the startup time.
+    pub fn outage(&self, checks: &[Check]) -> Option<(Symptom, Vec<Check>)> {
+        let gap = Symptom::Lost(CauseKind::Gap);
+        self.checks_showing(gap, checks).map(|checks| (gap, checks)).or_else(|| {
+            let routine: Vec<Check> = checks.iter().copied().filter(|check| check.is_routine()).collect();
+            let is_assumed = self.workload.facts.starts_in.is_none() && !self.runs_real_program();
+            Some((Symptom::NoReadyPod, self.checks_showing(Symptom::NoReadyPod, &routine).filter(|_| is_assumed)?))
+        })
+    }
+
+    /// Returns an error finding that is located at a field of the workload.
+    pub fn finding(&self, rule: Rule, pointer: &str, message: impl Into<String>, checks: Vec<Check>) -> Finding {
+        let field = self.workload.field(pointer);
+        let finding = self.finding_in(field.document, rule, &field.pointer, message, checks);
+        let container_pointer: Vec<&str> = pointer.split('/').take(CONTAINER_POINTER_PARTS).collect();
+        let is_in_container =
+            ["containers", "initContainers"].iter().any(|list| pointer.starts_with(&format!("{POD}/{list}/")));
+        let name = self.declared_field(&format!("{}/name", container_pointer.join("/"))).filter(|_| is_in_container);
+        match name.and_then(Value::as_str) {
+            Some(name) => Finding { object: format!("{}, container {name}", finding.object), ..finding },
+            None => finding,
+        }
+    }
+
+    /// Returns an error finding that is located at a field of the given document.
+    pub fn finding_in(
+        &self,
+        document: usize,
+        rule: Rule,
+        pointer: &str,
+        message: impl Into<String>,
+        checks: Vec<Check>,
+    ) -> Finding {
+        let document = self.model.document(document);
+        let finding = Finding::new(rule, document.title(), document.location(pointer), message.into());
+        Finding { workload: Some(self.index), checks, ..finding }
+    }
+
+    /// Returns a note about the workload. Its message omits the workload's name, so that reports can group notes.
+    pub fn note(&self, rule: Rule, message: impl Into<String>) -> Finding {
+        Finding { severity: Severity::Note, ..self.finding(rule, "", message, Vec::new()) }
+    }
+
+    /// Whether the workload showed a symptom in a check.
+    pub fn shows(&self, symptom: Symptom, check: Check) -> bool {
+        self.checks_showing(symptom, &[check]).is_some()
+    }
+
+    /// Whether the workload may have several pods that serve users.
+    pub fn is_replicated(&self) -> bool {
+        matches!(self.workload.role, Role::Server | Role::ReplicatedStore)
+    }
+
+    /// Returns the JSON pointer of a field of the main container.
+    pub fn in_container(&self, pointer: &str) -> String {
+        format!("{POD}/containers/{}{pointer}", self.workload.main_container_index)
+    }
+
+    /// Returns a field of the workload as the user wrote it, without defaults.
+    pub fn declared_field(&self, pointer: &str) -> Option<&Value> {
+        let field = self.workload.field(pointer);
+        self.model.document(field.document).json.pointer(&field.pointer).filter(|value| !value.is_null())
+    }
+
+    /// Returns the label selector of the workload's pods; `None` if only its controller knows their labels.
+    pub fn selector(&self) -> Option<&Value> {
+        match &self.workload.custom {
+            Some(custom) => custom.has_selector.then(|| &self.workload.object.json["spec"]["selector"]),
+            None => self.declared_field("/spec/selector"),
+        }
+    }
+
+    /// Returns a change of a field of the workload.
+    pub fn set(&self, pointer: &str, value: impl Into<Value>) -> Change {
+        let Field { document, pointer } = self.workload.field(pointer);
+        Change::Set { document, pointer, value: value.into() }
+    }
+
+    /// Whether the workload's pods are interchangeable and serve users.
+    pub fn is_server(&self) -> bool {
+        self.workload.role == Role::Server
+    }
+
+    /// Whether a rollout runs a new pod alongside the old one. Only then can probes and hooks prevent all lost
+    /// requests.
+    pub fn overlaps_during_rollout(&self) -> bool {
+        self.is_server() || self.workload.role == Role::Singleton(Singleton::LocalState)
+    }
+
+    pub fn runs_real_program(&self) -> bool {
+        self.workload.is_real()
+    }
+
+    /// Whether the user's Kubernetes version is at least 1.`minor`.
+    pub fn has_kubernetes(&self, minor: u32) -> bool {
+        self.model.kubernetes_minor.is_none_or(|cluster_minor| cluster_minor >= minor)
+    }
+
+    /// Whether one of the workload's volumes may be mountable on only one node, as far as the manifests show.
+    pub fn has_exclusive_volume(&self) -> bool {
+        self.workload.has_inline_disk()
+            || self.workload.claims().any(|claim| self.model.is_claim_shareable(self.workload, claim) != Some(true))
+    }
+}
+
+/// Whether the workload is the first of those that have this entry. The Service's findings are reported only for it.
+pub fn is_first_server(case: &Case<'_>, entry: &Entry) -> bool {
+    let has_entry = |index: &&usize| {
+        case.model.workloads[**index].entry.as_ref().is_some_and(|other| other.service == entry.service)
+    };
+    case.model.services[entry.service].workloads.iter().find(has_entry) == Some(&case.index)
+}

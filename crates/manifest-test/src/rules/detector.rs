@@ -1,0 +1,26 @@
+//! The ways in which a rule can look for its problem.
+
+use super::case::Case;
+use super::upgrade_case::UpgradeCase;
+use crate::finding::Finding;
+use crate::model::{Model, Workload};
+
+/// A pure function that derives findings, by the input that it needs.
+#[derive(Clone, Copy)]
+pub enum Detector {
+    /// Looks at all objects of a target.
+    Target(fn(&Model) -> Vec<Finding>),
+    /// Looks at one workload and at what the checks showed.
+    Workload(fn(&Case<'_>) -> Option<Finding>),
+    /// Looks at one workload, and can report each of its containers.
+    Containers(fn(&Case<'_>) -> Vec<Finding>),
+    /// Reports what the workload's findings of the earlier rules in the registry do not explain.
+    Unexplained(fn(&Case<'_>, &[Finding]) -> Vec<Finding>),
+    /// Looks at the step from the old version of a target to the new one.
+    Upgrade(fn(&UpgradeCase<'_>) -> Vec<Finding>),
+    /// Looks at the step back to the old version, given the findings of the upgrade.
+    Rollback(fn(&UpgradeCase<'_>, &[Finding]) -> Vec<Finding>),
+    /// Looks at what the upgrade did to a workload, and at the rollback if the upgrade showed nothing. The arguments
+    /// are the index of the new workload, and its old and its new version.
+    BothDirections(fn(&UpgradeCase<'_>, usize, &Workload, &Workload) -> Option<Finding>),
+}

@@ -1,0 +1,31 @@
+//! Adds the diagnosis of `squall why` to a finding.
+
+use squall_referee::evidence::{Blocker, Obstacle};
+
+use super::case::Case;
+use crate::finding::Finding;
+
+/// The maximum number of diagnosis lines in a finding.
+const MAX_DIAGNOSIS_LINES: usize = 3;
+/// The maximum number of log lines in a finding.
+const MAX_LOG_LINES: usize = 10;
+
+pub fn with_diagnosis(case: &Case<'_>, finding: Finding, obstacle: &Obstacle) -> Finding {
+    // The diagnosis lists the workload first and then its pods. Keep only the first pod, because the others usually
+    // have the same problem.
+    let lines = obstacle.diagnosis.iter().take(2).flat_map(|text| text.lines());
+    let cause = match obstacle.blocker {
+        Some(Blocker::PodsRejected) => "pods-rejected",
+        Some(Blocker::Unschedulable) => "unschedulable",
+        Some(Blocker::ContainerFails) => "container-fails",
+        Some(Blocker::VolumeInUse) => "volume-in-use",
+        None => "not-ready",
+    };
+    let log = obstacle.log.iter().skip(obstacle.log.len().saturating_sub(MAX_LOG_LINES)).map(String::as_str);
+    // The last words of a program that exits say more than `CrashLoopBackOff` does.
+    let log_explains =
+        case.runs_real_program() && obstacle.blocker == Some(Blocker::ContainerFails) && !obstacle.log.is_empty();
+    let diagnosis = lines.take(if log_explains { 0 } else { MAX_DIAGNOSIS_LINES });
+    let heading = (!obstacle.log.is_empty()).then_some("the end of the log:");
+    Finding { details: diagnosis.chain(heading).chain(log).map(str::to_owned).collect(), ..finding }.caused_by(cause)
+}

@@ -1,0 +1,80 @@
+//! The rule `min-ready`.
+
+use std::time::Duration;
+
+use squall_api::intstr::IntOrString;
+use squall_api::limits::rounded_up;
+use squall_lab::scenario::WorkloadKind;
+
+use crate::check::Check;
+use crate::finding::{Finding, Symptom};
+use crate::plan::{BROKEN_VERSION_SECONDS, tested_replicas};
+use crate::rule::{Declaration, Proof, Rule};
+use crate::rules::case::Case;
+use crate::rules::detector::Detector;
+use crate::rules::surge::may_allow_unavailable_pod;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "min-ready",
+    problem: "A version that crashes soon after it is ready replaces the pods that work.",
+    remedy: "Set `minReadySeconds`.",
+    page: include_str!("page.md"),
+    checks: &[Check::Crash],
+    proof: Proof::PatternAndRun,
+    example_of: &[Check::Crash],
+    overwrites: &["/minReadySeconds"],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Workload(min_ready)];
+
+/// The proposed `minReadySeconds`.
+const MIN_READY_SECONDS: i32 = 10;
+/// A readiness probe that succeeds within this many seconds lets almost any crashing version through.
+const QUICK_PROBE_SECONDS: i32 = 5;
+/// The shortest progress deadline, in seconds, that leaves room for [`MIN_READY_SECONDS`].
+const SUFFICIENT_DEADLINE_SECONDS: i32 = 120;
+
+/// Reports a `minReadySeconds` that is too short. Each new pod then counts as available almost at once, so a version
+/// that crashes after a few seconds replaces working pods.
+fn min_ready(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let tested = tested_replicas(workload);
+    let unavailable = match workload.kind {
+        // This fix is verified together with the one that lets a rollout remove an old pod first.
+        WorkloadKind::Deployment if may_allow_unavailable_pod(workload) => 1,
+        WorkloadKind::Deployment => workload.limits()?.max_unavailable,
+        WorkloadKind::DaemonSet => {
+            let amount = &workload.object.json["spec"]["updateStrategy"]["rollingUpdate"]["maxUnavailable"];
+            rounded_up(&serde_json::from_value::<IntOrString>(amount.clone()).ok()?, tested)
+        }
+        WorkloadKind::StatefulSet => return None,
+    };
+    // The steps of a canary give up their share of the old pods on purpose.
+    let exposure = workload.rollout().and_then(|it| it.exposure_after(Duration::from_secs(BROKEN_VERSION_SECONDS)));
+    let canary_pods =
+        exposure.map_or(0, |exposure| (exposure.percent * u64::from(tested.unsigned_abs())).div_ceil(100));
+    let tolerated = usize::try_from(unavailable).ok()?.saturating_add(usize::try_from(canary_pods).ok()?);
+    let symptom = Symptom::Replaced { tolerated };
+    let is_short = case.is_server() && workload.min_ready_seconds < MIN_READY_SECONDS;
+    let checks = case.checks_showing(symptom, &[Check::Crash]).filter(|_| is_short)?;
+    let pointer = "/spec/minReadySeconds";
+    let message = "a version that crashes a few seconds after it is ready replaces the pods that work";
+    // Any positive `minReadySeconds` catches some crashes, and so does a slow readiness probe. In those cases the
+    // finding is only advice, because the simulated crash time of eight seconds is arbitrary.
+    let probe = workload.container().readiness_probe.as_deref();
+    let delay = probe.map_or(0, |probe| probe.initial_delay_seconds.saturating_add(probe.period_seconds));
+    let has_some_delay = workload.min_ready_seconds > 0 || delay > QUICK_PROBE_SECONDS;
+    let finding = case.finding(RULE, pointer, message, checks).advice_if(has_some_delay);
+    let finding = Finding { assumption: has_some_delay.then_some("a broken version crashes after 8 s"), ..finding };
+    Some(match workload.progress_deadline_seconds.is_some_and(|deadline| deadline < SUFFICIENT_DEADLINE_SECONDS) {
+        true => {
+            finding.with_decision("Raise minReadySeconds to 10, and progressDeadlineSeconds by as much.", Vec::new())
+        }
+        false => finding.with_fix(
+            vec![case.set(pointer, MIN_READY_SECONDS)],
+            symptom,
+            Some("each step of a rollout takes 10 s longer"),
+        ),
+    })
+}

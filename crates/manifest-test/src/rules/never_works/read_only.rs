@@ -1,0 +1,42 @@
+//! Real containers that exit because their root file system is read-only.
+
+use squall_lab::runner::measurement::Failure;
+
+use super::RULE;
+use crate::finding::Finding;
+use crate::model::Workload;
+use crate::rules::case::{Case, POD};
+
+/// How programs print the error `EROFS`.
+const READ_ONLY_ERRORS: [&str; 3] = ["Read-only file system", ": read-only file system", "EROFS"];
+/// Signs that such an error is about the kernel's files, which the sandbox makes read-only.
+const KERNEL_FILES: [&str; 4] = ["/dev/", "/proc/", "/sys/", "sysctl"];
+/// The number of lines at the end of a log that say why a program has exited, including Squall's note of the exit.
+const LAST_WORDS: usize = 4;
+
+/// Whether the manifests are the cause of a real container's failure. Any other failure may be a limit of the test
+/// cluster.
+pub fn explains_failed_start(workload: &Workload, failure: &Failure) -> bool {
+    let mut exited = workload.image_containers().filter(|container| failure.exited.as_ref() == Some(&container.name));
+    exited.any(|container| {
+        let is_about_root = |line: &String| {
+            let mounts = container.volume_mounts.iter().map(|mount| mount.mount_path.as_str());
+            READ_ONLY_ERRORS.iter().any(|error| line.contains(error))
+                && !mounts.chain(KERNEL_FILES).any(|other| line.contains(other))
+        };
+        let context = container.security_context.as_ref().filter(|context| context.privileged != Some(true));
+        context.is_some_and(|context| context.read_only_root_filesystem == Some(true))
+            && failure.log.iter().rev().take(LAST_WORDS).any(is_about_root)
+    })
+}
+
+/// Reports a container that exits because it cannot write to its root file system.
+pub fn read_only_root(case: &Case<'_>) -> Option<Finding> {
+    let failure = case.workload.measurement.as_ref()?.as_ref().err();
+    let failure = failure.filter(|failure| explains_failed_start(case.workload, failure))?;
+    let message = format!("{} after it fails to write to a read-only file system", failure.reason);
+    let finding = Finding { details: failure.log.clone(), ..case.finding(RULE, POD, message, Vec::new()) };
+    let text =
+        "Mount an `emptyDir` volume on each directory that the program writes to, or remove `readOnlyRootFilesystem`.";
+    Some(finding.fatal().caused_by("read-only").with_basis("your image").with_decision(text, Vec::new()))
+}

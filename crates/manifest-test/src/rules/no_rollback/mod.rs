@@ -1,0 +1,78 @@
+//! The rule `no-rollback`.
+
+use crate::check::Check;
+use crate::finding::Finding;
+use crate::rule::{Declaration, Proof, Rule};
+use crate::rules::detector::Detector;
+use crate::rules::upgrade_case::{UpgradeCase, changed_line, describe_changes, stops_first};
+use crate::rules::{immutable_field, service_change};
+use crate::upgrade::difference::changed_fields;
+use crate::upgrade::release::Key;
+use crate::versions::DeployTool;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "no-rollback",
+    problem: "An upgrade works, but its rollback fails or causes an outage.",
+    remedy: "Release the irreversible part alone, so that later changes can be rolled back.",
+    page: include_str!("page.md"),
+    checks: &[Check::Rollback],
+    proof: Proof::Manifests,
+    supersedes: &["stuck", "lost-requests"],
+    example_of: &[Check::Rollback],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Rollback(obstacles)];
+
+/// Reports what makes the rollback fail. An object that is the subject of one of the upgrade's `findings` is left out,
+/// because its rollback has the same problem.
+fn obstacles(case: &UpgradeCase<'_>, findings: &[Finding]) -> Vec<Finding> {
+    let transition = case.transition;
+    let rollback = transition.reversed();
+    let mut obstacles = Vec::new();
+    for (key, rejection) in &rollback.rejections {
+        let message = format!("a rollback fails: {}", immutable_field::describe(rejection));
+        let text = "Release this change alone, so that later changes can be rolled back without it.";
+        obstacles.extend(finding(case, key, &rejection.field, None, message, text));
+    }
+    for cutoff in service_change::cutoffs(&rollback) {
+        if stops_first(&transition.new.model.workloads[cutoff.workload]) {
+            continue;
+        }
+        let (field, pointer) = match cutoff.port {
+            Some(_) => ("targetPort", "/spec/ports"),
+            None => ("selector", "/spec/selector"),
+        };
+        let workload = Some(cutoff.workload);
+        let message = format!("a rollback restores a {field} that does not fit the new pods{}", case.outage(workload));
+        let text = "Use two releases. Change only the Service in this one, and the pods in the next.";
+        let key = &transition.new.item(cutoff.old.object.document).key;
+        obstacles.extend(finding(case, key, pointer, workload, message, text));
+    }
+    for (index, old, new) in transition.pairs().filter(|_| transition.tool == DeployTool::Kubectl) {
+        let [had_history, has_history] = [old, new].map(|one| one.object.json["spec"]["revisionHistoryLimit"] != 0);
+        if had_history && !has_history {
+            let message = "`kubectl rollout undo` fails, because no old revision is kept".to_owned();
+            let text = "Keep at least one revision, or roll back by applying the old manifests.";
+            let key = &transition.new.of(new).key;
+            obstacles.extend(finding(case, key, "/spec/revisionHistoryLimit", Some(index), message, text));
+        }
+    }
+    obstacles.retain(|obstacle| findings.iter().all(|finding| finding.object != obstacle.object));
+    obstacles
+}
+
+fn finding(
+    case: &UpgradeCase<'_>,
+    key: &Key,
+    field: &str,
+    workload: Option<usize>,
+    message: String,
+    text: &str,
+) -> Option<Finding> {
+    let (old, new) = (case.transition.old.get(key)?, case.transition.new.get(key)?);
+    let changes = changed_fields(old.json(), new.json(), field);
+    let finding = case.finding(RULE, new, changed_line(new, &changes), workload, message);
+    let finding = Finding { details: describe_changes(old, new, &changes), ..finding };
+    Some(finding.caused_by(key.to_string()).advice_if(true).with_decision(text, Vec::new()))
+}

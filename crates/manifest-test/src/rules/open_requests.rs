@@ -1,0 +1,31 @@
+//! What the rules about kept connections, long requests and streams share.
+
+use squall_edge::Targets;
+use squall_referee::evidence::CauseKind;
+
+use super::basis;
+use super::case::Case;
+use crate::finding::Symptom;
+use crate::model::{KnownShutdown, Shutdown};
+use crate::observation::{ClientKind, Observation};
+
+/// Returns the number of requests on kept connections that the exit of a pod cut. An edge that sends to the Service
+/// instead of the pods does not know where its connections lead, so it is such a client too.
+pub fn cut_requests(case: &Case<'_>, observation: &Observation) -> usize {
+    let cut = |client| Symptom::ClientLost(client, CauseKind::CutShort).measure(observation);
+    let mut profiles = case.workload.edge.iter().map(|edge| &edge.profile);
+    let is_edge_blind = profiles.any(|profile| profile.keep_alive && profile.targets == Targets::Service);
+    cut(ClientKind::Kept) + if is_edge_blind { cut(ClientKind::Edge) } else { 0 }
+}
+
+/// Returns what is known about the shutdown of the container that takes the connections, and of the app behind it.
+pub fn known_shutdowns(case: &Case<'_>) -> impl Iterator<Item = KnownShutdown> {
+    [case.workload.shutdown(), case.workload.app_shutdown()].into_iter().flatten()
+}
+
+pub fn condition(case: &Case<'_>, effect: &str, affected: &[Shutdown]) -> String {
+    format!(
+        "{effect} if your app {} on SIGTERM; if it finishes open requests, set `onSigterm: finish` in squall.yaml",
+        basis::describe_all(case, affected),
+    )
+}

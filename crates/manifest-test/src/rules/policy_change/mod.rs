@@ -1,0 +1,188 @@
+//! The rule `policy-change`.
+
+use squall_lab::scenario::WorkloadKind;
+use squall_network_policy::{Direction, Peer, PodView, Policy, blocks_egress, blocks_ingress};
+
+use crate::check::Check;
+use crate::finding::Finding;
+use crate::model::{Model, NAMESPACE_NAME_LABEL, Workload};
+use crate::rule::{Declaration, Proof, Rule};
+use crate::rules::detector::Detector;
+use crate::rules::upgrade_case::{UpgradeCase, changed_line, describe_changes, stops_first};
+use crate::upgrade::difference::changed_fields;
+use crate::upgrade::release::{Item, Key};
+use crate::upgrade::transition::Fate;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "policy-change",
+    problem: "An upgrade changes a NetworkPolicy so that it blocks connections that are in use.",
+    remedy: "Let the policy match both the old and the new pods.",
+    page: include_str!("page.md"),
+    checks: &[Check::Upgrade],
+    proof: Proof::Manifests,
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Upgrade(blocked_connections)];
+
+/// A workload in both versions.
+#[derive(Clone, Copy)]
+struct Versions<'a> {
+    old: &'a Workload,
+    new: &'a Workload,
+}
+
+/// The policies that are in force before and after the upgrade.
+struct Policies {
+    before: Vec<Policy>,
+    after: Vec<Policy>,
+}
+
+/// A connection that the upgrade blocks.
+struct Block<'a> {
+    policy: &'a Policy,
+    description: String,
+    /// Whether the connection stays blocked between the new pods, which may be the purpose of the change.
+    is_permanent: bool,
+}
+
+/// Reports each workload that a client can reach before the upgrade, but not during it.
+fn blocked_connections(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let transition = case.transition;
+    let remaining = transition.old.items().filter(|old| matches!(transition.fate(old), Fate::Abandoned | Fate::Spared));
+    let policies =
+        Policies { before: parse(transition.old.items()), after: parse(transition.new.items().chain(remaining)) };
+    let findings = transition.pairs().filter(|_| !policies.after.is_empty()).filter_map(|(index, old, new)| {
+        let is_cluster = old.kind == WorkloadKind::StatefulSet && old.replicas > 1;
+        let clients = transition.pairs().filter(|(other, client, _)| match *other == index {
+            true => is_cluster,
+            false => old.services.iter().any(|service| client.settings.services.contains(service)),
+        });
+        let clients = clients.map(|(_, old, new)| Some(Versions { old, new })).chain([None]);
+        let blocks = clients.filter_map(|client| policies.block(transition.new.model, client, Versions { old, new }));
+        let block = blocks.min_by_key(|block| block.is_permanent);
+        let is_blocked = block.is_some();
+        // Name the policy that changed, and not the default-deny policy that then applies.
+        let block = match (block, policies.deselection(transition.new.model, Versions { old, new })) {
+            (Some(block), Some(Block { policy, .. })) => Block { policy, ..block },
+            (block, deselection) => block.or(deselection)?,
+        };
+        Some(finding(case, index, &block)?.advice_if(!is_blocked))
+    });
+    findings.collect()
+}
+
+fn parse<'a>(items: impl Iterator<Item = &'a Item<'a>>) -> Vec<Policy> {
+    let policies = items.filter(|item| item.key.is("NetworkPolicy"));
+    policies.map(|item| Policy::from_json(item.json(), &item.key.namespace)).collect()
+}
+
+impl Policies {
+    /// Returns a policy that moves from the old pods to the new ones. That cuts the old pods off if the namespace has a
+    /// default-deny policy, which is rarely a part of the manifests.
+    fn deselection(&self, model: &Model, workload: Versions<'_>) -> Option<Block<'_>> {
+        let [old, new] = [workload.old, workload.new].map(|workload| view(model, workload));
+        let covers = |policy: &Policy, pod: &PodView| policy.isolates(pod, Direction::Ingress);
+        let has_moved = |policy: &&Policy| {
+            let covered_old_pods = self.before.iter().any(|before| before.name == policy.name && covers(before, &old));
+            covered_old_pods && !covers(policy, &old) && covers(policy, &new)
+        };
+        let policy = self.after.iter().find(has_moved).filter(|_| !stops_first(workload.new))?;
+        let description = format!(
+            "it stops selecting the old pods of {}, so a default-deny policy would cut them off",
+            workload.old.object.name
+        );
+        Some(Block { policy, description, is_permanent: false })
+    }
+
+    /// Returns how the new policies block a connection that the old ones allow. A `client` of `None` is an unknown pod
+    /// in another namespace.
+    fn block(&self, model: &Model, client: Option<Versions<'_>>, server: Versions<'_>) -> Option<Block<'_>> {
+        let (old_client, new_client) = (client.map(|client| client.old), client.map(|client| client.new));
+        let is_peer = old_client.is_some_and(|client| client.title == server.old.title);
+        let entry_port = |workload: &Workload| workload.entry.as_ref()?.container_port;
+        let declared = server.old.running_containers().flat_map(|container| &container.ports);
+        let peer_ports = declared.filter(|port| is_peer && server.new.owner_of_port(port.container_port).is_some());
+        let ports = entry_port(server.old).zip(entry_port(server.new)).into_iter();
+        let mut ports = ports.chain(peer_ports.map(|port| (port.container_port, port.container_port)));
+        ports.find_map(|(old_port, new_port)| {
+            if blocking_policy(&self.before, model, old_client, server.old, old_port).is_some() {
+                return None;
+            }
+            let blocks = |client, server, port| blocking_policy(&self.after, model, client, server, port);
+            let is_permanent = blocks(new_client, server.new, new_port).is_some();
+            let cases = [
+                ("new", new_client, "new", server.new, new_port),
+                ("old", old_client, "new", server.new, new_port),
+                ("new", new_client, "old", server.old, old_port),
+                ("old", old_client, "old", server.old, old_port),
+            ];
+            cases.into_iter().find_map(|(client_version, client, server_version, server, port)| {
+                let policy = blocks(client, server, port).filter(|_| client.is_some() || !is_permanent)?;
+                let from = client.map_or_else(
+                    || "pods in other namespaces".to_owned(),
+                    |client| format!("the {client_version} pods of {}", client.object.name),
+                );
+                let description =
+                    format!("{from} cannot reach the {server_version} pods of {} on port {port}", server.object.name);
+                Some(Block { policy, description, is_permanent })
+            })
+        })
+    }
+}
+
+fn blocking_policy<'a>(
+    policies: &'a [Policy],
+    model: &Model,
+    client: Option<&Workload>,
+    server: &Workload,
+    port: i32,
+) -> Option<&'a Policy> {
+    let uses_host_network = client.into_iter().chain([server]).any(|workload| workload.pod().host_network);
+    let port = u16::try_from(port).ok().filter(|_| !uses_host_network)?;
+    let (client, server) = (client.map(|client| view(model, client)), view(model, server));
+    let peer = client.clone().map_or(Peer::AnyPodElsewhere, Peer::Pod);
+    let ingress = blocks_ingress(policies, &peer, &server, "TCP", port);
+    ingress.or_else(|| blocks_egress(policies, &client?, &Peer::Pod(server), "TCP", port))?.policies.first().copied()
+}
+
+fn view(model: &Model, workload: &Workload) -> PodView {
+    let namespace = &workload.object.namespace;
+    let definition = model.objects_of("Namespace").find(|object| object.name == *namespace);
+    let labels = definition.and_then(|object| serde_json::from_value(object.json["metadata"]["labels"].clone()).ok());
+    let mut view = PodView {
+        namespace: namespace.clone(),
+        namespace_labels: labels.unwrap_or_default(),
+        labels: workload.template.metadata.labels.clone(),
+        address: None,
+        named_ports: PodView::named_ports_of(workload.pod()),
+    };
+    view.namespace_labels.insert(NAMESPACE_NAME_LABEL.to_owned(), namespace.clone());
+    view
+}
+
+fn finding(case: &UpgradeCase<'_>, workload: usize, block: &Block<'_>) -> Option<Finding> {
+    let key = Key::built_in("NetworkPolicy", &block.policy.namespace, &block.policy.name);
+    let old = case.transition.old.get(&key);
+    let new = case.transition.new.get(&key).or(old)?;
+    let changes = old.map(|old| changed_fields(old.json(), new.json(), "/spec")).unwrap_or_default();
+    let (when, text) = if block.is_permanent {
+        ("after the upgrade", "Allow this connection, unless it is not needed.")
+    } else if case.transition.is_version_bump {
+        ("during every upgrade", "Remove the labels that contain the version from the policy's selectors.")
+    } else {
+        (
+            "during the upgrade",
+            "Use two releases. Allow the old and the new pods in this one, and narrow the policy in the next.",
+        )
+    };
+    let message = format!("{when}, {}", block.description);
+    let finding = case.finding(RULE, new, changed_line(new, &changes), Some(workload), message);
+    let details = old.map(|old| describe_changes(old, new, &changes)).unwrap_or_default();
+    Some(
+        Finding { details, ..finding }
+            .caused_by(key.name)
+            .advice_if(block.is_permanent)
+            .with_decision(text, Vec::new()),
+    )
+}

@@ -1,0 +1,16 @@
+//! Turns the problems that the validation of a target has found into findings.
+
+use crate::finding::Finding;
+use crate::model::{Model, ProblemKind};
+use crate::rule::Rule;
+
+/// Returns a finding for each problem of the kind `error`, and advice for each of the kind `advice`.
+pub fn findings(model: &Model, rule: Rule, [error, advice]: [ProblemKind; 2]) -> impl Iterator<Item = Finding> {
+    let problems = model.problems.iter().filter(move |problem| [error, advice].contains(&problem.kind));
+    problems.map(move |problem| {
+        let mut lines = problem.message.lines().map(str::to_owned);
+        let message = lines.next().unwrap_or_default();
+        let finding = Finding::new(rule, problem.object.clone(), problem.location.clone(), message);
+        Finding { details: lines.collect(), ..finding }.advice_if(problem.kind == advice)
+    })
+}

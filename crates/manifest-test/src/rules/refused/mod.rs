@@ -1,0 +1,62 @@
+//! The rule `refused`.
+
+use crate::finding::Finding;
+use crate::model::{Model, ProblemKind, ROLLOUT_HASH_LABEL};
+use crate::rule::{Declaration, Proof, Rule};
+use crate::rules::case::Case;
+use crate::rules::detector::Detector;
+use crate::rules::problems;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "refused",
+    problem: "A file cannot be read, or a cluster would reject an object.",
+    remedy: "Correct the line that the message names.",
+    page: include_str!("page.md"),
+    checks: &[],
+    proof: Proof::Manifests,
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Target(rejected_objects), Detector::Workload(services)];
+
+/// The fields of a strategy that name a Service.
+const SERVICE_FIELDS: [&str; 6] = [
+    "/activeService",
+    "/stableService",
+    "/previewService",
+    "/canaryService",
+    "/pingPong/pingService",
+    "/pingPong/pongService",
+];
+
+/// Reports a Service of the strategy that does not exist, or that does not select the Rollout's pods.
+fn services(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let rollout = workload.rollout()?;
+    let in_namespace = || case.model.objects_of("Service").filter(|one| one.namespace == workload.object.namespace);
+    SERVICE_FIELDS.iter().find_map(|field| {
+        let name = rollout.name_at(field)?;
+        let finding = |problem: &str| {
+            let message = format!("Argo Rollouts rejects it: the Service {name} {problem}");
+            case.finding(RULE, &format!("{}{field}", rollout.pointer()), message, Vec::new()).caused_by(name)
+        };
+        let Some(service) = in_namespace().find(|service| service.name == name) else {
+            let assumption = Some("no Service with that name is defined elsewhere");
+            // Files without any Service for these pods are probably only a part of what is deployed.
+            let finding = Finding { assumption, ..finding("does not exist") }.advice_if(workload.services.is_empty());
+            return Some(finding.with_decision("Add the Service, or correct the name.", Vec::new()));
+        };
+        let labels = &workload.template.metadata.labels;
+        let mut selector = service.json["spec"]["selector"].as_object()?.iter();
+        let (key, value) = selector.find(|(key, value)| {
+            *key != ROLLOUT_HASH_LABEL && labels.get(*key).map(String::as_str) != value.as_str()
+        })?;
+        Some(finding(&format!("selects the label {key}={}, which the pod template lacks", value.as_str()?)))
+    })
+}
+
+/// Reports the files that cannot be read, the objects that a cluster rejects, and the fields that it ignores.
+fn rejected_objects(model: &Model) -> Vec<Finding> {
+    let findings = problems::findings(model, RULE, [ProblemKind::Rejected, ProblemKind::IgnoredField]);
+    findings.map(|finding| Finding { cause: finding.message.clone(), ..finding }).collect()
+}

@@ -1,0 +1,150 @@
+//! The rule `removed-config`.
+
+use std::collections::BTreeSet;
+
+use crate::check::Check;
+use crate::finding::Finding;
+use crate::model::text;
+use crate::rule::{Declaration, Proof, Rule};
+use crate::rules::detector::Detector;
+use crate::rules::transition_findings;
+use crate::rules::upgrade_case::{UpgradeCase, changes_after, stops_first};
+use crate::upgrade::needs::{self, Need};
+use crate::upgrade::release::{Item, Key};
+use crate::upgrade::tool::Phase;
+use crate::upgrade::transition::Transition;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "removed-config",
+    problem: "An upgrade removes a ConfigMap, a Secret, a key or an account that pods need.",
+    remedy: "Stop using it in one release, and remove it in the next.",
+    page: include_str!("page.md"),
+    checks: &[Check::Upgrade],
+    proof: Proof::Manifests,
+    supersedes: &["stuck", "lost-requests"],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] =
+    &[Detector::Upgrade(deleted_hooks), Detector::Upgrade(removed), Detector::Upgrade(redirected)];
+
+/// The fields in which a custom object names the Secret or the ConfigMap that its controller creates.
+const GENERATED_NAME_FIELDS: [&str; 5] = [
+    "/metadata/name",
+    "/spec/destination/name",
+    "/spec/secretName",
+    "/spec/secretObjects/0/secretName",
+    "/spec/target/name",
+];
+/// The least length of the hash at the end of a generated name.
+const MIN_HASH_LEN: usize = 8;
+
+/// Reports the objects and keys that an upgrade removes although old or new pods refer to them.
+fn removed(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let transition = case.transition;
+    let mut findings = Vec::new();
+    let mut seen = BTreeSet::new();
+    for user in transition
+        .new
+        .items()
+        .filter(|item| transition.tool.stage(item).is_some_and(|stage| stage.phase > Phase::Before))
+    {
+        for need in user.needs() {
+            let consequence = format!("the new pods of {} still need it and cannot start", user.key.name);
+            let finding = removal(case, &need, case.workload_of(user), &consequence);
+            let text = format!("Keep it, or change the reference at {}.", user.document.location(&need.pointer));
+            let finding = finding.filter(|_| seen.insert(need.object.clone()));
+            findings.extend(finding.map(|finding| finding.with_decision(text, Vec::new())));
+        }
+    }
+    let is_rolled = |old, new| transition.old.of(old).key == transition.new.of(new).key && !stops_first(new);
+    for (index, old, new) in transition.pairs().filter(|(_, old, new)| is_rolled(old, new)) {
+        for need in needs::of_workload(old).into_iter().filter(|need| !changes_after(transition, &need.object, new)) {
+            let harm = if need.object.is("ServiceAccount") { "lose their API access" } else { "cannot restart" };
+            let consequence = format!("the old pods of {} still need it and {harm}", old.object.name);
+            let finding = removal(case, &need, Some(index), &consequence).filter(|_| seen.insert(need.object.clone()));
+            let is_generated = transition.is_version_bump || has_hash_suffix(&need.object);
+            let text = match is_generated {
+                true => "Exempt generated objects from deletion, and remove them when no ReplicaSet refers to them.",
+                false => {
+                    "Use two releases. Keep the old name beside the new one in this release, and remove it in the next."
+                }
+            };
+            findings.extend(finding.map(|finding| finding.advice_if(is_generated).with_decision(text, Vec::new())));
+        }
+    }
+    findings
+}
+
+/// Reports a reference that moves from an object of the manifests to one that neither version has.
+fn redirected(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let transition = case.transition;
+    let is_defined = |key: &Key| transition.old.get(key).or(transition.new.get(key)).is_some();
+    let findings = transition.pairs().filter_map(|(index, old, new)| {
+        let [before, after] = [old, new].map(needs::of_workload);
+        let [old_objects, new_objects] =
+            [&before, &after].map(|needs| needs.iter().map(|need| &need.object).collect::<BTreeSet<_>>());
+        let former = old_objects.difference(&new_objects).find(|key| is_defined(key))?;
+        let is_unknown =
+            |key: &Key| !old_objects.contains(key) && !is_defined(key) && !is_generated_by_controller(transition, key);
+        let need = after
+            .iter()
+            .find(|need| !need.is_optional && need.object.kind == former.kind && is_unknown(&need.object))?;
+        let message =
+            format!("the pods now need {} instead of {former}, but the manifests do not have it", need.object);
+        let finding = case.finding(RULE, transition.new.of(new), &need.pointer, Some(index), message);
+        let text = "Correct the name, or create the object before the upgrade.";
+        Some(finding.caused_by(need.object.to_string()).advice_if(true).with_decision(text, Vec::new()))
+    });
+    findings.collect()
+}
+
+/// Returns a finding if the upgrade removes what a pod needs.
+fn removal(case: &UpgradeCase<'_>, need: &Need, workload: Option<usize>, consequence: &str) -> Option<Finding> {
+    let transition = case.transition;
+    let is_required = !need.is_optional && !need.object.is("PersistentVolumeClaim");
+    let old = transition.old.get(&need.object).filter(|_| is_required)?;
+    let finding = if transition.removes(old) && !is_generated_by_controller(transition, &old.key) {
+        let message = format!("{} it, but {consequence}", case.deletes(old));
+        case.if_deleted(old, case.finding(RULE, old, "/metadata/name", workload, message))
+    } else {
+        let (new, key) = (transition.new.get(&need.object)?, need.key.as_deref()?);
+        // The keys of a Secret in a cluster are unknown, but its pods could not run without the one that they need.
+        let had_key = old.data().contains_key(key) || (old.data().is_empty() && !new.data().is_empty());
+        if !had_key || new.data().contains_key(key) {
+            return None;
+        }
+        let message = format!("the key `{key}` is removed, but {consequence}");
+        let mut finding = case.finding(RULE, new, &old.data_pointer(key), workload, message);
+        let lingers = old.document.json["stringData"].get(key).is_some();
+        let hint = "a key from `stringData` stays in the cluster until the Secret is replaced";
+        finding.details.extend(lingers.then(|| hint.to_owned()));
+        finding.advice_if(lingers)
+    };
+    Some(finding.caused_by(if transition.is_version_bump { old.key.kind.clone() } else { old.key.to_string() }))
+}
+
+/// Whether a new custom object, such as an ExternalSecret, stands for a removed Secret.
+fn is_generated_by_controller(transition: &Transition<'_>, key: &Key) -> bool {
+    let creates_secrets = |item: &&Item<'_>| item.key.kind.contains("Secret") || item.key.kind == "Certificate";
+    let mut generators = transition.new.items().filter(|item| !item.key.group.is_empty()).filter(creates_secrets);
+    key.is("Secret")
+        && generators.any(|item| GENERATED_NAME_FIELDS.iter().any(|field| text(item.json(), field) == key.name))
+}
+
+/// Whether a name ends in a hexadecimal hash, or in one of kustomize, which has no vowels.
+fn has_hash_suffix(key: &Key) -> bool {
+    let suffix = key.name.rsplit('-').next().unwrap_or_default();
+    suffix.len() >= MIN_HASH_LEN
+        && suffix.contains(char::is_alphabetic)
+        && (suffix.chars().all(|c| c.is_ascii_hexdigit()) || !suffix.contains(['a', 'e', 'i', 'o', 'u']))
+}
+
+/// Reports a hook that a workload needs, and that the tool deletes after the hook has run.
+fn deleted_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let tool = case.transition.tool;
+    transition_findings::needed_hooks(case, RULE, |hook, name| {
+        (!tool.leaves_in_place(hook) && !transition_findings::is_recreated_claim(case, hook))
+            .then(|| format!("{} deletes this hook after it has run, but the pods of {name} need it", tool.title()))
+    })
+}

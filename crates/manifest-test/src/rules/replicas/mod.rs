@@ -1,0 +1,57 @@
+//! The rule `replicas`.
+
+use squall_lab::scenario::WorkloadKind;
+
+use crate::check::Check;
+use crate::finding::Finding;
+use crate::model::Pin;
+use crate::rule::{Declaration, Proof, Rule};
+use crate::rules::case::Case;
+use crate::rules::detector::Detector;
+use crate::rules::second_pod::second_pod;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "replicas",
+    problem: "The only pod goes down with its node.",
+    remedy: "Run two pods, if they can work side by side.",
+    page: include_str!("page.md"),
+    checks: &[Check::Drain, Check::NodeDies, Check::Zone],
+    proof: Proof::PatternAndRun,
+    example_of: &[Check::NodeDies],
+    overwrites: &["/replicas"],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Workload(replicas)];
+
+/// The downside of a second pod.
+const SECOND_POD_TRADE_OFF: &str =
+    "two pods serve side by side; if the app cannot do that, set `singleton: true` in squall.yaml";
+
+/// Reports a workload whose only pod goes down with its node.
+fn replicas(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    if !case.is_server()
+        || workload.kind == WorkloadKind::DaemonSet
+        || workload.replicas != 1
+        || workload.has_peers
+        || workload.pin() == Some(Pin::Node)
+    {
+        return None;
+    }
+    let (symptom, checks) = case.outage(&[Check::Drain, Check::NodeDies, Check::Zone])?;
+    let message = "the only pod goes down with its node, and its replacement takes a while";
+    let finding = match &workload.autoscaler {
+        Some(autoscaler) => case.finding_in(autoscaler.document, RULE, autoscaler.min_pointer, message, checks),
+        None => case.finding(RULE, "/spec/replicas", message, checks),
+    };
+    let finding = finding
+        .shown_by(symptom)
+        .advice_if(workload.autoscaler.as_ref().is_some_and(|autoscaler| autoscaler.scales_to_zero));
+    Some(match second_pod(case) {
+        Ok(changes) => finding.with_fix(changes, symptom, Some(SECOND_POD_TRADE_OFF)),
+        Err(obstacle) => {
+            finding.with_decision(format!("A second pod would avoid the outage, but {obstacle}."), Vec::new())
+        }
+    })
+}

@@ -1,0 +1,151 @@
+//! The rule `route`.
+
+mod rollout;
+
+use serde_json::{Value, json};
+use squall_api::duration;
+
+use crate::change::Change;
+use crate::finding::{Finding, Symptom};
+use crate::model::{FaultKind, RouteFault};
+use crate::rule::{Declaration, Proof, Rule};
+use crate::rules::case::Case;
+use crate::rules::detector::Detector;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "route",
+    problem: "An Ingress or a route cannot deliver its requests to a Service.",
+    remedy: "Point it to a Service and a port that exist.",
+    page: include_str!("page.md"),
+    checks: &[],
+    proof: Proof::Manifests,
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Workload(rollout::http_route), Detector::Workload(route)];
+
+/// Reports a route that cannot deliver its requests to one of the workload's Services.
+fn route(case: &Case<'_>) -> Option<Finding> {
+    let faults = &case.workload.edge.as_ref()?.faults;
+    // If a Service selects several workloads, report its routes only for the first one that has them.
+    let is_own = |fault: &&RouteFault| {
+        let has_it = |index: &&usize| case.model.workloads[**index].edge.iter().any(|edge| edge.faults.contains(fault));
+        case.model.services[fault.service].workloads.iter().find(has_it) == Some(&case.index)
+    };
+    let fault = faults.iter().min_by_key(|fault| !fault.is_certain).filter(is_own)?;
+    let service = &case.model.services[fault.service];
+    let name = &service.object.name;
+    let finding = |field: &str, cause: &str, message: String| {
+        let pointer = field_pointer(case, fault, field);
+        let finding = case.finding_in(fault.document, RULE, &pointer, message, Vec::new());
+        finding.caused_by(format!("{name}/{cause}")).advice_if(!fault.is_certain)
+    };
+    let finding = match &fault.kind {
+        FaultKind::Port { written, .. } => {
+            let ports: Vec<String> = service.spec.ports.iter().map(|port| port.port.to_string()).collect();
+            let named = written.as_ref().map_or("no port".to_owned(), |port| format!("the port {port}"));
+            let message = format!("the route names {named}, but the Service {name} has only {}", ports.join(", "));
+            let assumption = fault
+                .may_be_nginx
+                .then_some("the controller is not ingress-nginx, which also accepts the Service's `targetPort`");
+            Finding { assumption, ..finding("port", "port", message) }
+        }
+        FaultKind::Name { written, .. } => {
+            let message = format!("the route names the Service {written}, but the manifests define {name}");
+            let assumption = Some("no Service with that name is defined elsewhere");
+            Finding { assumption, ..finding("name", "name", message) }
+        }
+        FaultKind::Grant { .. } => {
+            let namespace = &service.object.namespace;
+            let message = format!("no ReferenceGrant in {namespace} lets the route use the Service {name}");
+            let assumption = Some("no such ReferenceGrant is defined elsewhere");
+            let text = "The Gateway rejects the reference. If the route's namespace may expose this Service, add:";
+            let finding = Finding { assumption, ..finding("namespace", "grant", message) };
+            return Some(finding.with_decision(text, vec![Change::Add(reference_grant(case, fault))]));
+        }
+        FaultKind::Timeout { timeout, needed } => {
+            let (timeout, needed) = (duration::format(*timeout), duration::format(*needed));
+            let message = format!("the edge gives up after {timeout}, but a request can take {needed}");
+            let assumption = (!fault.is_certain).then_some("the edge has its default timeout");
+            let text = format!(
+                "Raise the timeout above {needed}, or make the request faster. A longer timeout also keeps users \
+                 waiting longer for a pod that hangs. If the timeout is set elsewhere, state it as \
+                 `edge.requestTimeout` in squall.yaml."
+            );
+            return Some(Finding { assumption, ..finding("", "timeout", message) }.with_decision(text, Vec::new()));
+        }
+    };
+    Some(with_corrected_backends(case, finding, fault, faults))
+}
+
+/// Adds the remedy for the backends that name a wrong port or name instead of the Service of `first`.
+fn with_corrected_backends(case: &Case<'_>, finding: Finding, first: &RouteFault, all: &[RouteFault]) -> Finding {
+    let wrong = all.iter().filter(|fault| {
+        fault.service == first.service && matches!(fault.kind, FaultKind::Port { .. } | FaultKind::Name { .. })
+    });
+    let Some(changes) = wrong.clone().map(|fault| correction(case, fault)).collect::<Option<Vec<Change>>>() else {
+        return finding
+            .with_decision("Name the Service and one of its ports, or add the port to the Service.", Vec::new());
+    };
+    let is_guess = wrong.clone().any(|fault| matches!(fault.kind, FaultKind::Name { is_typo: false, .. }));
+    // Requests go only to the entry, so no run can verify the route to another Service.
+    let is_entry = case.workload.entry.as_ref().is_some_and(|entry| entry.service == first.service);
+    if !first.is_certain && matches!(first.kind, FaultKind::Port { .. }) {
+        let text = "ingress-nginx also accepts the Service's `targetPort`, but other controllers fail every request. \
+                    To be independent of the controller, name the Service's port:";
+        finding.with_decision(text, changes)
+    } else if is_guess || !is_entry {
+        finding.with_decision("If the route is meant for this Service, change it:", changes)
+    } else {
+        finding.with_fix(changes, Symptom::EdgeUnreachable, None)
+    }
+}
+
+/// Returns the change that corrects the name or the port of a backend; `None` if there is no evident one.
+fn correction(case: &Case<'_>, fault: &RouteFault) -> Option<Change> {
+    // The backends of an action of AWS are inside the text of an annotation.
+    if !fault.pointer.starts_with("/spec/") {
+        return None;
+    }
+    let service = &case.model.services[fault.service];
+    let set = |pointer: String, value: Value| Some(Change::Set { document: fault.document, pointer, value });
+    if matches!(fault.kind, FaultKind::Name { .. }) {
+        return set(field_pointer(case, fault, "name"), service.object.name.as_str().into());
+    }
+    let port = &service.spec.ports[fault.port_index?];
+    let pointer = field_pointer(case, fault, "port");
+    let route = case.model.document(fault.document);
+    if route.kind() != "Ingress" {
+        return set(pointer, port.port.into());
+    }
+    match route.json.pointer(&pointer)?.get("name") {
+        None => set(format!("{pointer}/number"), port.port.into()),
+        Some(_) if port.name.is_empty() => set(pointer, json!({"number": port.port})),
+        Some(_) => set(format!("{pointer}/name"), port.name.as_str().into()),
+    }
+}
+
+/// Returns the JSON pointer of a field of a backend. An Ingress has the fields one level deeper than other routes.
+fn field_pointer(case: &Case<'_>, fault: &RouteFault, field: &str) -> String {
+    let nested = format!("{}/service", fault.pointer);
+    match case.model.document(fault.document).json.pointer(&nested) {
+        _ if field.is_empty() => fault.pointer.clone(),
+        Some(_) => format!("{nested}/{field}"),
+        None => format!("{}/{field}", fault.pointer),
+    }
+}
+
+fn reference_grant(case: &Case<'_>, fault: &RouteFault) -> Value {
+    let route = case.model.document(fault.document);
+    let service = &case.model.services[fault.service].object;
+    let namespace = route.namespace_or(&case.model.target.namespace);
+    json!({
+        "apiVersion": "gateway.networking.k8s.io/v1beta1",
+        "kind": "ReferenceGrant",
+        "metadata": {"name": format!("{}-from-{namespace}", service.name), "namespace": service.namespace},
+        "spec": {
+            "from": [{"group": route.group(), "kind": route.kind(), "namespace": namespace}],
+            "to": [{"group": "", "kind": "Service", "name": service.name}],
+        },
+    })
+}

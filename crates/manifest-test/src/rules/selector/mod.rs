@@ -1,0 +1,90 @@
+//! The rule `selector`.
+
+use squall_api::core::v1::ServicePort;
+use squall_api::labels::Labels;
+
+use crate::change::{Change, escape};
+use crate::finding::{Finding, Symptom};
+use crate::model::{Service, Workload, name_stem};
+use crate::rule::{Declaration, Proof, Property, Rule};
+use crate::rules::case::Case;
+use crate::rules::detector::Detector;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "selector",
+    problem: "A Service selects no pod, although it is meant for a workload.",
+    remedy: "Make its selector match the labels of the pod template.",
+    page: include_str!("page.md"),
+    checks: &[],
+    proof: Proof::Manifests,
+    supersedes: &["service-change", "no-rollback"],
+    properties: &[Property::NeverWorksInFormat1],
+    overwrites: &["/selector/app"],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Workload(selector)];
+
+/// Reports a Service that selects no pod but is evidently meant for this workload. The workload must have no other
+/// Service.
+fn selector(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    // Skip an app that may change objects, because it may add the label to its pods at run time. Some databases label
+    // their leader that way.
+    if !workload.services.is_empty() || workload.permissions.writes {
+        return None;
+    }
+    let service =
+        case.model.services.iter().find(|service| service.selects_nothing && is_meant_for(service, workload))?;
+    let labels = &workload.template.metadata.labels;
+    let document = service.object.document;
+    let (key, value) = service.spec.selector.iter().find(|(key, value)| labels.get(*key) != Some(value))?;
+    let message = format!("the Service selects no pod: the pods of {} lack the label {key}={value}", workload.title);
+    let finding =
+        case.finding_in(document, RULE, "/spec/selector", message, Vec::new()).fatal().caused_by(&service.object.name);
+    let corrected: Option<Labels> =
+        service.spec.selector.keys().map(|key| Some((key.clone(), labels.get(key)?.clone()))).collect();
+    // Propose a fix only for a one-letter typo. A label that is missing or very different may be set at run time, or
+    // may belong to pods that are deployed later.
+    match corrected.filter(|corrected| {
+        edit_distance(service, workload) == Some(1) && !case.model.selects_others(corrected, workload)
+    }) {
+        Some(corrected) => {
+            let pointer = format!("/spec/selector/{}", escape(key));
+            let change = Change::Set { document, pointer, value: corrected.get(key)?.as_str().into() };
+            Some(finding.with_fix(vec![change], Symptom::Unreachable, None))
+        }
+        None => {
+            let text = "Add the label to the pod template, or change the selector. Make sure that it then selects no \
+                        other pods, such as those of Jobs.";
+            Some(
+                Finding { assumption: Some("nothing adds the label at run time"), ..finding }
+                    .with_decision(text, Vec::new()),
+            )
+        }
+    }
+}
+
+/// Returns the total edit distance between the values of a selector and a workload's labels; `None` if a label is
+/// missing.
+fn edit_distance(service: &Service, workload: &Workload) -> Option<usize> {
+    let digits = |text: &str| text.chars().filter(char::is_ascii_digit).collect::<String>();
+    let distances = service.spec.selector.iter().map(|(key, value)| {
+        // Values with different digits, such as `web-1` and `web-2`, are different apps and not typos.
+        let label = workload.template.metadata.labels.get(key).filter(|label| digits(label) == digits(value))?;
+        Some(strsim::damerau_levenshtein(label, value))
+    });
+    distances.sum()
+}
+
+/// Whether a Service is named after a workload, or its selector is one typo away from the workload's labels.
+fn is_meant_for(service: &Service, workload: &Workload) -> bool {
+    let has_typo = || {
+        let declares = |port: &ServicePort| {
+            workload.resolve_port(&port.target_port).is_some_and(|number| workload.owner_of_port(number).is_some())
+        };
+        edit_distance(service, workload) == Some(1) && service.spec.ports.iter().any(declares)
+    };
+    service.object.namespace == workload.object.namespace
+        && (name_stem(&service.object.name) == name_stem(&workload.object.name) || has_typo())
+}

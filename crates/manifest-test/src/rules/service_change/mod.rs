@@ -1,0 +1,48 @@
+//! The rule `service-change`.
+
+mod routes;
+mod services;
+
+pub use services::cutoffs;
+
+use crate::check::Check;
+use crate::finding::Finding;
+use crate::rule::{Declaration, Proof, Rule};
+use crate::rules::detector::Detector;
+use crate::rules::upgrade_case::UpgradeCase;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "service-change",
+    problem: "An upgrade changes a Service so that it drops the running pods or its clients.",
+    remedy: "Change the pods in one release, and the Service in the next.",
+    page: include_str!("page.md"),
+    checks: &[Check::Upgrade],
+    proof: Proof::Manifests,
+    supersedes: &["stuck", "lost-requests"],
+    example_of: &[Check::Upgrade],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[
+    Detector::Upgrade(scaled_to_zero),
+    Detector::Upgrade(services::dropped_pods),
+    Detector::Upgrade(services::dropped_clients),
+    Detector::Upgrade(routes::lost_backends),
+    Detector::Upgrade(routes::lost_hosts),
+    Detector::Upgrade(routes::lost_addresses),
+];
+
+/// Reports a workload that is scaled to zero while its Service stays.
+fn scaled_to_zero(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let transition = case.transition;
+    let model = transition.old.model;
+    let findings = model.workloads.iter().enumerate().filter_map(|(index, before)| {
+        let new = transition.new.get(&transition.old.of(before).key);
+        let new = new.filter(|new| new.document.json["spec"]["replicas"] == 0)?;
+        let key = &transition.old.item(model.services[before.entry.as_ref()?.service].object.document).key;
+        transition.new.service(key).filter(|service| service.workloads.is_empty())?;
+        let message = format!("it is scaled to 0, which leaves {key} without pods");
+        Some(case.finding(RULE, new, "/spec/replicas", transition.successor(index), message).advice_if(true))
+    });
+    findings.collect()
+}

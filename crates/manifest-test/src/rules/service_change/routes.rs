@@ -1,0 +1,107 @@
+//! Changes that cut users outside the cluster off from a Service.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::RULE;
+use crate::finding::Finding;
+use crate::model::{items, text};
+use crate::rules::upgrade_case::{UpgradeCase, describe_changes};
+use crate::upgrade::release::{Item, Key};
+
+const SIDE_BY_SIDE: &str = "If users still arrive there, serve the old and the new address side by side until DNS and \
+                            the clients have moved.";
+
+/// Reports a route whose backend was in the old manifests, and is not in the new ones.
+pub fn lost_backends(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let transition = case.transition;
+    let findings = transition.new.items().filter_map(|route| {
+        let before = transition.old.get(&route.key).map(backends).unwrap_or_default();
+        let mut missing = backends(route).into_iter().filter(|(_, service)| transition.new.get(service).is_none());
+        missing.find_map(|(pointer, service)| {
+            let finding = |message| case.finding(RULE, route, &pointer, None, message);
+            let finding = match transition.old.get(&service) {
+                Some(old) if transition.removes(old) => {
+                    case.if_deleted(old, finding(format!("{} its backend, {service}", case.deletes(old))))
+                }
+                Some(_) => return None,
+                None => {
+                    let is_new = before.iter().all(|(_, old)| *old != service);
+                    let (_, former) = before.iter().find(|(old, _)| is_new && *old == pointer)?;
+                    transition.old.get(former)?;
+                    let message = format!("its backend changes from {former} to {service}, which the manifests lack");
+                    finding(message).advice_if(true)
+                }
+            };
+            let text = "Point the route to a Service that exists after the upgrade.";
+            Some(finding.caused_by(format!("{}/backend", service.name)).with_decision(text, Vec::new()))
+        })
+    });
+    findings.collect()
+}
+
+fn is_gateway_route(item: &Item<'_>) -> bool {
+    item.key.group == "gateway.networking.k8s.io" && item.key.kind.ends_with("Route")
+}
+
+/// Returns the Services that an Ingress or a route sends requests to, each with the JSON pointer of its name.
+fn backends(route: &Item<'_>) -> Vec<(String, Key)> {
+    let (list, field) = match route.key.is("Ingress") {
+        true => ("/http/paths", "/backend/service"),
+        false if is_gateway_route(route) => ("/backendRefs", ""),
+        false => return Vec::new(),
+    };
+    let in_rules = items(route.json(), "/spec/rules").enumerate().flat_map(|(rule, fields)| {
+        (0..items(fields, list).len()).map(move |index| format!("/spec/rules/{rule}{list}/{index}{field}"))
+    });
+    let found = in_rules.chain(["/spec/defaultBackend/service".to_owned()]).filter_map(|pointer| {
+        let backend = route.json().pointer(&pointer).filter(|one| ["", "Service"].contains(&text(one, "/kind")))?;
+        let namespace = backend["namespace"].as_str().unwrap_or(&route.key.namespace);
+        Some((format!("{pointer}/name"), Key::built_in("Service", namespace, text(backend, "/name"))))
+    });
+    found.collect()
+}
+
+/// Reports a host name that no route serves anymore, although its Service stays.
+pub fn lost_hosts(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let transition = case.transition;
+    let served: BTreeSet<&str> = transition.new.items().flat_map(hosts).collect();
+    let findings = transition.old.items().filter_map(|old| {
+        let host = hosts(old).into_iter().find(|host| !served.contains(host))?;
+        backends(old).iter().find(|(_, service)| transition.new.get(service).is_some())?;
+        let finding = match transition.new.get(&old.key) {
+            Some(new) => case.finding(RULE, new, "/spec", None, format!("no route serves {host} anymore")),
+            None if transition.removes(old) => {
+                let message = format!("{} the only route for {host}", case.deletes(old));
+                case.finding(RULE, old, "/metadata/name", None, message)
+            }
+            None => return None,
+        };
+        Some(finding.caused_by("host").advice_if(true).with_decision(SIDE_BY_SIDE, Vec::new()))
+    });
+    findings.collect()
+}
+
+fn hosts<'a>(route: &Item<'a>) -> Vec<&'a str> {
+    let of_rules = items(route.json(), "/spec/rules").map(|rule| &rule["host"]);
+    let all = items(route.json(), "/spec/hostnames").chain(of_rules).filter_map(Value::as_str);
+    all.filter(|_| route.key.is("Ingress") || is_gateway_route(route)).collect()
+}
+
+/// Reports a Service that gives up its load balancer, and an Ingress that moves to another controller.
+pub fn lost_addresses(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let findings = case.transition.new.items().filter_map(|new| {
+        let old = case.transition.old.get(&new.key)?;
+        let field = match new.key.is("Ingress") {
+            true => "/spec/ingressClassName",
+            false if new.key.is("Service") && text(old.json(), "/spec/type") == "LoadBalancer" => "/spec/type",
+            false => return None,
+        };
+        old.json().pointer(field).zip(new.json().pointer(field)).filter(|(before, after)| before != after)?;
+        let finding = case.finding(RULE, new, field, None, "it loses its public address".to_owned());
+        let finding = Finding { details: describe_changes(old, new, &[field.to_owned()]), ..finding };
+        Some(finding.caused_by("public-address").advice_if(true).with_decision(SIDE_BY_SIDE, Vec::new()))
+    });
+    findings.collect()
+}

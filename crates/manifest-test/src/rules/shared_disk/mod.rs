@@ -1,0 +1,104 @@
+//! The rule `shared-disk`.
+
+use serde_json::json;
+use squall_lab::scenario::WorkloadKind;
+use squall_referee::evidence::Blocker;
+
+use crate::check::Check;
+use crate::finding::Finding;
+use crate::model::{Disk, Hang, VolumeKind, Workload};
+use crate::rule::{Declaration, Proof, Property, Rule};
+use crate::rules::case::Case;
+use crate::rules::detector::Detector;
+use crate::rules::surge::stall;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "shared-disk",
+    problem: "A rolling update starts a second pod on a volume that only one node can mount.",
+    remedy: "Use the strategy `Recreate`, or a volume that several nodes can mount.",
+    page: include_str!("page.md"),
+    checks: &[Check::Rollout],
+    proof: Proof::PatternAndRun,
+    supersedes: &["stuck"],
+    properties: &[Property::DependsOnStrategy],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Workload(shared_disk)];
+
+/// Reports pods that need the same ReadWriteOnce volume at the same time.
+fn shared_disk(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let hang = workload.hang().filter(|hang| matches!(hang, Hang::DiskInUse | Hang::SeveralPodsOnDisk));
+    let Some((hang, disk)) = hang.zip(workload.contended_disk()) else { return possibly_shared_disk(case) };
+    let blocker = if disk.is_for_one_pod { Blocker::Unschedulable } else { Blocker::VolumeInUse };
+    let stall = stall(case, Check::Rollout).filter(|obstacle| obstacle.blocker == Some(blocker));
+    let claim = describe(disk);
+    let limit =
+        if disk.is_for_one_pod { "only one pod can use it" } else { "only one node can attach it (Multi-Attach)" };
+    let checks = Vec::from_iter(stall.map(|_| Check::Rollout));
+    let finding = if hang == Hang::DiskInUse {
+        let message = format!(
+            "the rollout is stuck: RollingUpdate keeps the old pod until the new one is ready, but the new pod waits \
+             for the volume of {claim}, and {limit}"
+        );
+        recreate(case, case.finding(RULE, "/spec/strategy", message, checks))
+    } else {
+        let pointer =
+            if workload.kind == WorkloadKind::DaemonSet { "/spec/template/spec/volumes" } else { "/spec/replicas" };
+        let message = format!("some pods never start: all of them need the volume of {claim}, and {limit}");
+        let text = "Run one pod with the strategy Recreate, which costs an outage in each rollout. Or use a \
+                    ReadWriteMany volume, or a StatefulSet with a claim for each pod.";
+        case.finding(RULE, pointer, message, checks).caused_by("replicas").with_decision(text, Vec::new())
+    };
+    let may_be_one_node = !disk.is_for_one_pod && may_select_one_node(workload);
+    let assumption = match (may_be_one_node, disk.is_assumed && !disk.is_for_one_pod) {
+        (true, _) => Some("its nodeSelector matches several nodes; otherwise set `cluster.nodes` in squall.yaml"),
+        (false, true) => Some(
+            "the volume attaches to one node, as in a cloud; otherwise set `cluster.storageClasses` in squall.yaml",
+        ),
+        (false, false) => None,
+    };
+    Some(Finding { assumption, ..finding }.advice_if(stall.is_none() || may_be_one_node))
+}
+
+/// Reports the uses of a ReadWriteOnce claim by two pods that the test cluster does not show.
+fn possibly_shared_disk(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let mut disks = workload.placement.disks.iter().filter(|disk| !disk.is_template);
+    let other_user = workload.contended_disk().and_then(|disk| Some((disk, disk.other_user.as_ref()?)));
+    if let Some((disk, other)) = other_user {
+        let mut others = case.model.workloads.iter().filter(|one| one.title == *other);
+        // A workload that follows this one, or is pinned, is meant to share its node.
+        if disk.is_for_one_pod || !others.any(Workload::stays_on_one_node) {
+            let message = format!("{other} also uses {}, and only one of the two may be able to start", describe(disk));
+            let text = "Use a ReadWriteMany volume, or keep both workloads on one node with required pod affinity.";
+            let finding = case.finding(RULE, "/spec/template/spec/volumes", message, Vec::new());
+            return Some(finding.caused_by("other-workload").advice_if(true).with_decision(text, Vec::new()));
+        }
+    }
+    let overlaps = workload.kind == WorkloadKind::Deployment && workload.needs_surge() && !workload.stays_on_one_node();
+    let disk = disks.find(|disk| overlaps && (disk.kind != VolumeKind::Shared || disk.is_assumed))?;
+    let effect = match disk.kind {
+        VolumeKind::Local => "both pods use the volume at once",
+        _ => "on another node it may be unable to attach the volume, and on the same node both pods use it",
+    };
+    let message = format!("a rollout starts the new pod while the old one holds {}: {effect}", describe(disk));
+    Some(recreate(case, case.finding(RULE, "/spec/strategy", message, Vec::new()).advice_if(true)))
+}
+
+fn describe(disk: &Disk) -> String {
+    format!("the {} claim {}", if disk.is_for_one_pod { "ReadWriteOncePod" } else { "ReadWriteOnce" }, disk.claim)
+}
+
+/// Whether the pods select a label of the user's own, which is a common way to keep a volume's pods on one node.
+fn may_select_one_node(workload: &Workload) -> bool {
+    let names_many = |key: &str| ["kubernetes.io/", "pool", "group", "karpenter"].iter().any(|word| key.contains(word));
+    workload.placement.nodes.is_none() && workload.pod().node_selector.keys().any(|key| !names_many(key))
+}
+
+fn recreate(case: &Case<'_>, finding: Finding) -> Finding {
+    let text = "Use the strategy Recreate, or keep RollingUpdate with `maxUnavailable: 1`. Both stop the old pod \
+                first, so each rollout costs an outage until the new pod is ready. A ReadWriteMany volume avoids that.";
+    finding.with_decision(text, vec![case.set("/spec/strategy", json!({"type": "Recreate"}))])
+}

@@ -1,0 +1,222 @@
+//! The rule `shared-selector`.
+
+use squall_api::labels::Labels;
+use squall_referee::evidence::CauseKind;
+
+use crate::change::{Change, escape};
+use crate::check::Check;
+use crate::finding::{Finding, Symptom};
+use crate::model::{Service, Workload, items};
+use crate::rule::{Declaration, Proof, Rule};
+use crate::rules::case::{Case, is_first_server};
+use crate::rules::detector::Detector;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "shared-selector",
+    problem: "A Service also selects the pods of another workload, which cannot serve it.",
+    remedy: "Add a label to the selector that only the intended pods have.",
+    page: include_str!("page.md"),
+    checks: &[Check::Rollout, Check::Undo, Check::Scale, Check::Drain],
+    proof: Proof::PatternAndRun,
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Workload(shared_selector)];
+
+/// The names of labels that say what a pod does, best first. Other labels may change with the next release, or may be
+/// what tells a canary from the stable version.
+const ROLE_LABELS: [&str; 11] =
+    ["component", "role", "tier", "process", "proc", "type", "service", "name", "app", "k8s-app", "run"];
+
+/// Reports a Service that also selects the pods of a workload or a Job that does not listen on its port.
+fn shared_selector(case: &Case<'_>) -> Option<Finding> {
+    let model = case.model;
+    let entry = case.workload.entry.as_ref().filter(|entry| is_first_server(case, entry))?;
+    let service = &model.services[entry.service];
+    let selected = service.workloads.iter().map(|index| &model.workloads[*index]);
+    let (intruders, servers): (Vec<&Workload>, Vec<&Workload>) =
+        selected.partition(|workload| model.is_intruder(service, &entry.port, workload));
+    let jobs: Vec<_> = model.intruding_jobs(entry).collect();
+    let first = intruders.first().map(|workload| &workload.object).or(jobs.first().map(|job| job.object))?;
+    // A refusal by a pod that has been ready for long has no known cause.
+    let shown = [CauseKind::Unknown, CauseKind::EarlyStart].into_iter().find_map(|cause_kind| {
+        let symptom = Symptom::Lost(cause_kind);
+        Some((symptom, case.checks_showing(symptom, &[Check::Rollout, Check::Drain, Check::Scale, Check::Undo])?))
+    });
+    if shown.is_none() && jobs.is_empty() && intruders.iter().all(|workload| workload.is_real()) {
+        return None;
+    }
+    let title = model.document(first.document).title();
+    let message =
+        format!("the Service also selects the pods of {title}, which do not serve port {}", entry.port.target_port);
+    let checks = shown.as_ref().map(|(_, checks)| checks.clone()).unwrap_or_default();
+    let document = service.object.document;
+    let finding = case.finding_in(document, RULE, "/spec/selector", message, checks);
+    let assumption = Some("those pods do not listen on that port; otherwise declare it in their `ports`");
+    let finding = Finding { assumption, ..finding }.caused_by(&service.object.name);
+
+    let unwanted: Vec<&Labels> =
+        intruders.iter().map(|one| &one.template.metadata.labels).chain(jobs.iter().map(|job| &job.labels)).collect();
+    let Some((key, value)) = separating_label(&servers, &unwanted) else {
+        let text = "No label tells the pods apart. Add one, such as `app.kubernetes.io/component`, to the pod template \
+                    of the server and roll it out. Only then add it to the Service's selector. Leave the workload's \
+                    own selector as it is, because it is immutable. A named `targetPort` also leaves such pods out.";
+        return Some(finding.with_decision(text, Vec::new()));
+    };
+    let changes =
+        vec![Change::Set { document, pointer: format!("/spec/selector/{}", escape(key)), value: value.into() }];
+    let loses_others = intruders.iter().any(|workload| serves_any_port(service, workload))
+        || selects_custom_pods(case, service, (key, value));
+    Some(match shown {
+        _ if loses_others => finding.with_decision(
+            "Other pods need this Service too, so give them their own Service first. Then narrow the selector:",
+            changes,
+        ),
+        Some((symptom, _)) => finding.with_fix(changes, symptom, None),
+        None => finding.with_decision("Narrow the selector to the pods that serve the port:", changes),
+    })
+}
+
+/// Returns a lasting label that the pods of all `servers` have, and none of the `unwanted` pods.
+fn separating_label<'a>(servers: &[&'a Workload], unwanted: &[&Labels]) -> Option<(&'a str, &'a str)> {
+    let labels = servers.first()?.template.metadata.labels.iter();
+    let separating = labels.filter(|(key, value)| {
+        servers.iter().all(|server| server.template.metadata.labels.get(*key) == Some(value))
+            && unwanted.iter().all(|labels| labels.get(*key) != Some(value))
+    });
+    let ranked = separating.filter_map(|(key, value)| {
+        let name = key.rsplit(['/', '.']).next()?;
+        Some((ROLE_LABELS.iter().position(|role| *role == name)?, key.as_str(), value.as_str()))
+    });
+    ranked.min().map(|(_, key, value)| (key, value))
+}
+
+/// Whether a workload declares the target of any port of a Service.
+fn serves_any_port(service: &Service, workload: &Workload) -> bool {
+    let mut numbers = service.spec.ports.iter().filter_map(|port| workload.resolve_port(&port.target_port));
+    numbers.any(|number| workload.owner_of_port(number).is_some())
+}
+
+/// Whether a Service selects untested pods that declare ports and lack a label. An example is the idle half of a
+/// blue-green pair.
+fn selects_custom_pods(case: &Case<'_>, service: &Service, (key, value): (&str, &str)) -> bool {
+    let target = &case.model.target;
+    let is_tested =
+        |index: usize| service.workloads.iter().any(|one| case.model.workloads[*one].object.document == index);
+    service.selects_untested
+        && target.documents.iter().enumerate().any(|(index, document)| {
+            let pod = document.json.pointer("/spec/template").unwrap_or(&document.json);
+            let labels = &pod["metadata"]["labels"];
+            document.namespace_or(&target.namespace) == service.object.namespace
+                && document.kind() != "Job"
+                && items(pod, "/spec/containers").any(|container| container["ports"].is_array())
+                && service.spec.selector.iter().all(|(key, value)| labels[key] == *value)
+                && labels[key] != value
+                && !is_tested(index)
+        })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::change::Change;
+    use crate::finding::Remedy;
+    use crate::fixtures::{edited, model, worst_behaviors};
+    use crate::model::Role;
+    use crate::rule::Rule;
+    use crate::rules;
+
+    const COMPONENT: [&str; 2] = ["version: v1", "version: v1, component: web"];
+    const UNREADY: [&str; 2] = ["spec: {selector: {app", "spec: {publishNotReadyAddresses: true, selector: {app"];
+
+    /// Describes the findings of a rule by their severity, their kind of remedy and the field that it changes.
+    fn summary(rule: Rule, edits: &[[&str; 2]]) -> String {
+        let model = model(&edited(edits));
+        let findings = rules::find(&model, &worst_behaviors(&model)).into_iter().filter(|one| one.rule == rule);
+        let described = findings.map(|finding| {
+            let (remedy, changes) = match finding.remedy {
+                Remedy::None => ("none", Vec::new()),
+                Remedy::Fix(fix) => ("fix", fix.changes),
+                Remedy::Decision { changes, .. } => ("decision", changes),
+            };
+            let field = match changes.first() {
+                Some(Change::Set { pointer, .. }) => pointer.as_str(),
+                _ => "",
+            };
+            format!("{:?} {remedy} {field}", finding.severity).trim().to_lowercase()
+        });
+        described.collect::<Vec<_>>().join(", ")
+    }
+
+    /// Returns a Deployment whose pods the Service `web` selects.
+    fn neighbor(name: &str, container: &str) -> String {
+        format!(
+            "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: {name}}}, spec: {{selector: {{matchLabels: \
+             {{id: {name}}}}}, template: {{metadata: {{labels: {{app: web, id: {name}}}}}, spec: {{containers: \
+             [{{name: a, {container}}}]}}}}}}}}"
+        )
+    }
+
+    #[test]
+    fn only_pods_that_evidently_do_not_serve_the_port_are_intruders() {
+        let fix = "error fix /spec/selector/component";
+        for (name, container, expected) in [
+            ("web-worker", "image: shop/web:1", fix),
+            ("tasks", "image: shop/web:1, args: [celery, -A, shop]", fix),
+            ("cache", "image: redis, ports: [{containerPort: 6379}]", fix),
+            ("web-canary", "image: shop/web:2", ""),
+            ("web-zone-b", "image: shop/web:1, args: [--workers, '4']", ""),
+            ("web-v2", "image: shop/rewrite", ""),
+            ("web-worker", "image: shop/web:1, ports: [{containerPort: 8080}]", ""),
+            ("static", "image: nginx, env: [{name: PORT, value: '8080'}]", ""),
+        ] {
+            let found = summary(Rule::named("shared-selector"), &[COMPONENT, ["+", &neighbor(name, container)]]);
+            assert_eq!(found, expected, "{name}: {container}");
+        }
+    }
+
+    #[test]
+    fn intruder_is_no_server() {
+        let model = model(&edited(&[["+", &neighbor("web-worker", "image: shop/web:1")]]));
+        assert_eq!((model.workloads[0].has_peers, model.workloads[1].role), (false, Role::Worker));
+    }
+
+    #[test]
+    fn selector_is_narrowed_only_by_a_lasting_label_that_nothing_else_needs() {
+        let worker = neighbor("web-worker", "image: shop/web:1, ports: [{containerPort: 9090}]");
+        let metrics =
+            ["{port: 80, targetPort: 8080}", "{name: http, port: 80, targetPort: 8080}, {name: metrics, port: 9090}"];
+        let named =
+            [["{containerPort: 8080}", "{name: http, containerPort: 8080}"], ["targetPort: 8080", "targetPort: http"]];
+        assert_eq!(summary(Rule::named("shared-selector"), &[["+", &worker]]), "error decision");
+        let shared = summary(Rule::named("shared-selector"), &[COMPONENT, metrics, ["+", &worker]]);
+        assert_eq!(shared, "error decision /spec/selector/component");
+        assert_eq!(summary(Rule::named("shared-selector"), &[named[0], named[1], ["+", &worker]]), "");
+    }
+
+    #[test]
+    fn job_is_an_intruder_if_it_runs_while_there_are_users() {
+        for (hook, expected) in
+            [("pre-upgrade", "error fix /spec/selector/component"), ("pre-install", ""), ("test", "")]
+        {
+            let job = format!(
+                "{{apiVersion: batch/v1, kind: Job, metadata: {{name: a, annotations: {{helm.sh/hook: {hook}}}}}, \
+                 spec: {{template: {{metadata: {{labels: {{app: web}}}}, spec: {{restartPolicy: Never, \
+                 containers: [{{name: a, image: a}}]}}}}}}}}"
+            );
+            assert_eq!(summary(Rule::named("shared-selector"), &[COMPONENT, ["+", &job]]), expected, "{hook}");
+        }
+    }
+
+    #[test]
+    fn unready_addresses_are_removed_only_if_nothing_seems_to_need_them() {
+        let summary = |edits: &[[&str; 2]]| summary(Rule::named("not-ready-addresses"), edits);
+        let stateful = ["kind: Deployment", "kind: StatefulSet"];
+        assert_eq!(
+            summary(&[UNREADY, ["image: shop/web:1", "image: shop/web:1\n        args: [--join=web]"]]),
+            "error decision"
+        );
+        assert_eq!(summary(&[UNREADY, stateful]), "advice decision");
+        assert_eq!(summary(&[UNREADY, stateful, ["shop/web:1", "hashicorp/vault"]]), "");
+        assert_eq!(summary(&[UNREADY, ["publishNot", "clusterIP: None, publishNot"]]), "");
+    }
+}

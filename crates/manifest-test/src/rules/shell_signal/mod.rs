@@ -1,0 +1,80 @@
+//! The rule `shell-signal`.
+
+use crate::change::Change;
+use crate::check::Check;
+use crate::finding::Finding;
+use crate::model::{ContainerRole, FirstProcess, Member};
+use crate::rule::{Declaration, Proof, Property, Rule};
+use crate::rules::case::Case;
+use crate::rules::detector::Detector;
+use crate::rules::image_defects;
+use crate::rules::{container_edits, open_requests};
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "shell-signal",
+    problem: "A shell is PID 1, and keeps the stop signal from the program.",
+    remedy: "Start the program with `exec`, or without a shell.",
+    page: include_str!("page.md"),
+    checks: &[Check::Rollout],
+    proof: Proof::Image,
+    properties: &[Property::AboutOpenRequests],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Containers(shells)];
+
+/// Reports a shell that stays PID 1 and has no handler for the stop signal.
+fn shell_signal(case: &Case<'_>, member: &Member) -> Option<Finding> {
+    let workload = case.workload;
+    let inspection = workload.inspections.get(&member.name).filter(|_| member.is_behind_shell)?;
+    let FirstProcess::Shell { shell, file, last_command } = &inspection.first_process else { return None };
+    // A script that exited by itself has shown that it does not wait to be killed.
+    if matches!(&workload.measurement, Some(Err(failure)) if failure.exited.as_ref() == Some(&member.name)) {
+        return None;
+    }
+    let container = member.container(workload);
+    let signal = &inspection.stop_signal;
+    let message = format!(
+        "{shell} is PID 1 and does not pass {signal} on, so the container is killed after {} s",
+        workload.grace_seconds()
+    );
+    let rollout = case.behavior.observations.get(&Check::Rollout);
+    let loses_requests = matches!(member.role, ContainerRole::App | ContainerRole::Proxy)
+        && rollout.is_some_and(|rollout| open_requests::cut_requests(case, rollout) > 0);
+    let field = if container.command.is_empty() { "/image" } else { "/command" };
+    let checks = Vec::from_iter(loses_requests.then_some(Check::Rollout));
+    let finding = case.finding(RULE, &container_edits::pointer(member, field), message, checks);
+    let remedy = match (file, last_command) {
+        (_, None) => {
+            format!("Start the program with `exec` if nothing has to run after it, or pass {signal} on with a `trap`.")
+        }
+        (Some(file), Some(last)) => format!("End {file} with `exec {last}`."),
+        (None, Some(last)) if container.command.is_empty() && container.args.is_empty() => {
+            format!("In the Dockerfile, write `CMD` and `ENTRYPOINT` as JSON arrays, or use `exec {last}`.")
+        }
+        (None, Some(last)) => format!("End the script with `exec {last}`."),
+    };
+    let text = format!("{remedy} The program then needs its own handler for {signal}, and may need a preStop hook.");
+    let change = last_command.as_ref().filter(|_| file.is_none()).and_then(|last| insert_exec(case, member, last));
+    let basis = match workload.measured(&member.name) {
+        Some(measured) => format!("your image, measured: {}", measured.describe_stop(signal)),
+        None => image_defects::basis(container),
+    };
+    let finding = finding.caused_by(&member.name).with_basis(basis).advice_if(!loses_requests);
+    Some(finding.with_decision(text, Vec::from_iter(change)))
+}
+
+/// Returns the change that puts `exec` before the last command of a script in the manifest.
+fn insert_exec(case: &Case<'_>, member: &Member, last: &str) -> Option<Change> {
+    ["/args", "/command"].into_iter().find_map(|field| {
+        let pointer = container_edits::pointer(member, field);
+        let mut words = case.declared_field(&pointer)?.as_array()?.clone();
+        let script = words.last_mut()?;
+        *script = format!("{}exec {last}", script.as_str()?.trim_end().strip_suffix(last)?).into();
+        Some(case.set(&pointer, words))
+    })
+}
+
+fn shells(case: &Case<'_>) -> Vec<Finding> {
+    case.workload.chain.members().filter_map(|member| shell_signal(case, member)).collect()
+}

@@ -1,0 +1,122 @@
+//! The rule `stale-config`.
+
+use crate::check::Check;
+use crate::finding::Finding;
+use crate::model::Workload;
+use crate::rule::{Declaration, Proof, Rule};
+use crate::rules::detector::Detector;
+use crate::rules::upgrade_case::{UpgradeCase, changes_after};
+use crate::target::TargetKind;
+use crate::upgrade::needs::{self, Need};
+use crate::upgrade::release::Item;
+use crate::upgrade::transition::Transition;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "stale-config",
+    problem: "An upgrade changes a ConfigMap or a Secret, but restarts no pod that reads it.",
+    remedy: "Change the pod template together with the configuration.",
+    page: include_str!("page.md"),
+    checks: &[Check::Upgrade],
+    proof: Proof::Manifests,
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Upgrade(stale)];
+
+/// The parts of the annotation names with which controllers restart a workload when its configuration changes.
+const RELOADER_ANNOTATIONS: [&str; 2] = ["reloader.stakater.com/", "wave.pusher.com/"];
+
+/// Reports each workload that keeps its pods although its configuration changes.
+fn stale(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let transition = case.transition;
+    let findings = transition.pairs().filter(|_| !transition.is_version_bump).filter_map(|(index, old, workload)| {
+        let is_rolled = transition.replaces_pods(old, workload);
+        let reloads = reloads_files(workload);
+        let needs = needs::of_workload(workload);
+        let missed = needs.iter().filter(|need| !is_rolled || changes_after(transition, &need.object, workload));
+        let relevant = missed.filter(|need| need.reaches_containers() && (need.is_read_once || !reloads));
+        let changed = relevant.filter_map(|need| Some((need, changed_entry(transition, need)?)));
+        let (need, entry) = changed.min_by_key(|(need, entry)| (!entry.is_in_both, !need.is_read_once))?;
+        if is_restarted_otherwise(transition.new.of(workload), workload) {
+            return None;
+        }
+        let ChangedEntry { item, key, is_in_both } = entry;
+        let change = if is_in_both { "changes" } else { "is added or removed" };
+        let exception = if need.is_read_once { "" } else { " unless the app reads its files again" };
+        let message = format!(
+            "`{key}` {change}, but nothing restarts the pods of {} afterwards, so they do not notice{exception}",
+            workload.object.name
+        );
+        let finding = case.finding(RULE, item, &item.data_pointer(key), Some(index), message);
+        let text = match is_rolled {
+            true => "Move it to the sync wave of the workload, or to an earlier one.",
+            false => restart_advice(&transition.new.model.target.kind),
+        };
+        let is_certain = need.is_read_once && is_in_both;
+        Some(finding.caused_by(item.key.to_string()).advice_if(!is_certain).with_decision(text, Vec::new()))
+    });
+    findings.collect()
+}
+
+/// An entry of a ConfigMap or a Secret that differs between the versions.
+struct ChangedEntry<'a> {
+    item: &'a Item<'a>,
+    key: &'a str,
+    /// Whether both versions have the key. A key is often added or removed one release apart from its use.
+    is_in_both: bool,
+}
+
+/// Returns a changed entry that a pod reads.
+fn changed_entry<'a>(transition: &'a Transition<'_>, need: &Need) -> Option<ChangedEntry<'a>> {
+    let (old, new) = (transition.old.get(&need.object)?, transition.new.get(&need.object)?);
+    let (before, after) = (old.data(), new.data());
+    let is_unknown = (old.key.is("Secret") && before.is_empty()) || (old.is_from_cluster() && after.is_empty());
+    if is_unknown || transition.rejections.contains_key(&new.key) || transition.tool.stage(new).is_none() {
+        return None;
+    }
+    let keys = after.keys().chain(before.keys()).filter(|key| need.key.as_deref().is_none_or(|read| read == **key));
+    let changed = keys.filter(|key| before.get(*key) != after.get(*key));
+    let entries = changed.map(|key| ChangedEntry {
+        item: new,
+        key,
+        is_in_both: before.contains_key(key) && after.contains_key(key),
+    });
+    // A value that moves between `stringData` and `data` changes its encoding.
+    let is_comparable =
+        |entry: &ChangedEntry<'_>| !entry.is_in_both || old.data_pointer(entry.key) == new.data_pointer(entry.key);
+    entries.filter(is_comparable).min_by_key(|entry| !entry.is_in_both)
+}
+
+/// Whether a controller restarts the pods, or their template has a value that differs in each deployment.
+fn is_restarted_otherwise(item: &Item<'_>, workload: &Workload) -> bool {
+    let own = item.document.json["metadata"]["annotations"].as_object().into_iter().flat_map(|map| map.keys());
+    let mut names = own.chain(workload.template.metadata.annotations.keys());
+    // `helm template` renders `.Release.Revision` as 1 in both versions.
+    let mut pod = workload.template.metadata.annotations.iter().chain(&workload.template.metadata.labels);
+    let has_revision = pod.any(|(name, value)| name.to_lowercase().contains("revision") && value == "1");
+    names.any(|name| RELOADER_ANNOTATIONS.iter().any(|part| name.contains(part))) || has_revision
+}
+
+/// Whether a sidecar or a flag suggests that changed files are read again.
+fn reloads_files(workload: &Workload) -> bool {
+    workload.running_containers().any(|container| {
+        [&container.name, &container.image].into_iter().chain(&container.args).any(|text| text.contains("reload"))
+            || container.args.iter().any(|argument| argument.split(['-', '.', '=']).any(|word| word == "watch"))
+    })
+}
+
+const fn restart_advice(kind: &TargetKind) -> &'static str {
+    match kind {
+        TargetKind::Chart { .. } => {
+            "Give the pod template an annotation with the `sha256sum` of this template, so that each change rolls the \
+             pods. Until then, run `kubectl rollout restart` after the upgrade."
+        }
+        TargetKind::Kustomization => {
+            "Create it with a `configMapGenerator` or a `secretGenerator`, whose name suffix rolls the pods on each \
+             change. Until then, run `kubectl rollout restart` after the upgrade."
+        }
+        TargetKind::Manifests => {
+            "Change an annotation of the pod template in the same release, or run `kubectl rollout restart` after it."
+        }
+    }
+}

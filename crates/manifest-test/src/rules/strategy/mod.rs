@@ -1,0 +1,65 @@
+//! The rule `strategy`.
+
+use crate::check::Check;
+use crate::finding::Finding;
+use crate::model::Strategy;
+use crate::rule::{Declaration, Proof, Property, Rule};
+use crate::rules::case::Case;
+use crate::rules::detector::Detector;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "strategy",
+    problem: "A rollout removes all pods at once.",
+    remedy: "Use a rolling update that keeps a pod available.",
+    page: include_str!("page.md"),
+    checks: &[Check::Rollout, Check::Undo, Check::Scale, Check::Failover],
+    proof: Proof::PatternAndRun,
+    properties: &[Property::DependsOnStrategy],
+    example_of: &[Check::NoImage],
+    overwrites: &["/strategy/type", "/maxUnavailable"],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Workload(strategy)];
+
+/// Reports a strategy that removes all pods before new ones are ready.
+fn strategy(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let limits = workload.limits();
+    let is_recreate = workload.strategy == Strategy::Recreate;
+    if !case.overlaps_during_rollout()
+        || !(is_recreate || limits.is_some_and(|limits| limits.max_unavailable >= workload.replicas))
+    {
+        return None;
+    }
+    let (symptom, checks) = case.outage(&[Check::Rollout, Check::Failover, Check::Scale, Check::Undo])?;
+    let (pointer, message, cause) = match is_recreate {
+        true => ("/spec/strategy/type", "all old pods exit before the first new one starts", "recreate"),
+        false => {
+            ("/spec/strategy/rollingUpdate/maxUnavailable", "a rollout may remove all pods at once", "max-unavailable")
+        }
+    };
+    let finding = case.finding(RULE, pointer, message, checks).caused_by(cause).shown_by(symptom);
+    // A surge pod is safe only if it is certain to get a node and quota.
+    let may_surge = workload.exclusion().is_none()
+        && !workload.placement.is_full
+        && !case.model.quota_namespaces.contains(&workload.object.namespace)
+        && limits.is_none_or(|limits| limits.max_surge > 0);
+    let value = match is_recreate {
+        _ if case.has_exclusive_volume() => None,
+        true => may_surge.then(|| "RollingUpdate".into()),
+        false if may_surge => Some(serde_json::Value::from(0)),
+        false => (workload.replicas > 1).then(|| 1.into()),
+    };
+    Some(match value {
+        Some(value) => {
+            let trade_off = "the old and the new version run side by side for a while, and must be compatible";
+            finding.with_fix(vec![case.set(pointer, value)], symptom, Some(trade_off))
+        }
+        None => finding.advice_if(case.has_exclusive_volume()).with_decision(
+            "Avoiding the outage needs an old and a new pod side by side. Check that its volumes, host ports, \
+             anti-affinity, maxSurge and quota allow that before you change the strategy.",
+            Vec::new(),
+        ),
+    })
+}

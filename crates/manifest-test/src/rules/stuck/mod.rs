@@ -1,0 +1,52 @@
+//! The rule `stuck`.
+
+use squall_referee::evidence::Blocker;
+
+use crate::check::Check;
+use crate::finding::Finding;
+use crate::model::Workload;
+use crate::rule::{Declaration, Proof, Property, Rule};
+use crate::rules::case::Case;
+use crate::rules::detector::Detector;
+use crate::rules::diagnosis::with_diagnosis;
+use crate::rules::transition_findings;
+use crate::rules::upgrade_case::UpgradeCase;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "stuck",
+    problem: "An ordinary rollout does not finish.",
+    remedy: "Remove the cause that the diagnosis names.",
+    page: include_str!("page.md"),
+    checks: &[Check::Upgrade, Check::Rollback, Check::Rollout],
+    proof: Proof::Run,
+    properties: &[Property::DependsOnStrategy],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Workload(stuck), Detector::BothDirections(stuck_transition)];
+
+/// Reports an ordinary rollout that does not finish.
+fn stuck(case: &Case<'_>) -> Option<Finding> {
+    let stall = case.behavior.observations.get(&Check::Rollout)?.stall.as_ref();
+    // If the rollout of a simulated app times out without a known blocker, the test cluster is at fault. That case is
+    // reported as a warning instead.
+    let obstacle = stall.filter(|obstacle| obstacle.blocker.is_some() || case.runs_real_program())?;
+    let is_for_lack_of_nodes =
+        obstacle.blocker == Some(Blocker::Unschedulable) && !case.workload.placement.is_conclusive;
+    let finding =
+        case.finding(RULE, "/spec/strategy", format!("the rollout is stuck: {}", obstacle.state), vec![Check::Rollout]);
+    let assumes_nodes = is_for_lack_of_nodes && !case.model.cluster.is_stated();
+    let assumption = assumes_nodes.then_some("the cluster has four nodes in three zones");
+    Some(with_diagnosis(case, Finding { assumption, ..finding }, obstacle).advice_if(is_for_lack_of_nodes))
+}
+
+/// Reports an upgrade or a rollback that does not finish, although an ordinary rollout does.
+fn stuck_transition(case: &UpgradeCase<'_>, index: usize, old: &Workload, new: &Workload) -> Option<Finding> {
+    let obstacle = case.observation(index)?.stall.as_ref()?;
+    let rollout = case.behaviors[index].observations.get(&Check::Rollout);
+    let blocker = obstacle.blocker.filter(|_| rollout.is_none_or(|rollout| rollout.stall.is_none()))?;
+    let message = format!("the {} is stuck: {}", case.check, obstacle.state);
+    let mut finding = transition_findings::failure(case, RULE, index, old, message);
+    finding.details.extend(obstacle.diagnosis.iter().take(2).flat_map(|text| text.lines()).map(str::to_owned));
+    Some(finding.advice_if(blocker == Blocker::Unschedulable && !new.placement.is_conclusive))
+}

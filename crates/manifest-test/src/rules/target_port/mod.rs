@@ -1,0 +1,127 @@
+//! The rule `target-port`.
+
+use squall_api::core::v1::{ContainerPort, ServicePort};
+
+use crate::change::Change;
+use crate::finding::{Finding, Symptom};
+use crate::model::{Workload, is_operational_port, probe_port, probes};
+use crate::rule::{Declaration, Proof, Property, Rule};
+use crate::rules::case::Case;
+use crate::rules::detector::Detector;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "target-port",
+    problem: "A Service points to a port that the pods do not declare.",
+    remedy: "Point `targetPort` to the port on which the app listens, and declare that port.",
+    page: include_str!("page.md"),
+    checks: &[],
+    proof: Proof::Manifests,
+    properties: &[Property::NeverWorksInFormat1],
+    overwrites: &["/targetPort"],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Workload(target_port), Detector::Workload(undeclared_port_name)];
+
+/// Reports a Service whose target port is not mentioned anywhere in the pod. The pod must declare another port that no
+/// Service uses, or the target port must be an undeclared name.
+fn target_port(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let entry = workload.entry.as_ref()?;
+    let service = &case.model.services[entry.service].object;
+    let target = &entry.port.target_port;
+    let pointer = format!("/spec/ports/{}/targetPort", entry.port_index);
+    let unused = unused_port(case);
+    let finding =
+        |message| case.finding_in(service.document, RULE, &pointer, message, Vec::new()).caused_by(&service.name);
+    let change = |port: &ContainerPort| {
+        let value = if port.name.is_empty() { port.container_port.into() } else { port.name.as_str().into() };
+        vec![Change::Set { document: service.document, pointer: pointer.clone(), value }]
+    };
+    let Some(number) = entry.container_port else {
+        let finding = finding(format!(
+            "the Service has no endpoints: no container of {} has a port named {target}",
+            workload.title
+        ))
+        .fatal();
+        return Some(match unused {
+            Some(port) => finding.with_fix(change(port), Symptom::Unreachable, None),
+            None => finding.with_decision("Give that name to the port on which the app serves its users.", Vec::new()),
+        });
+    };
+    // A container's `ports` list is only informational, so an undeclared port proves nothing by itself.
+    let is_mentioned = workload.owner_of_port(number).is_some()
+        || workload.inspections.values().any(|image| image.ports.contains(&number))
+        || u16::try_from(number).is_ok_and(|port| workload.settings.ports.contains(&port));
+    let has_responded =
+        workload.measured_protocol().is_some() || (case.runs_real_program() && case.behavior.start_failure.is_none());
+    let port = unused.filter(|_| !is_mentioned && !has_responded)?;
+    let declared = port.container_port;
+    let message = format!(
+        "the Service points to port {number}, but the pods of {} declare only {declared} for users",
+        workload.title
+    );
+    let text = format!(
+        "If the app listens on {number}, declare that port. If it listens on {declared}, every request fails until \
+         you change the Service:"
+    );
+    let finding =
+        Finding { assumption: Some("the app listens only on the ports that it declares"), ..finding(message) };
+    Some(finding.advice_if(!serves_users(workload, port)).with_decision(text, change(port)))
+}
+
+/// Reports a Service port whose target is a port name that none of the pods declares. Such a port has no endpoints.
+/// [`target_port`] handles the port that serves users, and this rule handles all others.
+fn undeclared_port_name(case: &Case<'_>) -> Option<Finding> {
+    let entry = case.workload.entry.as_ref();
+    let services = case.workload.services.iter().map(|index| (*index, &case.model.services[*index]));
+    // If a Service selects several workloads, report the problem only for the first one.
+    let mut own =
+        services.filter(|(_, service)| service.workloads.first() == Some(&case.index) && !service.selects_untested);
+    own.find_map(|(service_index, service)| {
+        let is_entry =
+            |port_index| entry.is_some_and(|entry| entry.service == service_index && entry.port_index == port_index);
+        let is_dangling = |port: &ServicePort| {
+            service.workloads.iter().all(|index| case.model.workloads[*index].resolve_port(&port.target_port).is_none())
+        };
+        let (index, port) =
+            service.spec.ports.iter().enumerate().find(|(index, port)| !is_entry(*index) && is_dangling(port))?;
+        let message =
+            format!("port {} has no endpoints: no selected container has a port named {}", port.port, port.target_port);
+        let finding = case.finding_in(
+            service.object.document,
+            RULE,
+            &format!("/spec/ports/{index}/targetPort"),
+            message,
+            Vec::new(),
+        );
+        // Charts often keep the port of a feature that is switched off.
+        let may_be_unused = entry.is_some() || is_operational_port(&port.name);
+        let finding = finding.caused_by(format!("{}:{}", service.object.name, port.port)).advice_if(may_be_unused);
+        Some(finding.with_decision("Correct the name, or remove the port if nothing uses it.", Vec::new()))
+    })
+}
+
+/// Returns the declared container port that may serve users and that no Service points to. Returns `None` unless there
+/// is exactly one.
+fn unused_port<'a>(case: &Case<'a>) -> Option<&'a ContainerPort> {
+    let workload = case.workload;
+    let service_ports = workload.services.iter().flat_map(|index| &case.model.services[*index].spec.ports);
+    let used: Vec<i32> = service_ports.filter_map(|port| workload.resolve_port(&port.target_port)).collect();
+    let declared = workload.running_containers().flat_map(|container| &container.ports);
+    let mut unused = declared.filter(|port| {
+        port.protocol == "TCP" && !is_operational_port(&port.name) && !used.contains(&port.container_port)
+    });
+    unused.next().filter(|_| unused.next().is_none())
+}
+
+/// Whether a port evidently serves users. That is the case if its name is `http` or `web`. An unnamed port serves users
+/// if a probe opens a plain connection to it or requests `/` from it.
+fn serves_users(workload: &Workload, port: &ContainerPort) -> bool {
+    let is_probed = workload.running_containers().flat_map(probes).any(|probe| {
+        let is_this_port =
+            probe_port(probe).and_then(|probed| workload.resolve_port(&probed)) == Some(port.container_port);
+        is_this_port && probe.handler.http_get.as_ref().is_none_or(|http| http.path == "/")
+    });
+    ["http", "web"].contains(&port.name.as_str()) || (port.name.is_empty() && is_probed)
+}
