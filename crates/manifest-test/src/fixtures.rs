@@ -86,7 +86,7 @@ pub fn model(text: &str) -> Model {
 
 /// Returns the model of valid manifests that `tool` deploys over an old version.
 pub fn upgraded(old: &str, new: &str, tool: DeployTool) -> Model {
-    let old = model(old).target;
+    let old = model(old).manifests.target;
     let mut model = model(new);
     model.target.tool = tool;
     model.target.other_version = Some(OtherVersion::Previous(old.into()));

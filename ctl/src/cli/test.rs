@@ -45,7 +45,8 @@ pub struct TestArgs {
     /// manifests. If a check and a rule have the same name, use rules/NAME for the rule.
     ///
     /// Pass no name to list all checks. Pass "rules" to list all rules, or "assumptions" to list what the test assumes
-    /// about your workloads and cluster.
+    /// about your workloads and cluster. Pass "profiles" to show what each workload is taken for, how each fact is
+    /// known, and the line for squall.yaml that settles each guess.
     #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "")]
     pub explain: Option<String>,
     /// Write each check's scenario and files to this directory, and exit

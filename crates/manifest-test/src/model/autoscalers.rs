@@ -1,10 +1,10 @@
-//! Connects each workload to its HorizontalPodAutoscaler, or to its ScaledObject of KEDA.
+//! Reads the HorizontalPodAutoscalers, and the ScaledObjects of KEDA.
 
 use std::collections::HashMap;
 
 use serde_json::Value;
 
-use super::Model;
+use super::manifests::Manifests;
 use crate::target::Document;
 
 /// The annotation that makes KEDA hold a workload at a number of pods.
@@ -29,31 +29,22 @@ pub struct Autoscaler {
     pub max: i32,
 }
 
-/// Fills in the autoscaler and the replicas of each workload, and skips the workloads without pods.
-pub fn connect(model: &mut Model) {
+/// Autoscalers by the namespace, the kind and the name of the workload that they scale.
+pub type Autoscalers = HashMap<[String; 3], Autoscaler>;
+
+/// Returns the autoscalers of a target.
+pub fn by_workload(manifests: &Manifests) -> Autoscalers {
     let mut autoscalers = HashMap::new();
     // A ScaledObject comes last, and so replaces the HorizontalPodAutoscaler that KEDA has generated from it.
-    for index in model.objects.iter().map(|object| object.document).chain(model.custom.iter().copied()) {
-        let document = model.document(index);
+    for index in manifests.objects.iter().map(|object| object.document).chain(manifests.custom.iter().copied()) {
+        let document = manifests.document(index);
         let Some(autoscaler) = Autoscaler::new(index, document) else { continue };
         let kind = Some(document.text("/spec/scaleTargetRef/kind")).filter(|kind| !kind.is_empty());
-        let namespace = document.namespace_or(&model.target.namespace);
+        let namespace = document.namespace_or(&manifests.target.namespace);
         let key = [namespace, kind.unwrap_or("Deployment"), document.text("/spec/scaleTargetRef/name")];
         autoscalers.insert(key.map(str::to_owned), autoscaler);
     }
-    for mut workload in std::mem::take(&mut model.workloads) {
-        let key = [&workload.object.namespace, workload.kind_name(), &workload.object.name].map(str::to_owned);
-        // A HorizontalPodAutoscaler ignores a workload with 0 replicas, but KEDA starts its first pod.
-        let acts =
-            |scaler: &Autoscaler| workload.replicas > 0 || model.document(scaler.document).kind() == "ScaledObject";
-        workload.autoscaler = autoscalers.remove(&key).filter(acts);
-        workload.replicas = workload.autoscaler.as_ref().map_or(workload.replicas, |autoscaler| autoscaler.min);
-        match (workload.replicas, &workload.autoscaler) {
-            (0, Some(_)) => model.skip(workload.object.document, "its ScaledObject is paused at 0 replicas"),
-            (0, None) => model.skip(workload.object.document, "it has 0 replicas"),
-            _ => model.workloads.push(workload),
-        }
-    }
+    autoscalers
 }
 
 impl Autoscaler {

@@ -4,7 +4,11 @@ use std::time::Duration;
 
 use squall_api::core::v1::Container;
 
-use super::{ContainerRole, KnownShutdown, MalformedSleep, Mesh, PreStop, Shutdown, Workload};
+use super::facts::{ContainerRole, Shutdown};
+use super::hooks::{MissingProgram, PreStop};
+use super::mesh::Mesh;
+use super::profile::known_shutdown::KnownShutdown;
+use super::spec::WorkloadSpec;
 
 /// The containers that run as long as a pod, and the path of a request through them.
 #[derive(Debug, Clone, Default)]
@@ -68,17 +72,6 @@ pub enum Position {
     Sidecar(usize),
 }
 
-/// A hook that fails at once, because its program does not exist or rejects its arguments.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MissingProgram {
-    /// `preStop` or `postStart`.
-    pub hook: &'static str,
-    /// The name of the program.
-    pub program: String,
-    /// The mistake in the command, if the hook fails in any image.
-    pub malformed: Option<MalformedSleep>,
-}
-
 impl Chain {
     /// Returns all containers that run as long as the pod.
     pub fn members(&self) -> impl Iterator<Item = &Member> {
@@ -126,7 +119,7 @@ impl Chain {
 impl Member {
     /// Returns the container.
     #[must_use]
-    pub fn container<'a>(&self, workload: &'a Workload) -> &'a Container {
+    pub fn container<'a>(&self, workload: &'a WorkloadSpec) -> &'a Container {
         match self.position {
             Position::Ordinary(index) => &workload.pod().containers[index],
             Position::Sidecar(index) => &workload.pod().init_containers[index],
@@ -141,7 +134,7 @@ impl Member {
 
     /// Whether the pod becomes ready only after a probe of this container has succeeded.
     #[must_use]
-    pub fn is_probed(&self, workload: &Workload) -> bool {
+    pub fn is_probed(&self, workload: &WorkloadSpec) -> bool {
         let container = self.container(workload);
         container.readiness_probe.is_some() || container.startup_probe.is_some()
     }
@@ -169,29 +162,5 @@ impl Member {
     #[must_use]
     pub fn serves_for(&self) -> Duration {
         self.hook.sleeps().saturating_add(self.delay())
-    }
-}
-
-impl Workload {
-    /// Returns the shutdown of the container that takes the connections; `None` if it is unknown.
-    #[must_use]
-    pub fn shutdown(&self) -> Option<KnownShutdown> {
-        match self.chain.simulated_mesh() {
-            Some(mesh) => Some(mesh.shutdown(self.needed_hook())),
-            None => self.chain.path.first()?.shutdown.clone(),
-        }
-    }
-
-    /// Returns the shutdown of the app behind any proxies; `None` if it is unknown.
-    #[must_use]
-    pub fn app_shutdown(&self) -> Option<KnownShutdown> {
-        self.chain.app()?.shutdown.clone()
-    }
-
-    /// Whether the app, or a proxy in front of it, is simulated with an assumed shutdown behavior.
-    #[must_use]
-    pub fn has_unknown_shutdown(&self) -> bool {
-        let is_unknown = |member: &Member| member.shutdown.is_none() && member.role != ContainerRole::Backend;
-        !self.is_real() && self.chain.path.iter().any(is_unknown)
     }
 }

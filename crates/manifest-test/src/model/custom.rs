@@ -1,6 +1,7 @@
 //! Maps the fields of a stand-in to those of the custom object. Rules name fields as they are in a Deployment.
 
-use super::{Method, Object, ROLLOUT_HASH_LABEL, Rollout, Workload};
+use super::object::Object;
+use super::rollout::{Method, Rollout};
 
 /// What is known about a workload of a custom kind.
 #[derive(Debug, Clone)]
@@ -79,44 +80,6 @@ impl Custom {
             // Knative allows only a part of a pod spec, which depends on its feature flags.
             Dialect::Knative => false,
             Dialect::Unknown => is_in_template && self.has_selector,
-        }
-    }
-}
-
-impl Workload {
-    /// Returns the kind in the manifest.
-    #[must_use]
-    pub fn kind_name(&self) -> &str {
-        self.custom.as_ref().map_or(self.object.kind_name(), |custom| &custom.kind)
-    }
-
-    /// Returns the strategy of an Argo Rollout.
-    #[must_use]
-    pub fn rollout(&self) -> Option<&Rollout> {
-        let Dialect::Rollout(rollout) = &self.custom.as_ref()?.dialect else { return None };
-        Some(rollout)
-    }
-
-    /// Returns where the manifests have, or would have, the field at a JSON pointer of [`Workload::object`].
-    #[must_use]
-    pub fn field(&self, pointer: &str) -> Field {
-        let own = |pointer| Field { document: self.object.document, pointer };
-        let Some(custom) = &self.custom else { return own(pointer.to_owned()) };
-        if let Some(rest) = pointer.strip_prefix("/spec/template") {
-            return Field { pointer: format!("{}{rest}", custom.template.pointer), ..custom.template };
-        }
-        let limit = custom.limits_pointer().zip(pointer.strip_prefix("/spec/strategy/rollingUpdate"));
-        let in_spec = pointer.strip_prefix("/spec").map(|rest| (custom.spec.as_str(), rest));
-        let (parent, rest) = limit.or(in_spec).unwrap_or(("", pointer));
-        own(format!("{parent}{rest}"))
-    }
-
-    /// Returns the label that tells the versions of a Deployment or a Rollout apart; `None` for other kinds.
-    #[must_use]
-    pub fn template_hash_label(&self) -> Option<&'static str> {
-        match &self.custom {
-            None => (self.object.kind_name() == "Deployment").then_some("pod-template-hash"),
-            Some(_) => self.rollout().map(|_| ROLLOUT_HASH_LABEL),
         }
     }
 }

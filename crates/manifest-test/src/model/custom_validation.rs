@@ -7,34 +7,35 @@ use squall_api::field::Errors;
 use squall_api::kinds::Definition;
 use squall_api::{Kind, manifest};
 
-use super::validation::{self, ProblemKind, Rejection};
-use super::{Model, text};
+use super::manifests::{Manifests, ProblemKind};
+use super::object::text;
+use super::validation::{self, Rejection};
 use crate::target::{Document, TargetKind};
 
-/// Reports the custom objects that their definition rejects, and removes them from [`Model::custom`].
-pub fn check(model: &mut Model) {
+/// Reports the custom objects that their definition rejects, and removes them from [`Manifests::custom`].
+pub fn check(manifests: &mut Manifests) {
     let mut definitions: HashMap<[String; 2], Option<Definition>> = HashMap::new();
-    for index in std::mem::take(&mut model.custom) {
-        let document = model.document(index);
+    for index in std::mem::take(&mut manifests.custom) {
+        let document = manifests.document(index);
         let key = [document.group(), document.kind()].map(str::to_owned);
-        let definition = definitions.entry(key).or_insert_with_key(|key| definition_of(model, key));
-        let is_chart = matches!(model.target.kind, TargetKind::Chart { .. });
+        let definition = definitions.entry(key).or_insert_with_key(|key| definition_of(manifests, key));
+        let is_chart = matches!(manifests.target.kind, TargetKind::Chart { .. });
         // The real values of placeholders and of encrypted fields are unknown.
         let is_known = (is_chart || document.symbolic.is_none()) && document.json.get("sops").is_none();
         let problem = definition.as_ref().filter(|_| is_known).and_then(|it| first_problem(it, document, is_chart));
         match problem {
-            Some((ProblemKind::Rejected, rejection)) => validation::reject(model, index, &rejection),
+            Some((ProblemKind::Rejected, rejection)) => validation::reject(manifests, index, &rejection),
             Some((kind, rejection)) => {
-                validation::report(model, index, kind, &rejection);
-                model.custom.push(index);
+                validation::report(manifests, index, kind, &rejection);
+                manifests.custom.push(index);
             }
-            None => model.custom.push(index),
+            None => manifests.custom.push(index),
         }
     }
 }
 
-fn definition_of(model: &Model, [group, kind]: &[String; 2]) -> Option<Definition> {
-    let mut definitions = model.objects_of("CustomResourceDefinition").map(|object| &object.json);
+fn definition_of(manifests: &Manifests, [group, kind]: &[String; 2]) -> Option<Definition> {
+    let mut definitions = manifests.objects_of("CustomResourceDefinition").map(|object| &object.json);
     let json = definitions.find(|it| text(it, "/spec/group") == group && text(it, "/spec/names/kind") == kind)?;
     // Validation has accepted the definition, so it can be compiled.
     Definition::of(&serde_json::from_value(json.clone()).ok()?, 0).ok()

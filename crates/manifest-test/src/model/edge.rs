@@ -1,11 +1,11 @@
 //! The edge of a workload: the ingress controller, gateway or load balancer between its users and its entry.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use squall_edge::{Profile, Settings};
 
-use super::{NodeChecks, PolicyBlock, RouteFault, Workload};
+use super::node_checks::NodeChecks;
+use super::route_references::RouteFault;
 
 /// The ingress controller, gateway or load balancer in front of a workload.
 #[derive(Debug, Clone)]
@@ -62,11 +62,36 @@ impl Edge {
     }
 }
 
-impl Workload {
-    /// Returns how long a pod must keep serving after its deletion, until nothing sends it new requests.
+/// How the NetworkPolicies keep an edge from a workload's pods.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PolicyBlock {
+    /// The index of the document with the policy that comes closest to allowing the edge.
+    pub document: usize,
+    /// What the policies lack.
+    pub reason: BlockReason,
+    /// The condition under which the edge is blocked, if it may also get through.
+    pub condition: Option<&'static str>,
+}
+
+/// What the policies lack in a [`PolicyBlock`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum BlockReason {
+    /// No rule allows the ingress controller.
+    Controller,
+    /// No rule allows an address outside the cluster, which a load balancer has.
+    Address,
+    /// A rule allows the edge, but not on the port of the pods.
+    Port,
+    /// A rule allows the namespace of another controller than the one that serves the route.
+    OtherController(&'static str),
+    /// The rules allow only namespaces whose names suggest no ingress controller.
+    OtherNamespaces,
+}
+
+impl PolicyBlock {
+    /// Whether the edge is blocked wherever it may run.
     #[must_use]
-    pub fn needed_hook(&self) -> Duration {
-        let direct = Settings::default().resolve().needed_hook();
-        self.edge.as_ref().map_or(direct, |edge| edge.profile.needed_hook().max(direct))
+    pub const fn is_certain(&self) -> bool {
+        self.condition.is_none()
     }
 }

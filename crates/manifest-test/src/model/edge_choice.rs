@@ -8,9 +8,16 @@ use std::time::Duration;
 use serde_json::Value;
 use squall_edge::{Layer, Profile, ProfileName, Settings, Targets};
 
+use super::edge::{Edge, PolicyBlock};
 use super::edge_policies::Policies;
+use super::links::Service;
+use super::manifests::Manifests;
 use super::node_checks::{self, NodeChecks};
-use super::{Edge, Entry, FaultKind, Model, Object, PolicyBlock, Reference, Rollout, RouteFault, Workload, references};
+use super::profile::app::App;
+use super::profile::state;
+use super::profile::traffic::Entry;
+use super::rollout::Rollout;
+use super::route_references::{FaultKind, Reference, RouteFault};
 
 /// The namespace label that makes the AWS Load Balancer Controller add readiness gates to new pods.
 pub const GATE_LABEL: &str = "elbv2.k8s.aws/pod-readiness-gate-inject";
@@ -30,18 +37,30 @@ const RELATED_KINDS: [&str; 8] = [
     "TargetGroupBinding",
 ];
 
-/// Fills in the edge of each workload. `project` holds what the project file states about every edge.
-pub fn attach(model: &mut Model, project: &Settings) {
-    let finder = Finder::new(model, project);
-    let edges: Vec<Option<Edge>> = model.workloads.iter().map(|workload| finder.edge(workload)).collect();
-    for (workload, edge) in model.workloads.iter_mut().zip(edges) {
-        workload.edge = edge;
+/// Returns the edge of each app. `project` holds what the project file states about every edge.
+pub fn choose(
+    manifests: &Manifests,
+    services: &[Service],
+    apps: &[App],
+    references: &[Reference],
+    project: &Settings,
+) -> Vec<Option<Edge>> {
+    let mut by_service: BTreeMap<usize, Vec<Reference>> = BTreeMap::new();
+    for reference in references {
+        by_service.entry(reference.service).or_default().push(reference.clone());
     }
+    let documents = manifests.objects.iter().map(|object| object.document).chain(manifests.custom.iter().copied());
+    let related = documents.map(|index| manifests.document(index)).filter(|one| RELATED_KINDS.contains(&one.kind()));
+    let related = related.map(|document| &document.json).collect();
+    let policies = Policies::new(manifests, apps);
+    let finder = Finder { manifests, services, project, references: by_service, related, policies };
+    apps.iter().map(|app| finder.edge(app)).collect()
 }
 
 /// What is known about the edges of a target.
 struct Finder<'a> {
-    model: &'a Model,
+    manifests: &'a Manifests,
+    services: &'a [Service],
     project: &'a Settings,
     /// The backends of all routes, by the index of their Service.
     references: BTreeMap<usize, Vec<Reference>>,
@@ -59,19 +78,8 @@ struct Candidate<'a> {
     node_checks: Option<NodeChecks>,
 }
 
-impl<'a> Finder<'a> {
-    fn new(model: &'a Model, project: &'a Settings) -> Self {
-        let mut by_service: BTreeMap<usize, Vec<Reference>> = BTreeMap::new();
-        for reference in references(model) {
-            by_service.entry(reference.service).or_default().push(reference);
-        }
-        let documents = model.objects.iter().map(|object| object.document).chain(model.custom.iter().copied());
-        let related = documents.map(|index| model.document(index)).filter(|one| RELATED_KINDS.contains(&one.kind()));
-        let related = related.map(|document| &document.json).collect();
-        Self { model, project, references: by_service, related, policies: Policies::new(model) }
-    }
-
-    fn edge(&self, workload: &Workload) -> Option<Edge> {
+impl Finder<'_> {
+    fn edge(&self, workload: &App) -> Option<Edge> {
         let entry = workload.entry.as_ref()?;
         let demand = |candidate: &Candidate<'_>| {
             let profile = candidate.settings.resolve();
@@ -134,12 +142,12 @@ impl<'a> Finder<'a> {
 
     /// Returns what the user states about the edge of a workload. The project's numbers describe the project's profile,
     /// so they do not apply to an app that states another one.
-    fn stated(&self, workload: &Workload) -> Settings {
+    fn stated(&self, workload: &App) -> Settings {
         layered(workload.facts.edge.clone(), self.project.clone())
     }
 
     /// Returns a candidate for each route to an entry, and one for the load balancer of its Service.
-    fn candidates(&self, workload: &Workload, entry: &Entry) -> Vec<Candidate<'_>> {
+    fn candidates(&self, workload: &App, entry: &Entry) -> Vec<Candidate<'_>> {
         let references = self.references.get(&entry.service).into_iter().flatten();
         let mut seen = BTreeSet::new();
         let routes = references
@@ -147,15 +155,18 @@ impl<'a> Finder<'a> {
             .filter(|reference| seen.insert(reference.document));
         let mut candidates: Vec<Candidate<'_>> =
             routes.filter_map(|reference| self.candidate(workload, entry.service, Some(reference))).collect();
-        let service = &self.model.services[entry.service];
+        let service = &self.services[entry.service];
         let balancer = squall_edge::detect(None, &service.object.json, &self.related);
         let stated = self.stated(workload);
         let local = node_checks::find(workload, service, balancer.as_ref()).filter(|_| stated.profile.is_none());
         // The apiserver does not go through the project's edge, and an HTTP proxy cannot be in front of a data store.
         let takes_project_edge = || {
             entry.is_exposed
-                && !self.model.is_called_by_apiserver(service)
-                && !(workload.is_back_end && self.project.resolve().layer == Layer::Http)
+                && !self
+                    .manifests
+                    .apiserver_callees()
+                    .any(|callee| callee == [&service.object.namespace, &service.object.name])
+                && !(state::is_data_store(workload).value && self.project.resolve().layer == Layer::Http)
         };
         let is_stated = workload.facts.edge != Settings::default() || takes_project_edge();
         if let Some((settings, checks)) = local {
@@ -184,24 +195,19 @@ impl<'a> Finder<'a> {
 
     /// Returns the candidate for a route, or for the Service's load balancer. Returns `None` if such a load balancer
     /// would behave like the Service itself, which every check tests anyway.
-    fn candidate<'r>(
-        &self,
-        workload: &Workload,
-        service: usize,
-        reference: Option<&'r Reference>,
-    ) -> Option<Candidate<'r>> {
-        let service = &self.model.services[service].object;
-        let route = reference.map(|reference| self.model.document(reference.document));
+    fn candidate<'r>(&self, workload: &App, service: usize, reference: Option<&'r Reference>) -> Option<Candidate<'r>> {
+        let service = &self.services[service].object;
+        let route = reference.map(|reference| self.manifests.document(reference.document));
         let detected = squall_edge::detect(route.map(|route| &route.json), &service.json, &self.related);
         let stated = self.stated(workload);
-        let object = route.unwrap_or(self.model.document(service.document)).title();
+        let object = route.unwrap_or(self.manifests.document(service.document)).title();
         let is_assumed = stated.profile.is_none() && detected.is_none() && route.is_some();
         let basis = match (stated.profile, &detected) {
             (None, Some(_)) => format!("inferred from {object}"),
             (None, None) if is_assumed => format!("the controller of {object} is unknown"),
             (Some(_), _) | (None, None) => "stated by `edge`".to_owned(),
         };
-        let own = reference.map(|reference| reference.own_settings(self.model)).unwrap_or_default();
+        let own = reference.map(|reference| reference.own_settings(self.manifests)).unwrap_or_default();
         let settings = layered(stated.or(own), if is_assumed { neutral() } else { detected.unwrap_or_default() });
         let profile = settings.resolve();
         let is_plain = profile.name == ProfileName::KubeProxy
@@ -216,7 +222,7 @@ impl<'a> Finder<'a> {
     }
 
     /// Returns the broken backends that mean one of a workload's Services.
-    fn faults(&self, workload: &Workload) -> Vec<RouteFault> {
+    fn faults(&self, workload: &App) -> Vec<RouteFault> {
         let references = workload.services.iter().filter_map(|index| self.references.get(index)).flatten();
         let mut seen = BTreeSet::new();
         let fault = |reference: &Reference| {
@@ -229,7 +235,7 @@ impl<'a> Finder<'a> {
                 FaultKind::Timeout { .. } => true,
             };
             let may_be_nginx = matches!(kind, FaultKind::Port { is_target_port: true, .. })
-                && self.model.document(reference.document).kind() == "Ingress"
+                && self.manifests.document(reference.document).kind() == "Ingress"
                 && self.candidate(workload, reference.service, Some(reference)).is_some_and(|one| one.is_assumed);
             let Reference { document, service, port_index, .. } = *reference;
             let pointer = reference.backend.pointer.clone();
@@ -239,15 +245,15 @@ impl<'a> Finder<'a> {
         references.filter(|one| seen.insert((one.document, &one.backend.pointer))).filter_map(fault).collect()
     }
 
-    fn is_nginx(&self, workload: &Workload, reference: &Reference) -> bool {
+    fn is_nginx(&self, workload: &App, reference: &Reference) -> bool {
         let candidate = self.candidate(workload, reference.service, Some(reference));
-        self.model.document(reference.document).kind() == "Ingress"
+        self.manifests.document(reference.document).kind() == "Ingress"
             && candidate.is_some_and(|candidate| candidate.settings.profile == Some(ProfileName::IngressNginx))
     }
 
     /// Returns a fault if the edge gives up before the app has responded. Every request takes `answersIn`, but the
     /// longest request needs only one route that allows it.
-    fn timeout_fault(&self, workload: &Workload, entry: &Entry, edge: &Edge) -> Option<RouteFault> {
+    fn timeout_fault(&self, workload: &App, entry: &Entry, edge: &Edge) -> Option<RouteFault> {
         let answers_in = workload.facts.answers_in.unwrap_or_default();
         let needed = answers_in.max(workload.facts.traffic.longest_request.unwrap_or_default());
         let timeout = edge.profile.request_timeout.filter(|timeout| *timeout < needed)?;
@@ -263,7 +269,7 @@ impl<'a> Finder<'a> {
         let pointer =
             own.find(|one| one.rule.timeout == Some(timeout)).and_then(|one| one.rule.timeout_pointer.clone());
         Some(RouteFault {
-            document: edge.route_document.unwrap_or(self.model.services[entry.service].object.document),
+            document: edge.route_document.unwrap_or(self.services[entry.service].object.document),
             pointer: pointer.unwrap_or_default(),
             service: entry.service,
             port_index: Some(entry.port_index),
@@ -275,11 +281,11 @@ impl<'a> Finder<'a> {
     }
 
     /// Whether the pods get a readiness gate for the edge.
-    fn has_gates(&self, workload: &Workload, profile: &Profile) -> bool {
+    fn has_gates(&self, workload: &App, profile: &Profile) -> bool {
         let mut gates = workload.pod().readiness_gates.iter();
         let is_declared = gates.any(|gate| GATE_PREFIXES.iter().any(|prefix| gate.condition_type.starts_with(prefix)));
         let is_injected = || {
-            let namespace = self.model.namespace_of(workload);
+            let namespace = self.manifests.namespace(&workload.object.namespace);
             matches!(profile.name, ProfileName::AwsAlb | ProfileName::AwsNlb)
                 && namespace.is_some_and(|namespace| {
                     let labels = &namespace.json["metadata"]["labels"];
@@ -287,14 +293,6 @@ impl<'a> Finder<'a> {
                 })
         };
         profile.targets == Targets::Pods && (profile.readiness_gates || is_declared || is_injected())
-    }
-}
-
-impl Model {
-    /// Returns the Namespace of a workload, if the target defines it.
-    #[must_use]
-    pub fn namespace_of(&self, workload: &Workload) -> Option<&Object> {
-        self.objects_of("Namespace").find(|namespace| namespace.name == workload.object.namespace)
     }
 }
 

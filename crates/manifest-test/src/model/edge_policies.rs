@@ -7,51 +7,22 @@ use serde_json::Value;
 use squall_edge::{ProfileName, Targets};
 use squall_network_policy::{Direction, Labels, Peer, PodView, Policy, blocks_ingress};
 
-use super::{Edge, Entry, Model, Object, Workload, items, text};
-use crate::model::knowledge::{INFRASTRUCTURE, ProxyKind, proxies};
+use super::edge::{BlockReason, Edge, PolicyBlock};
+use super::manifests::Manifests;
+use super::object::{Object, items, text};
+use super::profile::app::App;
+use super::profile::knowledge::{INFRASTRUCTURE, ProxyKind, proxies};
+use super::profile::traffic::Entry;
 
 /// The label in which the apiserver repeats the name of each namespace.
 pub const NAMESPACE_NAME_LABEL: &str = "kubernetes.io/metadata.name";
 /// The maximum number of peers in the policies of one workload. With more, the policies are not judged.
 const MAX_PEERS: usize = 100;
 
-/// How the NetworkPolicies keep an edge from a workload's pods.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PolicyBlock {
-    /// The index of the document with the policy that comes closest to allowing the edge.
-    pub document: usize,
-    /// What the policies lack.
-    pub reason: BlockReason,
-    /// The condition under which the edge is blocked, if it may also get through.
-    pub condition: Option<&'static str>,
-}
-
-/// What the policies lack in a [`PolicyBlock`].
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum BlockReason {
-    /// No rule allows the ingress controller.
-    Controller,
-    /// No rule allows an address outside the cluster, which a load balancer has.
-    Address,
-    /// A rule allows the edge, but not on the port of the pods.
-    Port,
-    /// A rule allows the namespace of another controller than the one that serves the route.
-    OtherController(&'static str),
-    /// The rules allow only namespaces whose names suggest no ingress controller.
-    OtherNamespaces,
-}
-
-impl PolicyBlock {
-    /// Whether the edge is blocked wherever it may run.
-    #[must_use]
-    pub const fn is_certain(&self) -> bool {
-        self.condition.is_none()
-    }
-}
-
 /// The NetworkPolicies of a target.
 pub struct Policies<'a> {
-    model: &'a Model,
+    manifests: &'a Manifests,
+    apps: &'a [App],
     objects: Vec<&'a Object>,
     /// The parsed form of each of `objects`.
     parsed: Vec<Policy>,
@@ -61,15 +32,16 @@ pub struct Policies<'a> {
 
 impl<'a> Policies<'a> {
     /// Reads the policies of a target.
-    pub fn new(model: &'a Model) -> Self {
-        let objects: Vec<&Object> = model.objects_of("NetworkPolicy").collect();
+    pub fn new(manifests: &'a Manifests, apps: &'a [App]) -> Self {
+        let objects: Vec<&Object> = manifests.objects_of("NetworkPolicy").collect();
         let parsed = objects.iter().map(|object| Policy::from_json(&object.json, &object.namespace)).collect();
-        let has_other_kinds = model.custom.iter().any(|index| model.document(*index).kind().ends_with("NetworkPolicy"));
-        Self { model, objects, parsed, has_other_kinds }
+        let has_other_kinds =
+            manifests.custom.iter().any(|index| manifests.document(*index).kind().ends_with("NetworkPolicy"));
+        Self { manifests, apps, objects, parsed, has_other_kinds }
     }
 
     /// Returns how the policies block the requests of `edge` to an entry; `None` if they may get through.
-    pub fn block(&self, workload: &Workload, entry: &Entry, edge: &Edge) -> Option<PolicyBlock> {
+    pub fn block(&self, workload: &App, entry: &Entry, edge: &Edge) -> Option<PolicyBlock> {
         let port = u16::try_from(entry.container_port?).ok().filter(|_| !workload.pod().host_network)?;
         let pod = self.view(workload);
         let all = self.objects.iter().zip(&self.parsed);
@@ -117,7 +89,7 @@ impl<'a> Policies<'a> {
 
     /// Returns a block if each of the `peers` that selects namespaces names some that suggest no ingress controller.
     fn other_namespaces(&self, edge: &Edge, peers: &[(&Object, &Value)]) -> Option<PolicyBlock> {
-        let route = edge.route_document.map(|index| &self.model.document(index).json);
+        let route = edge.route_document.map(|index| &self.manifests.document(index).json);
         let parents = route.into_iter().flat_map(|route| items(route, "/spec/parentRefs"));
         let of_gateways: Vec<&str> = parents.filter_map(|parent| parent["namespace"].as_str()).collect();
         let is_unrelated = |peer: &Value| {
@@ -137,7 +109,7 @@ impl<'a> Policies<'a> {
         })
     }
 
-    fn view(&self, workload: &Workload) -> PodView {
+    fn view(&self, workload: &App) -> PodView {
         PodView {
             namespace: workload.object.namespace.clone(),
             namespace_labels: self.namespace_labels(&workload.object.namespace).unwrap_or_default(),
@@ -149,12 +121,12 @@ impl<'a> Policies<'a> {
 
     /// Returns the labels of a namespace; `None` if the target does not define it.
     fn namespace_labels(&self, name: &str) -> Option<Labels> {
-        let namespace = self.model.objects_of("Namespace").find(|namespace| namespace.name == name)?;
+        let namespace = self.manifests.objects_of("Namespace").find(|namespace| namespace.name == name)?;
         Some(labels(&namespace.json["metadata"]["labels"]))
     }
 
     /// Returns what the pods of an ingress controller may look like to the policies that have these `peers`.
-    fn places(&self, workload: &Workload, edge: &Edge, peers: &[(&Object, &Value)]) -> Vec<Peer> {
+    fn places(&self, workload: &App, edge: &Edge, peers: &[(&Object, &Value)]) -> Vec<Peer> {
         let peers = peers.iter().map(|(_, peer)| *peer);
         if let Some(namespace) = &edge.settings.namespace {
             let known = edge.settings.labels.clone().unwrap_or_default();
@@ -167,11 +139,11 @@ impl<'a> Policies<'a> {
             };
             return peers.chain([&Value::Null]).map(place).collect();
         }
-        let is_controller = |other: &&Workload| {
+        let is_controller = |other: &&App| {
             other.object.namespace == workload.object.namespace
                 && proxies(ProxyKind::Ingress).any(|word| other.container().image.contains(word))
         };
-        let controllers = self.model.workloads.iter().filter(is_controller).take(MAX_PEERS).map(|one| self.view(one));
+        let controllers = self.apps.iter().filter(is_controller).take(MAX_PEERS).map(|one| self.view(one));
         // Some controllers run the pods of a Gateway in the Gateway's namespace.
         let has_local_gateway = self.has_local_gateway(workload, edge);
         let gateways = peers.filter(|peer| has_local_gateway && peer["podSelector"].to_string().contains("gateway"));
@@ -180,11 +152,11 @@ impl<'a> Policies<'a> {
     }
 
     /// Whether the route of an edge is attached to a Gateway in the workload's namespace.
-    fn has_local_gateway(&self, workload: &Workload, edge: &Edge) -> bool {
+    fn has_local_gateway(&self, workload: &App, edge: &Edge) -> bool {
         let route = edge.route_document.filter(|_| edge.settings.namespace.is_none() && !is_outside(edge));
-        route.map(|index| self.model.document(index)).is_some_and(|route| {
+        route.map(|index| self.manifests.document(index)).is_some_and(|route| {
             items(&route.json, "/spec/parentRefs").any(|parent| {
-                let own = route.namespace_or(&self.model.target.namespace);
+                let own = route.namespace_or(&self.manifests.target.namespace);
                 parent["namespace"].as_str().unwrap_or(own) == workload.object.namespace
             })
         })

@@ -9,17 +9,16 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::Value;
-use squall_api::{duration, manifest};
+use squall_api::manifest;
 
-use super::Traffic;
+use super::durations::{duration_schema, parse_duration, read_duration};
+use super::requests::Traffic;
 
 /// The prefix of an image name that refers to a real program on the host, for example `process:./web`.
 pub const PROCESS_IMAGE: &str = "process:";
 /// The signals with which a real program can be stopped.
 pub const STOP_SIGNALS: [&str; 9] =
     ["SIGTERM", "SIGQUIT", "SIGINT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGWINCH", "SIGABRT", "SIGKILL"];
-/// The maximum duration in a fact.
-const MAX_DURATION: Duration = Duration::from_secs(30 * 60);
 
 /// Facts about an app. Squall assumes or infers what is absent.
 #[derive(Debug, Clone, Default, PartialEq, Deserialize, JsonSchema)]
@@ -285,16 +284,6 @@ fn parse_yaml<T: DeserializeOwned>(text: &str) -> Result<T, String> {
     manifest::typed(text).map_err(|problem| problem.to_string())
 }
 
-fn parse_duration(text: &str) -> Result<Duration, String> {
-    let time = duration::parse(text)?;
-    if time > MAX_DURATION { Err(format!("{text} is longer than the limit of 30 minutes")) } else { Ok(time) }
-}
-
-/// Reads a duration of at most 30 minutes.
-pub(super) fn read_duration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Duration>, D::Error> {
-    parse_duration(&String::deserialize(deserializer)?).map(Some).map_err(de::Error::custom)
-}
-
 fn read_signal<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
     let name = String::deserialize(deserializer)?;
     if !STOP_SIGNALS.contains(&name.as_str()) {
@@ -308,11 +297,6 @@ fn read_program<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Pro
         Value::String(path) => Ok(Some(Program::from_path(&path))),
         fields => Program::deserialize(fields).map(Some).map_err(de::Error::custom),
     }
-}
-
-/// Returns the schema of the values that [`read_duration`] accepts.
-pub(super) fn duration_schema(_: &mut SchemaGenerator) -> Schema {
-    json_schema!({"type": "string", "pattern": r"^(0|(([0-9]+\.?[0-9]*|\.[0-9]+)(ns|us|ms|s|m|h))+)$"})
 }
 
 /// Returns the schema of the values that [`read_program`] accepts: a path, or a [`Program`].

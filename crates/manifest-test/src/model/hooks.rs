@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use squall_api::core::v1::{Container, LifecycleHandler};
 
-use crate::model::knowledge::{COMMANDS, IMAGES};
+use super::profile::knowledge::{COMMANDS, IMAGES};
 
 /// What the `preStop` hook of a container does.
 #[derive(Debug, Clone, PartialEq)]
@@ -38,6 +38,17 @@ pub struct MalformedSleep {
     pub mistake: &'static str,
     /// The duration, if the hook evidently means only to sleep.
     pub intended: Option<Duration>,
+}
+
+/// A hook that fails at once, because its program does not exist or rejects its arguments.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MissingProgram {
+    /// `preStop` or `postStart`.
+    pub hook: &'static str,
+    /// The name of the program.
+    pub program: String,
+    /// The mistake in the command, if the hook fails in any image.
+    pub malformed: Option<MalformedSleep>,
 }
 
 impl PreStop {

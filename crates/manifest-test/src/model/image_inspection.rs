@@ -1,14 +1,31 @@
 //! Reads what an image's configuration and files say about one container, without running it.
 
-use squall_api::core::v1::{Container, EnvVar};
-use squall_image::Config;
+use std::collections::BTreeMap;
 
-use super::SelectedImage;
+use squall_api::core::v1::{Container, EnvVar};
+use squall_image::{Config, Image};
+
+use super::hooks::MissingProgram;
 use super::image::defects::{self, Defect, LaterCommands};
 use super::image::files::{Files, Lookup};
 use super::image::first_process::{self, FirstProcess};
-use super::knowledge::DEFAULT_SIGNAL;
-use super::{MissingProgram, Model, Workload};
+use super::manifests::Manifests;
+use super::profile::knowledge::DEFAULT_SIGNAL;
+use super::spec::WorkloadSpec;
+
+/// The images that the user has selected, by their names in the manifests.
+pub type ImageSet = BTreeMap<String, SelectedImage>;
+
+/// How a selected image is used.
+#[derive(Debug, Clone)]
+pub enum SelectedImage {
+    /// Its containers run.
+    Run(Image),
+    /// Only its configuration and its files are read.
+    Facts(Image),
+    /// It could not be obtained.
+    Unavailable,
+}
 
 /// What its image says about a container.
 #[derive(Debug, Clone)]
@@ -36,15 +53,15 @@ pub struct Inspection {
 impl Inspection {
     /// Inspects a container. Returns `None` if its image is unavailable.
     pub(super) fn new(
-        model: &Model,
-        workload: &Workload,
+        manifests: &Manifests,
+        workload: &WorkloadSpec,
         container: &Container,
         image: &SelectedImage,
     ) -> Option<Self> {
         let may_run = matches!(image, SelectedImage::Run(_));
         let (SelectedImage::Run(image) | SelectedImage::Facts(image)) = image else { return None };
         let config = image.config();
-        let files = Files::new(image, container, !container.env_from.is_empty() && defines_path(model));
+        let files = Files::new(image, container, !container.env_from.is_empty() && defines_path(manifests));
         let line = command_line(config, container);
         let first_process = first_process::find(&files, &line);
         let later = LaterCommands::new(&files, container, &line);
@@ -89,8 +106,8 @@ fn command_line(config: &Config, container: &Container) -> Vec<String> {
 }
 
 /// Whether a ConfigMap or a Secret has the key `PATH`.
-fn defines_path(model: &Model) -> bool {
-    let mut objects = model.objects_of("ConfigMap").chain(model.objects_of("Secret"));
+fn defines_path(manifests: &Manifests) -> bool {
+    let mut objects = manifests.objects_of("ConfigMap").chain(manifests.objects_of("Secret"));
     objects.any(|object| ["data", "stringData"].iter().any(|field| object.json[field].get("PATH").is_some()))
 }
 

@@ -1,21 +1,51 @@
-//! Connects each workload to its Services, PodDisruptionBudgets and nodes.
+//! Connects each workload to its Services, PodDisruptionBudgets and permissions.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::ops::Deref;
 
 use serde_json::Value;
 use squall_api::core::v1::ServiceSpec;
 use squall_api::labels::{Labels, Selector};
 use squall_api::limits::rounded_up;
 use squall_api::policy::v1::PodDisruptionBudgetSpec;
-use squall_lab::scenario::WorkloadKind;
 
-use super::{Model, Object, ROLLOUT_HASH_LABEL, Rollout, Workload, cluster, items};
+use super::cluster::constraints::Pin;
+use super::cluster::placement::Placement;
+use super::cluster::volumes::Disk;
+use super::manifests::Manifests;
+use super::object::{Object, items};
+use super::permissions::{self, Permissions};
+use super::rollout::{ROLLOUT_HASH_LABEL, Rollout};
+use super::spec::WorkloadSpec;
 use crate::target::Document;
 
 /// The JSON pointers of the pod labels in the various kinds of objects.
 const POD_LABELS: [&str; 2] = ["/spec/template/metadata/labels", "/spec/jobTemplate/spec/template/metadata/labels"];
 /// The labels that the StatefulSet controller adds to each pod.
 const ORDINAL_LABELS: [&str; 2] = ["apps.kubernetes.io/pod-index", "statefulset.kubernetes.io/pod-name"];
+
+/// The workloads of a target, and the objects that select them. They refer to each other by index.
+pub struct Links {
+    pub workloads: Vec<LinkedWorkload>,
+    pub services: Vec<Service>,
+    pub budgets: Vec<Budget>,
+}
+
+/// A workload, with what the other objects and the cluster declare about it. It dereferences to its [`WorkloadSpec`].
+#[derive(Debug, Clone)]
+pub struct LinkedWorkload {
+    pub(super) spec: WorkloadSpec,
+    /// Whether its selector also matches the pods of another object.
+    pub shares_selector: bool,
+    /// The indexes of the Services that select the pods.
+    pub services: Vec<usize>,
+    /// The indexes of the budgets that cover the pods.
+    pub budgets: Vec<usize>,
+    /// Where the pods can run, and how their claims behave.
+    pub placement: Placement,
+    /// The permissions of the workload's service account.
+    pub permissions: Permissions,
+}
 
 /// A Service that selects its pods by label.
 #[derive(Debug, Clone)]
@@ -58,6 +88,32 @@ pub struct Webhook {
     pub json: Value,
 }
 
+impl Deref for LinkedWorkload {
+    type Target = WorkloadSpec;
+
+    fn deref(&self) -> &WorkloadSpec {
+        &self.spec
+    }
+}
+
+impl LinkedWorkload {
+    /// Whether the manifest or the cluster keeps all pods on one node. Affinity for unrelated pods does not.
+    #[must_use]
+    pub fn stays_on_one_node(&self) -> bool {
+        self.restriction() == Some(Pin::Node)
+            || self.placement.nodes.as_ref().is_some_and(|nodes| nodes.len() < 2)
+            || self.same_node_terms().any(|term| self.is_selected_by(term.label_selector.as_ref()))
+            || self.placement.disks.iter().any(|disk| disk.follows_other_user)
+    }
+
+    /// Returns a disk that a second pod of the workload may be unable to use.
+    #[must_use]
+    pub fn contended_disk(&self) -> Option<&Disk> {
+        let mut shared = self.placement.disks.iter().filter(|disk| disk.is_mounted && !disk.is_template);
+        shared.find(|disk| disk.is_for_one_pod || (disk.kind.attaches() && !self.stays_on_one_node()))
+    }
+}
+
 impl Service {
     /// Whether the Service has no cluster IP.
     #[must_use]
@@ -79,35 +135,6 @@ impl Budget {
     }
 }
 
-impl Model {
-    /// Whether `labels` select the pods of any object other than `workload`.
-    #[must_use]
-    pub fn selects_others(&self, labels: &Labels, workload: &Workload) -> bool {
-        let selector = Selector::from_map(labels);
-        self.target.documents.iter().enumerate().any(|(index, document)| {
-            index != workload.field("/spec/template").document
-                && !self.superseded.contains(&index)
-                && document.namespace_or(&self.target.namespace) == workload.object.namespace
-                && pod_labels(document).is_some_and(|labels| selector.matches(&labels))
-        })
-    }
-
-    /// Whether several nodes can mount a claim of a workload; `None` if the target does not define the claim.
-    #[must_use]
-    pub fn is_claim_shareable(&self, workload: &Workload, name: &str) -> Option<bool> {
-        let mut claims = self.objects_of("PersistentVolumeClaim");
-        let claim = claims.find(|claim| claim.name == name && claim.namespace == workload.object.namespace)?;
-        Some(items(&claim.json, "/spec/accessModes").any(|mode| mode == "ReadWriteMany" || mode == "ReadOnlyMany"))
-    }
-
-    /// Returns a budget that allows no eviction of the workload's pods. Drains do not evict the pods of a DaemonSet.
-    #[must_use]
-    pub fn blocking_budget(&self, workload: &Workload) -> Option<&Budget> {
-        let mut budgets = workload.budgets.iter().map(|index| &self.budgets[*index]);
-        budgets.find(|budget| budget.allowed_evictions() == 0).filter(|_| workload.kind != WorkloadKind::DaemonSet)
-    }
-}
-
 /// The documents that have pods, indexed by namespace and label.
 struct PodIndex {
     labels: BTreeMap<usize, Labels>,
@@ -116,15 +143,16 @@ struct PodIndex {
 }
 
 impl PodIndex {
-    fn new(model: &Model) -> Self {
+    fn new(manifests: &Manifests, specs: &[WorkloadSpec]) -> Self {
         let mut index = Self { labels: BTreeMap::new(), by_namespace: HashMap::new(), by_label: HashMap::new() };
-        let documents = model.target.documents.iter().enumerate();
+        let documents = manifests.target.documents.iter().enumerate();
         let tested: HashMap<usize, &Labels> =
-            model.workloads.iter().map(|one| (one.object.document, &one.template.metadata.labels)).collect();
-        let has_pods = |number: &usize| !model.superseded.contains(number) && !model.template_sources.contains(number);
+            specs.iter().map(|one| (one.object.document, &one.template.metadata.labels)).collect();
+        let has_pods =
+            |number: &usize| !manifests.superseded.contains(number) && !manifests.template_sources.contains(number);
         for (number, document) in documents.filter(|(number, _)| has_pods(number)) {
             let Some(labels) = tested.get(&number).copied().cloned().or_else(|| pod_labels(document)) else { continue };
-            let namespace = document.namespace_or(&model.target.namespace);
+            let namespace = document.namespace_or(&manifests.target.namespace);
             index.by_namespace.entry(namespace.to_owned()).or_default().push(number);
             for (key, value) in &labels {
                 index.by_label.entry([namespace, key, value].map(str::to_owned)).or_default().push(number);
@@ -144,62 +172,86 @@ impl PodIndex {
     }
 }
 
-fn pod_labels(document: &Document) -> Option<Labels> {
+/// Returns the labels of the pods of any kind of object.
+pub fn pod_labels(document: &Document) -> Option<Labels> {
     let pointers: &[&str] = if document.kind() == "Pod" { &["/metadata/labels"] } else { &POD_LABELS };
     let labels = pointers.iter().find_map(|pointer| document.json.pointer(pointer)?.as_object())?;
     Some(labels.iter().filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect())
 }
 
-/// Fills in the Services and budgets of a model, and connects each workload to its Services and budgets.
-pub fn connect(model: &mut Model) {
-    // This may skip workloads, so it must precede everything that stores their indexes.
-    cluster::place(model);
-    model.quota_namespaces = model.objects_of("ResourceQuota").map(|quota| quota.namespace.clone()).collect();
-    let webhooks = model.webhook_configurations().flat_map(|object| {
+/// Connects each workload to its Services and budgets.
+pub fn connect(manifests: &Manifests, placed: Vec<(WorkloadSpec, Placement)>) -> Links {
+    let (specs, placements): (Vec<_>, Vec<_>) = placed.into_iter().unzip();
+    let pods = PodIndex::new(manifests, &specs);
+    let (services, budgets) = (services(manifests, &specs, &pods), budgets(manifests, &specs, &pods));
+    let accounts = permissions::by_account(manifests);
+    let link = |(index, (spec, placement)): (usize, (WorkloadSpec, Placement))| {
+        let selector = Selector::from_label_selector(Some(&spec.selector)).unwrap_or_else(Selector::everything);
+        let account = Some(spec.pod().service_account_name.as_str()).filter(|name| !name.is_empty());
+        let account = [&spec.object.namespace, account.unwrap_or("default")].map(str::to_owned);
+        LinkedWorkload {
+            shares_selector: pods.select(&spec.object.namespace, &spec.selector.match_labels, &selector).len() > 1,
+            services: (0..services.len())
+                .filter(|service| services[*service].workloads.binary_search(&index).is_ok())
+                .collect(),
+            budgets: (0..budgets.len())
+                .filter(|budget| budgets[*budget].workloads.binary_search(&index).is_ok())
+                .collect(),
+            placement,
+            permissions: accounts.get(&account).copied().unwrap_or_default(),
+            spec,
+        }
+    };
+    let workloads = specs.into_iter().zip(placements).enumerate().map(link).collect();
+    Links { workloads, services, budgets }
+}
+
+/// Returns the admission webhooks.
+pub fn webhooks(manifests: &Manifests) -> Vec<Webhook> {
+    let webhooks = manifests.webhook_configurations().flat_map(|object| {
         let webhooks = items(&object.json, "/webhooks").cloned().enumerate();
         webhooks.map(|(index, json)| Webhook { document: object.document, index, json })
     });
-    model.webhooks = webhooks.collect();
-    let pods = PodIndex::new(model);
-    let tested: HashMap<usize, usize> =
-        model.workloads.iter().enumerate().map(|(index, workload)| (workload.object.document, index)).collect();
-    let workloads_of = |documents: &[usize]| -> Vec<usize> {
-        documents.iter().filter_map(|document| tested.get(document).copied()).collect()
-    };
-    let Model { target, objects, workloads, services, budgets, .. } = model;
-    for workload in workloads.iter_mut() {
-        let selector = Selector::from_label_selector(Some(&workload.selector)).unwrap_or_else(Selector::everything);
-        let selected = pods.select(&workload.object.namespace, &workload.selector.match_labels, &selector);
-        workload.shares_selector = selected.len() > 1;
-    }
-    let generated: Vec<Object> = workloads.iter().filter_map(|one| one.custom.as_ref()?.service.clone()).collect();
-    let phase_labels = workloads.iter().filter_map(Workload::rollout).flat_map(Rollout::phase_labels);
-    let runtime_labels: BTreeSet<String> = phase_labels.chain(ORDINAL_LABELS).map(str::to_owned).collect();
-    for object in objects.iter().filter(|object| object.kind_name() == "Service").chain(&generated) {
+    webhooks.collect()
+}
+
+fn services(manifests: &Manifests, specs: &[WorkloadSpec], pods: &PodIndex) -> Vec<Service> {
+    let generated = specs.iter().filter_map(|one| one.custom.as_ref()?.service.as_ref());
+    let phase_labels = specs.iter().filter_map(WorkloadSpec::rollout).flat_map(Rollout::phase_labels);
+    let runtime_labels: BTreeSet<&str> = phase_labels.chain(ORDINAL_LABELS).collect();
+    let service = |object: &Object| {
         let mut spec: ServiceSpec = object.field("/spec");
         // A Service that was read from a cluster selects the version that ran there.
         spec.selector.remove(ROLLOUT_HASH_LABEL);
         if spec.selector.is_empty() || spec.r#type == "ExternalName" {
-            continue;
+            return None;
         }
         let documents = pods.select(&object.namespace, &spec.selector, &Selector::from_map(&spec.selector));
-        let is_for_some_pods = spec.selector.keys().any(|label| runtime_labels.contains(label));
-        let selected = workloads_of(&documents);
-        selected.iter().for_each(|index| workloads[*index].services.push(services.len()));
+        let is_for_some_pods = spec.selector.keys().any(|label| runtime_labels.contains(label.as_str()));
+        let workloads = workloads_of(specs, &documents);
         let selects_nothing = documents.is_empty() && !is_for_some_pods;
-        let selects_untested = documents.len() > selected.len();
-        services.push(Service { object: object.clone(), spec, workloads: selected, selects_nothing, selects_untested });
-    }
-    for object in objects.iter().filter(|object| object.kind_name() == "PodDisruptionBudget") {
+        let selects_untested = documents.len() > workloads.len();
+        Some(Service { object: object.clone(), spec, workloads, selects_nothing, selects_untested })
+    };
+    manifests.objects_of("Service").chain(generated).filter_map(service).collect()
+}
+
+fn budgets(manifests: &Manifests, specs: &[WorkloadSpec], pods: &PodIndex) -> Vec<Budget> {
+    let budget = |object: &Object| {
         let spec: PodDisruptionBudgetSpec = object.field("/spec");
-        let Some(selector) = Selector::from_label_selector(spec.selector.as_ref()) else { continue };
+        let selector = Selector::from_label_selector(spec.selector.as_ref())?;
         let required = spec.selector.as_ref().map(|selector| selector.match_labels.clone()).unwrap_or_default();
         let documents = pods.select(&object.namespace, &required, &selector);
-        let covered = workloads_of(&documents);
-        let is_long_running = |index: &&usize| !["Job", "CronJob"].contains(&target.documents[**index].kind());
-        let covers_untested = documents.iter().filter(is_long_running).count() > covered.len();
-        covered.iter().for_each(|index| workloads[*index].budgets.push(budgets.len()));
-        let pods = covered.iter().fold(0, |sum: i32, index| sum.saturating_add(workloads[*index].replicas));
-        budgets.push(Budget { object: object.clone(), spec, workloads: covered, pods, covers_untested });
-    }
+        let workloads = workloads_of(specs, &documents);
+        let is_long_running = |index: &&usize| !["Job", "CronJob"].contains(&manifests.document(**index).kind());
+        let covers_untested = documents.iter().filter(is_long_running).count() > workloads.len();
+        let pods = workloads.iter().fold(0, |sum: i32, index| sum.saturating_add(specs[*index].replicas));
+        Some(Budget { object: object.clone(), spec, workloads, pods, covers_untested })
+    };
+    manifests.objects_of("PodDisruptionBudget").filter_map(budget).collect()
+}
+
+/// Returns the indexes of the workloads in some documents. All three lists are in the order of the documents.
+fn workloads_of(specs: &[WorkloadSpec], documents: &[usize]) -> Vec<usize> {
+    documents.iter().filter_map(|index| specs.binary_search_by_key(index, |spec| spec.object.document).ok()).collect()
 }

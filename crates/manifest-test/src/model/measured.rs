@@ -7,7 +7,10 @@ use std::time::Duration;
 use squall_lab::runner::measurement::{ContainerTrace, Exit, Failure, OpenRequest};
 use squall_lab::scenario::Protocol;
 
-use super::{Evidence, KnownShutdown, Shutdown, Workload};
+use super::facts::Shutdown;
+use super::profile::fact::Evidence;
+use super::profile::known_shutdown::KnownShutdown;
+use super::spec::WorkloadSpec;
 
 /// The bounds between the classes of start times, in seconds.
 const START_CLASSES: [u64; 6] = [2, 5, 15, 30, 60, 120];
@@ -40,30 +43,15 @@ pub struct Measured {
 
 /// Returns how long a measurement waits for the containers of a workload to exit.
 #[must_use]
-pub fn stop_timeout(workload: &Workload) -> Duration {
+pub fn stop_timeout(workload: &WorkloadSpec) -> Duration {
     let [least, most] = STOP_TIMEOUT_SECONDS;
     Duration::from_secs(workload.grace_seconds().clamp(least, most).unsigned_abs())
-}
-
-impl Workload {
-    /// Returns what a container was measured to do.
-    #[must_use]
-    pub fn measured(&self, container: &str) -> Option<&Measured> {
-        self.measurement.as_ref()?.as_ref().ok()?.get(container)
-    }
-
-    /// Returns the protocol in which the real container behind the Service has responded.
-    #[must_use]
-    pub fn measured_protocol(&self) -> Option<Protocol> {
-        let owner = self.owner_of_port(self.entry.as_ref()?.container_port?).unwrap_or_else(|| self.container());
-        self.measured(&owner.name)?.protocol
-    }
 }
 
 impl Measured {
     /// Classifies what a container of a workload did.
     #[must_use]
-    pub fn new(trace: &ContainerTrace, workload: &Workload) -> Self {
+    pub fn new(trace: &ContainerTrace, workload: &WorkloadSpec) -> Self {
         let waited = stop_timeout(workload);
         let delay = Duration::from_secs((trace.accepts_for + DELAY_TOLERANCE).as_secs());
         let keeps_accepting = trace.accepts_for >= waited / 2;

@@ -4,9 +4,13 @@
 use std::time::Duration;
 
 use serde_json::Value;
+use squall_api::kinds::pod_spec::is_sidecar;
 use squall_api::{duration, manifest};
 
-use super::{ContainerRole, KnownShutdown, Model, PreStop, Shutdown, Workload};
+use super::facts::{ContainerRole, Shutdown};
+use super::hooks::PreStop;
+use super::profile::app::App;
+use super::profile::known_shutdown::KnownShutdown;
 
 /// The pod annotation with the settings of Istio's proxy, as YAML.
 pub const ISTIO_CONFIG: &str = "proxy.istio.io/config";
@@ -131,7 +135,7 @@ impl Mesh {
 
 /// Returns the proxy that is injected into the pods of a workload. `namespace` is the metadata of its Namespace, or
 /// null.
-pub fn find(model: &Model, workload: &Workload, namespace: &Value) -> Option<Mesh> {
+pub fn find(workload: &App, namespace: &Value, kubernetes_minor: Option<u32>) -> Option<Mesh> {
     let metadata = &workload.template.metadata;
     let annotation = |key: &str| {
         metadata.annotations.get(key).map(String::as_str).or_else(|| namespace["annotations"][key].as_str())
@@ -158,7 +162,7 @@ pub fn find(model: &Model, workload: &Workload, namespace: &Value) -> Option<Mes
     let stated = workload.facts.containers.get(kind.container_name()).and_then(|facts| facts.role);
     // In the pod of a gateway, the proxy is the app.
     let is_gateway = workload.container().name == kind.container_name();
-    let is_native = native == Some("true") || declared(kind).is_some_and(|proxy| proxy.restart_policy.is_some());
+    let is_native = native == Some("true") || declared(kind).is_some_and(is_sidecar);
     if is_gateway || is_native || stated == Some(ContainerRole::Bystander) {
         return None;
     }
@@ -186,11 +190,11 @@ pub fn find(model: &Model, workload: &Workload, namespace: &Value) -> Option<Mes
         PreStop::Sleep { time, .. } | PreStop::Brief { sleeps: time } => wait.map(|wait| wait.saturating_add(time)),
         PreStop::Opaque { .. } => None,
     };
-    let is_certain = native.is_some() || model.kubernetes_minor.is_some_and(|minor| minor < 29);
+    let is_certain = native.is_some() || kubernetes_minor.is_some_and(|minor| minor < 29);
     Some(Mesh { kind, serves_for, holds_app, is_certain, is_simulated: false })
 }
 
-fn is_istio_injected(workload: &Workload, namespace: &Value) -> bool {
+fn is_istio_injected(workload: &App, namespace: &Value) -> bool {
     let metadata = &workload.template.metadata;
     let of_pod = metadata.labels.get(ISTIO_INJECT).or_else(|| metadata.annotations.get(ISTIO_INJECT));
     let labels = &namespace["labels"];

@@ -7,8 +7,9 @@ use std::time::Duration;
 use squall_edge::{ProfileName, Settings, Targets};
 use squall_lab::scenario::WorkloadKind;
 
-use super::{Service, Workload, text};
-use crate::model::knowledge::INFRASTRUCTURE;
+use super::links::{LinkedWorkload, Service};
+use super::object::text;
+use super::profile::knowledge::INFRASTRUCTURE;
 
 /// The prefix of the annotations for the load balancers of AWS.
 const AWS_PREFIX: &str = "service.beta.kubernetes.io/aws-load-balancer-";
@@ -29,7 +30,11 @@ pub enum NodeChecks {
 }
 
 /// Returns the edge that stands for such a load balancer. `detected` is what the Service's annotations select.
-pub fn find(workload: &Workload, service: &Service, detected: Option<&Settings>) -> Option<(Settings, NodeChecks)> {
+pub fn find(
+    workload: &LinkedWorkload,
+    service: &Service,
+    detected: Option<&Settings>,
+) -> Option<(Settings, NodeChecks)> {
     let json = &service.object.json;
     let annotations = &json["metadata"]["annotations"];
     let keys = annotations.as_object().into_iter().flatten().map(|(key, _)| key.as_str());

@@ -5,7 +5,8 @@ use std::collections::HashMap;
 
 use serde_json::Value;
 
-use super::{Model, items, text};
+use super::manifests::Manifests;
+use super::object::{items, text};
 
 /// What a service account may do with the Kubernetes API.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -40,15 +41,16 @@ impl Permissions {
 }
 
 /// Returns the permissions of each service account, by namespace and name.
-pub fn by_account(model: &Model) -> HashMap<[String; 2], Permissions> {
-    let roles: HashMap<[&str; 2], Permissions> = (model.objects_of("Role").chain(model.objects_of("ClusterRole")))
-        .map(|role| {
-            let rules = items(&role.json, "/rules").map(Permissions::from_rule);
-            ([&*role.namespace, &role.name], rules.fold(Permissions::default(), Permissions::union))
-        })
-        .collect();
+pub fn by_account(manifests: &Manifests) -> HashMap<[String; 2], Permissions> {
+    let roles: HashMap<[&str; 2], Permissions> =
+        (manifests.objects_of("Role").chain(manifests.objects_of("ClusterRole")))
+            .map(|role| {
+                let rules = items(&role.json, "/rules").map(Permissions::from_rule);
+                ([&*role.namespace, &role.name], rules.fold(Permissions::default(), Permissions::union))
+            })
+            .collect();
     let mut accounts: HashMap<[String; 2], Permissions> = HashMap::new();
-    for binding in model.objects_of("RoleBinding").chain(model.objects_of("ClusterRoleBinding")) {
+    for binding in manifests.objects_of("RoleBinding").chain(manifests.objects_of("ClusterRoleBinding")) {
         let role_namespace = if text(&binding.json, "/roleRef/kind") == "Role" { &binding.namespace } else { "" };
         let name = text(&binding.json, "/roleRef/name");
         // If the manifests do not define the role (for example `edit`), assume that it allows writes, unless its name

@@ -6,7 +6,9 @@ use serde::Deserialize;
 use serde_json::Value;
 use squall_api::pod_security::{ENFORCE_LABEL, LABEL_PREFIX, Policy, Standard};
 
-use super::{Context, Model};
+use super::context::Context;
+use super::links::LinkedWorkload;
+use super::manifests::Manifests;
 use crate::target::{Document, Input, Target};
 
 /// The key of a stated level that applies to all other namespaces.
@@ -26,26 +28,30 @@ pub struct NamespacePolicy {
 
 type Labels = BTreeMap<String, String>;
 
-/// Returns the policy of each namespace that has objects of the model.
-pub fn policies(model: &Model, context: &Context) -> BTreeMap<String, NamespacePolicy> {
-    let own: BTreeMap<&String, &Value> = model.objects_of("Namespace").map(|one| (&one.name, &one.json)).collect();
+/// Returns the policy of each namespace that has objects or workloads.
+pub fn policies(
+    manifests: &Manifests,
+    workloads: &[LinkedWorkload],
+    context: &Context,
+) -> BTreeMap<String, NamespacePolicy> {
+    let own: BTreeMap<&String, &Value> = manifests.objects_of("Namespace").map(|one| (&one.name, &one.json)).collect();
     let policy = |name: &String| {
         let of_release = || {
-            let managed = labels_at(&release_object(&model.target)?.json, MANAGED_LABELS);
-            managed.filter(|_| *name == model.target.namespace)
+            let managed = labels_at(&release_object(&manifests.target)?.json, MANAGED_LABELS);
+            managed.filter(|_| *name == manifests.target.namespace)
         };
         let labels = own.get(name).map_or_else(of_release, |json| labels_at(json, LABELS)).unwrap_or_default();
         let labelled = Policy::from_labels(&labels);
         let stated = context.pod_security.get(name).or_else(|| context.pod_security.get(ANY_NAMESPACE));
         let stated = stated.copied().filter(|_| !labels.contains_key(ENFORCE_LABEL));
         let [enforce, warn] = [stated.unwrap_or(labelled.enforce), labelled.warn].map(|standard| Standard {
-            minor: standard.minor.into_iter().chain(model.kubernetes_minor.map(u64::from)).min(),
+            minor: standard.minor.into_iter().chain(context.kubernetes_minor.map(u64::from)).min(),
             ..standard
         });
         NamespacePolicy { policy: Policy { enforce, warn }, is_stated: stated.is_some() }
     };
     let mut all = BTreeMap::new();
-    for object in model.objects_and_stand_ins() {
+    for object in manifests.objects.iter().chain(workloads.iter().map(|workload| &workload.object)) {
         all.entry(object.namespace.clone()).or_insert_with_key(policy);
     }
     all

@@ -7,7 +7,10 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use squall_cluster::ProcessImages;
 
-use super::{Model, Program, items, text};
+use super::facts::Program;
+use super::manifests::Manifests;
+use super::object::{items, text};
+use super::spec::WorkloadSpec;
 
 /// The image that replaces a program which may not run.
 pub const SIMULATED_PROGRAM: &str = "simulated";
@@ -29,14 +32,15 @@ pub struct ProgramPolicy {
     pub allowed: Vec<PathBuf>,
 }
 
-/// Records the programs that may run in [`Model::programs`], and rejects the objects that name a forbidden program.
-pub fn check(model: &mut Model, policy: &ProgramPolicy) {
+/// Records the programs that may run in [`Manifests::programs`], and rejects the objects that name a forbidden program.
+/// Returns the workloads that remain.
+pub fn check(manifests: &mut Manifests, specs: Vec<WorkloadSpec>, policy: &ProgramPolicy) -> Vec<WorkloadSpec> {
     if policy.mode == ProcessImages::Off {
-        return simulate_all(model);
+        return simulate_all(manifests, specs);
     }
-    let stated =
-        model.workloads.iter().filter_map(|workload| Some((workload.object.document, workload.facts.process.clone()?)));
-    let images = model.objects_and_stand_ins().flat_map(|object| {
+    let stated = specs.iter().filter_map(|workload| Some((workload.object.document, workload.facts.process.clone()?)));
+    let stand_ins = specs.iter().filter(|spec| spec.custom.is_some()).map(|spec| &spec.object);
+    let images = manifests.objects.iter().chain(stand_ins).flat_map(|object| {
         images(&object.json).filter_map(|image| Some((object.document, Program::from_image(image)?)))
     });
     let mut rejected = BTreeSet::new();
@@ -48,21 +52,21 @@ pub fn check(model: &mut Model, policy: &ProgramPolicy) {
                 path.display()
             );
             if rejected.insert(index) {
-                model.reject(index, "/spec/template", message);
+                manifests.reject(index, "/spec/template", message);
             }
         } else {
-            let document = model.document(index);
+            let document = manifests.document(index);
             let line = format!("{} ({}) runs {}", document.title(), document.location(""), program.executable());
-            model.programs.push(line);
+            manifests.programs.push(line);
         }
     }
-    model.objects.retain(|object| !rejected.contains(&object.document));
-    model.workloads.retain(|workload| !rejected.contains(&workload.object.document));
+    manifests.objects.retain(|object| !rejected.contains(&object.document));
+    specs.into_iter().filter(|spec| !rejected.contains(&spec.object.document)).collect()
 }
 
 /// Replaces every real program by a simulated one.
-fn simulate_all(model: &mut Model) {
-    for workload in &mut model.workloads {
+fn simulate_all(manifests: &mut Manifests, mut specs: Vec<WorkloadSpec>) -> Vec<WorkloadSpec> {
+    for workload in &mut specs {
         let mut is_replaced = workload.facts.process.take().is_some();
         let pod = &mut workload.template.spec;
         for container in pod.containers.iter_mut().chain(&mut pod.init_containers) {
@@ -73,9 +77,10 @@ fn simulate_all(model: &mut Model) {
         }
         if is_replaced {
             let assumption = format!("{}: its program is simulated, because of --process-images off", workload.title);
-            model.target.assumptions.push(assumption);
+            manifests.target.assumptions.push(assumption);
         }
     }
+    specs
 }
 
 /// Returns the images of an object's pods.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::Value;
 use squall_api::duration;
 
-use super::items;
+use super::object::items;
 
 /// The label that Argo Rollouts adds to pods, and to the selectors of the Services that it switches.
 pub const ROLLOUT_HASH_LABEL: &str = "rollouts-pod-template-hash";

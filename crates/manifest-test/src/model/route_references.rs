@@ -10,8 +10,10 @@ use squall_api::core::v1::ServicePort;
 use squall_edge::Settings;
 use squall_edge::routes::{self, Backend, BackendPort, RouteKind, Rule};
 
-use super::{Model, Service, items, text};
-use crate::model::knowledge::NAMES;
+use super::links::{Links, Service};
+use super::manifests::Manifests;
+use super::object::{items, text};
+use super::profile::knowledge::NAMES;
 use crate::target::Document;
 
 const GATEWAY_GROUP: &str = "gateway.networking.k8s.io";
@@ -98,12 +100,13 @@ impl Reference {
     /// Returns the timeout and the retries of a rule of Gateway API. An Ingress has them in annotations, which mean
     /// something only to some controllers.
     #[must_use]
-    pub fn own_settings(&self, model: &Model) -> Settings {
+    pub fn own_settings(&self, manifests: &Manifests) -> Settings {
         if self.rule.kind == RouteKind::Ingress {
             return Settings::default();
         }
         let rule = self.backend.pointer.split("/backendRefs").next().unwrap_or_default();
-        let retry = model.document(self.document).json.pointer(&format!("{rule}/retry")).filter(|one| one.is_object());
+        let retry =
+            manifests.document(self.document).json.pointer(&format!("{rule}/retry")).filter(|one| one.is_object());
         let retries = retry.and_then(|retry| u32::try_from(retry["attempts"].as_u64().unwrap_or(1)).ok());
         Settings {
             request_timeout: self.rule.timeout_pointer.as_ref().map(|_| self.rule.timeout.unwrap_or_default()),
@@ -115,28 +118,29 @@ impl Reference {
 
 /// Returns the backends that mean Services of the target, in the order of their documents.
 #[must_use]
-pub fn references(model: &Model) -> Vec<Reference> {
-    let services: BTreeMap<[&str; 2], usize> = (model.services.iter().enumerate())
+pub fn references(manifests: &Manifests, links: &Links) -> Vec<Reference> {
+    let services: BTreeMap<[&str; 2], usize> = (links.services.iter().enumerate())
         .map(|(index, service)| ([&*service.object.namespace, &service.object.name], index))
         .collect();
-    let rules = rules(model);
+    let rules = rules(manifests);
     let backends =
         rules.iter().flat_map(|(document, rule)| rule.backends.iter().map(move |one| (*document, rule, one)));
     let routed: BTreeSet<usize> = backends.clone().filter_map(|(.., one)| services.get(&key(one)).copied()).collect();
     // This includes the Services that have no selector or that a cluster would reject.
-    let defined: BTreeSet<[&str; 2]> = (model.target.documents.iter().filter(|document| document.kind() == "Service"))
-        .map(|document| [document.namespace_or(&model.target.namespace), document.name()])
-        .collect();
+    let defined: BTreeSet<[&str; 2]> =
+        (manifests.target.documents.iter().filter(|document| document.kind() == "Service"))
+            .map(|document| [document.namespace_or(&manifests.target.namespace), document.name()])
+            .collect();
     let unknown: BTreeSet<[&str; 2]> =
         backends.clone().map(|(.., one)| key(one)).filter(|key| !defined.contains(key)).collect();
     let similar: BTreeMap<[&str; 2], usize> = (unknown.into_iter().take(MAX_UNKNOWN_NAMES))
-        .filter_map(|key| Some((key, similar_service(model, key, &routed)?)))
+        .filter_map(|key| Some((key, similar_service(links, key, &routed)?)))
         .collect();
-    let grants = Grants::new(model);
+    let grants = Grants::new(manifests);
     let resolve = |(document, rule, backend): (usize, &Rc<Rule>, &Backend)| {
         let named = services.get(&key(backend));
         let index = *named.or_else(|| similar.get(&key(backend)))?;
-        let service = &model.services[index];
+        let service = &links.services[index];
         let port_index = service.spec.ports.iter().position(|port| is_named(port, &backend.port));
         let (port_index, fault) = match (named, port_index) {
             (None, None) => return None,
@@ -145,8 +149,8 @@ pub fn references(model: &Model) -> Vec<Reference> {
                 (port_index, Some(FaultKind::Name { written: backend.service.clone(), is_typo }))
             }
             (Some(_), None) if service.spec.ports.is_empty() => return None,
-            (Some(_), None) => (intended_port(model, service, &backend.port), Some(port_fault(service, &backend.port))),
-            (Some(_), Some(_)) => (port_index, grants.fault(model.document(document), backend)),
+            (Some(_), None) => (intended_port(links, service, &backend.port), Some(port_fault(service, &backend.port))),
+            (Some(_), Some(_)) => (port_index, grants.fault(manifests.document(document), backend)),
         };
         // A backend without weight gets no requests, so its mistakes do no harm.
         let reference =
@@ -167,14 +171,14 @@ fn key(backend: &Backend) -> [&str; 2] {
 }
 
 /// Returns the rules of all routes, each with the index of its document.
-fn rules(model: &Model) -> Vec<(usize, Rc<Rule>)> {
-    let ingresses = model.objects_of("Ingress").map(|object| (object.document, &object.json, &*object.namespace));
-    let custom = model.custom.iter().map(|index| (*index, model.document(*index)));
+fn rules(manifests: &Manifests) -> Vec<(usize, Rc<Rule>)> {
+    let ingresses = manifests.objects_of("Ingress").map(|object| (object.document, &object.json, &*object.namespace));
+    let custom = manifests.custom.iter().map(|index| (*index, manifests.document(*index)));
     let routes = custom.filter(|(_, document)| {
         document.group() == GATEWAY_GROUP && ["GRPCRoute", "HTTPRoute"].contains(&document.kind())
     });
     let routes =
-        routes.map(|(index, document)| (index, &document.json, document.namespace_or(&model.target.namespace)));
+        routes.map(|(index, document)| (index, &document.json, document.namespace_or(&manifests.target.namespace)));
     let parsed = ingresses.chain(routes).flat_map(|(document, json, namespace)| {
         routes::parse(json, namespace).into_iter().map(move |rule| (document, Rc::new(rule)))
     });
@@ -201,8 +205,8 @@ fn port_fault(service: &Service, named: &BackendPort) -> FaultKind {
 
 /// Returns the index of the one Service port that a wrong reference evidently means: the port that leads to the
 /// container port with that number or name, or else the only port.
-fn intended_port(model: &Model, service: &Service, named: &BackendPort) -> Option<usize> {
-    let workload = &model.workloads[*service.workloads.first()?];
+fn intended_port(links: &Links, service: &Service, named: &BackendPort) -> Option<usize> {
+    let workload = &links.workloads[*service.workloads.first()?];
     let mut declared = workload.running_containers().flat_map(|container| &container.ports);
     let number = match named {
         BackendPort::Number(number) => Some(i32::from(*number)),
@@ -224,8 +228,8 @@ fn intended_port(model: &Model, service: &Service, named: &BackendPort) -> Optio
 }
 
 /// Returns the one Service whose name is very similar to an unknown name, and that no route refers to.
-fn similar_service(model: &Model, [namespace, name]: [&str; 2], routed: &BTreeSet<usize>) -> Option<usize> {
-    let mut candidates = model.services.iter().enumerate().filter(|(_, service)| {
+fn similar_service(links: &Links, [namespace, name]: [&str; 2], routed: &BTreeSet<usize>) -> Option<usize> {
+    let mut candidates = links.services.iter().enumerate().filter(|(_, service)| {
         let own = &service.object.name;
         service.object.namespace == namespace && (name_stem(own) == name_stem(name) || is_typo(name, own))
     });
@@ -247,12 +251,12 @@ fn is_typo(written: &str, name: &str) -> bool {
 struct Grants<'a>(BTreeMap<&'a str, Vec<&'a Value>>);
 
 impl<'a> Grants<'a> {
-    fn new(model: &'a Model) -> Self {
+    fn new(manifests: &'a Manifests) -> Self {
         let mut grants: BTreeMap<&str, Vec<&Value>> =
-            model.objects_of("Namespace").map(|namespace| (&*namespace.name, Vec::new())).collect();
-        let documents = model.custom.iter().map(|index| model.document(*index));
+            manifests.objects_of("Namespace").map(|namespace| (&*namespace.name, Vec::new())).collect();
+        let documents = manifests.custom.iter().map(|index| manifests.document(*index));
         for grant in documents.filter(|document| document.kind() == "ReferenceGrant") {
-            grants.entry(grant.namespace_or(&model.target.namespace)).or_default().push(&grant.json["spec"]);
+            grants.entry(grant.namespace_or(&manifests.target.namespace)).or_default().push(&grant.json["spec"]);
         }
         Self(grants)
     }

@@ -6,9 +6,12 @@ use serde_json::{Value, json};
 use squall_api::intstr::IntOrString;
 use squall_api::limits::rounded_up;
 
+use super::custom::{Custom, Dialect, Field};
+use super::manifests::{MAX_WORKLOADS, Manifests};
+use super::object::{Object, items, text};
+use super::rollout::Rollout;
 use super::rollout_validation::{self, Mistake};
 use super::validation::{self, Rejection};
-use super::{Custom, Dialect, Field, MAX_WORKLOADS, Model, Object, Rollout, items, text};
 use crate::pod_template::{self, Unusable};
 use crate::target::Document;
 
@@ -43,17 +46,17 @@ enum Failure {
 type Documents<'a> = HashMap<[&'a str; 3], usize>;
 
 /// Returns the stand-ins for the custom objects of a model, and records those that cannot be tested.
-pub fn collect(model: &mut Model) -> Vec<StandIn> {
-    let objects = model.objects.iter();
+pub fn collect(manifests: &mut Manifests) -> Vec<StandIn> {
+    let objects = manifests.objects.iter();
     let accepted: Documents<'_> =
         objects.map(|object| ([&*object.namespace, object.kind_name(), &*object.name], object.document)).collect();
     let mut stand_ins = Vec::new();
     let mut failures = Vec::new();
-    for index in &model.custom {
+    for index in &manifests.custom {
         // Many Rollouts can refer to one large template, and each stand-in has a copy of it.
-        let result = describe(model, *index, &accepted).and_then(|custom| match stand_ins.len() > MAX_WORKLOADS {
+        let result = describe(manifests, *index, &accepted).and_then(|custom| match stand_ins.len() > MAX_WORKLOADS {
             true => Err(Failure::Skipped(format!("its target has more than {MAX_WORKLOADS} workloads"))),
-            false => build(model, *index, custom),
+            false => build(manifests, *index, custom),
         });
         match result {
             Ok(stand_in) => stand_ins.push(stand_in),
@@ -63,9 +66,9 @@ pub fn collect(model: &mut Model) -> Vec<StandIn> {
     for (index, failure) in failures {
         match failure {
             Failure::NoWorkload => {}
-            Failure::Skipped(reason) => model.skip(index, &reason),
+            Failure::Skipped(reason) => manifests.skip(index, &reason),
             Failure::Rejected(Mistake { pointer, message }) => {
-                model.reject(index, &pointer, format!("Argo Rollouts rejects it: {message}"));
+                manifests.reject(index, &pointer, format!("Argo Rollouts rejects it: {message}"));
             }
         }
     }
@@ -73,8 +76,8 @@ pub fn collect(model: &mut Model) -> Vec<StandIn> {
 }
 
 /// Finds the dialect and the pod template of a custom object.
-fn describe(model: &Model, index: usize, accepted: &Documents<'_>) -> Result<Custom, Failure> {
-    let document = model.document(index);
+fn describe(manifests: &Manifests, index: usize, accepted: &Documents<'_>) -> Result<Custom, Failure> {
+    let document = manifests.document(index);
     let dialect = match (document.group(), document.kind()) {
         ("argoproj.io", "Rollout")
             if ["template", "workloadRef"].iter().all(|it| document.json["spec"][it].is_null()) =>
@@ -91,7 +94,7 @@ fn describe(model: &Model, index: usize, accepted: &Documents<'_>) -> Result<Cus
         _ => Dialect::Unknown,
     };
     let (template, spec) = if matches!(dialect, Dialect::Rollout(_)) {
-        (rollout_template(model, index, accepted)?, "/spec".to_owned())
+        (rollout_template(manifests, index, accepted)?, "/spec".to_owned())
     } else {
         let pointer = pod_template::find(document).map_err(|unusable| match unusable {
             Unusable::Missing if !validation::runs_pods(document) => Failure::NoWorkload,
@@ -104,21 +107,21 @@ fn describe(model: &Model, index: usize, accepted: &Documents<'_>) -> Result<Cus
     Ok(Custom { kind, dialect, template, spec, has_selector: false, has_strategy: false, service: None })
 }
 
-fn rollout_template(model: &Model, index: usize, accepted: &Documents<'_>) -> Result<Field, Failure> {
-    let document = model.document(index);
+fn rollout_template(manifests: &Manifests, index: usize, accepted: &Documents<'_>) -> Result<Field, Failure> {
+    let document = manifests.document(index);
     let (kind, name) = (document.text("/spec/workloadRef/kind"), document.text("/spec/workloadRef/name"));
     let pointer = if kind == "PodTemplate" { "/template" } else { "/spec/template" }.to_owned();
     if !document.json["spec"]["workloadRef"].is_object() {
         return Ok(Field { document: index, pointer });
     }
-    let found = accepted.get(&[document.namespace_or(&model.target.namespace), kind, name]);
+    let found = accepted.get(&[document.namespace_or(&manifests.target.namespace), kind, name]);
     let missing = || Failure::Skipped(format!("these files have no valid {kind} {name}, which its workloadRef names"));
     Ok(Field { document: *found.ok_or_else(missing)?, pointer })
 }
 
-fn build(model: &Model, index: usize, mut custom: Custom) -> Result<StandIn, Failure> {
-    let document = model.document(index);
-    let source = model.document(custom.template.document);
+fn build(manifests: &Manifests, index: usize, mut custom: Custom) -> Result<StandIn, Failure> {
+    let document = manifests.document(index);
+    let source = manifests.document(custom.template.document);
     let own = document.json.pointer(&custom.spec).unwrap_or(&Value::Null);
     let written = source.json.pointer(&custom.template.pointer).unwrap_or(&Value::Null);
     let mapping = |value: &Value| value.as_object().cloned().unwrap_or_default();
@@ -139,7 +142,7 @@ fn build(model: &Model, index: usize, mut custom: Custom) -> Result<StandIn, Fai
     let strategy = strategy(&custom, document, own).filter(|_| kind.is_none());
     custom.has_strategy = strategy.is_some();
     spec["strategy"] = strategy.unwrap_or_else(|| json!({}));
-    let namespace = document.namespace_or(&model.target.namespace);
+    let namespace = document.namespace_or(&manifests.target.namespace);
     let admit = |api_version: &str, kind: &str, spec: Value| {
         let metadata = json!({"name": document.name()});
         let json = json!({"apiVersion": api_version, "kind": kind, "metadata": metadata, "spec": spec});

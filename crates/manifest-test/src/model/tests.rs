@@ -1,5 +1,9 @@
 //! Tests of what the model infers from manifests.
 
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
 use super::*;
 use crate::fixtures::{DATABASE, GOOD, edited, model, target};
 
@@ -184,4 +188,107 @@ fn pod_may_project_a_token_of_the_default_account() {
     let pod = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: b}], \
                volumes: [{name: token, projected: {sources: [{serviceAccountToken: {path: token}}]}}]}}";
     assert!(problems(pod).is_empty());
+}
+
+#[test]
+fn init_container_is_a_sidecar_only_if_it_always_restarts() {
+    for (policy, is_sidecar) in [("Always", true), ("OnFailure", false), ("Never", false)] {
+        let init = format!("initContainers: [{{name: init, image: a, restartPolicy: {policy}}}]\n      containers:");
+        let model = model(&edited(&[["containers:", &init]]));
+        let workload = &model.workloads[0];
+        let counts = [workload.running_containers().count(), workload.chain.members().count()];
+        assert_eq!(counts, [1 + usize::from(is_sidecar); 2], "{policy}");
+    }
+}
+
+#[test]
+fn leader_election_is_on_only_if_a_switch_turns_it_on() {
+    let mut wrong = Vec::new();
+    for (fields, expected) in [
+        ("args: [--leader-elect]", Some(true)),
+        ("args: [--enable-leader-election, --debug=false]", Some(true)),
+        ("args: [--disable-leader-election=false]", Some(true)),
+        ("args: [sh, -c, 'manager --leader-elect --metrics=false']", Some(true)),
+        ("args: [--leader-elect=false, --leader-elect=true]", Some(true)),
+        ("env: [{name: ENABLE_LEADER_ELECTION, value: 'True'}]", Some(true)),
+        ("args: [--leader-elect=false]", Some(false)),
+        ("args: [--leader-elect, 'false']", Some(false)),
+        ("args: [--disable-leader-election]", Some(false)),
+        ("args: [--no-leader-elect]", Some(false)),
+        ("args: [--leader-election-namespace=x, --leader-elect=false]", Some(false)),
+        ("env: [{name: APP_LEADER_ELECTION_DISABLED, value: '1'}]", Some(false)),
+        ("env: [{name: LEADER_ELECTION, value: 'off'}]", Some(false)),
+        ("env: [{name: CONFIG, value: \"leaderElection:\\n  leaderElect: false\"}]", Some(false)),
+        ("env: [{name: CONFIG, value: \"leaderElection:\\n  enabled: false\"}]", Some(false)),
+        ("args: [--leader-election-namespace=x]", None),
+        ("args: [--leader-elect-lease-duration=0s]", None),
+        ("args: ['--leader-elect=$(ELECT)']", None),
+    ] {
+        let found = model(&edited(&[["ports: [{containerPort: 8080}]", fields]])).workloads[0].settings.leader_election;
+        wrong.extend((found != expected).then_some((fields, found)));
+    }
+    assert_eq!(wrong, []);
+}
+
+#[test]
+fn sqlite_url_counts_wherever_it_is_set() {
+    let map = "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {URL: 'sqlite:///app.db'}}";
+    for fields in ["env: [{name: URL, value: 'sqlite:///app.db'}]", "envFrom: [{configMapRef: {name: settings}}]"] {
+        let model = model(&edited(&[ONE_POD, ["ports: [{containerPort: 8080}]", fields], ["+", map]]));
+        assert_eq!(model.workloads[0].role, Role::Singleton(Singleton::LocalState), "{fields}");
+    }
+}
+
+#[test]
+fn secret_is_decoded() {
+    // The value is `postgres://db:5432`.
+    let secret = "{apiVersion: v1, kind: Secret, metadata: {name: login}, data: {URL: cG9zdGdyZXM6Ly9kYjo1NDMy}}";
+    let reads = ["ports: [{containerPort: 8080}]", "envFrom: [{secretRef: {name: login}}]"];
+    assert_eq!(model(&edited(&[reads, ["+", DATABASE], ["+", secret]])).workloads[0].dependencies, [1]);
+}
+
+#[test]
+fn secret_and_config_map_with_one_name_are_told_apart() {
+    let secret = "{apiVersion: v1, kind: Secret, metadata: {name: web}, stringData: {URL: 'postgres://db:5432'}}";
+    let map = "{apiVersion: v1, kind: ConfigMap, metadata: {name: web}, data: {COLOR: red}}";
+    for (fields, expected) in [
+        ("envFrom: [{secretRef: {name: web}}, {configMapRef: {name: web}}]", &[1][..]),
+        ("env: [{name: URL, valueFrom: {secretKeyRef: {name: web, key: URL}}}]", &[1]),
+        ("envFrom: [{configMapRef: {name: web}}]", &[]),
+    ] {
+        let text = edited(&[["ports: [{containerPort: 8080}]", fields], ["+", DATABASE], ["+", secret], ["+", map]]);
+        assert_eq!(model(&text).workloads[0].dependencies, expected, "{fields}");
+    }
+}
+
+/// Each file names the files that it imports, instead of the exports of `mod.rs`, and some order of the files has every
+/// import before its user.
+#[test]
+fn files_of_the_model_import_no_cycle() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/model");
+    let mut imports: BTreeMap<PathBuf, Vec<PathBuf>> = BTreeMap::new();
+    for path in ignore::Walk::new(&root).map(|entry| entry.unwrap().into_path()) {
+        if path.extension().is_none_or(|extension| extension != "rs") || path.to_string_lossy().ends_with("tests.rs") {
+            continue;
+        }
+        let (source, directory) = (fs::read_to_string(&path).unwrap(), path.parent().unwrap());
+        let prefixes = [("use super::", directory), ("use crate::model::", &root)];
+        let uses =
+            source.lines().flat_map(|line| prefixes.map(|(prefix, base)| line.strip_prefix(prefix).zip(Some(base))));
+        let files = uses.flatten().flat_map(|(rest, base)| {
+            let parts = rest.split([':', ';']).filter(|part| !part.is_empty());
+            let modules = parts.scan(base.to_owned(), |module, part| {
+                module.push(part);
+                Some([module.with_extension("rs"), module.join("mod.rs")])
+            });
+            let file = modules.flatten().filter(|file| file.is_file()).last();
+            [file.unwrap_or_else(|| panic!("{} imports {rest} without naming its file", path.display()))]
+        });
+        imports.insert(path.clone(), files.collect());
+    }
+    assert!(imports.values().any(|files| !files.is_empty()));
+    while let Some((leaf, _)) = imports.iter().find(|(_, files)| files.iter().all(|file| !imports.contains_key(file))) {
+        imports.remove(&leaf.clone());
+    }
+    assert!(imports.is_empty(), "these files are in a cycle, or import one: {:#?}", imports.keys());
 }

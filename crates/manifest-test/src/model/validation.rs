@@ -9,9 +9,10 @@ use squall_api::pod_security::Policy;
 use squall_api::{Kind, manifest, meta};
 
 use super::api_versions::{self, Unserved};
-use super::{Model, Object, items, text};
+use super::manifests::{Manifests, Problem, ProblemKind};
+use super::object::{Object, items, text};
 use crate::quoted_input::without_quoted_input;
-use crate::target::{Document, Location, TargetKind};
+use crate::target::{Document, Target, TargetKind};
 
 /// The fields of `metadata` that a server sets. The output of `kubectl get` has them.
 const SERVER_FIELDS: [&str; 9] = [
@@ -37,32 +38,6 @@ const INDIRECT_WORKLOADS: [(&str, &str); 6] = [
 /// The built-in kinds of workload that are tested.
 const TESTED_KINDS: [&str; 3] = ["DaemonSet", "Deployment", "StatefulSet"];
 
-/// A problem found by static validation.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Problem {
-    /// The kind of problem.
-    pub kind: ProblemKind,
-    /// The object; empty for a file that cannot be read.
-    pub object: String,
-    /// The location of the problem.
-    pub location: Location,
-    /// What is wrong.
-    pub message: String,
-}
-
-/// The kinds of [`Problem`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ProblemKind {
-    /// A file cannot be read, or a cluster rejects an object.
-    Rejected,
-    /// An object in a chart or in `kubectl get` output has an unknown field. Helm 3 drops such a field with a warning.
-    IgnoredField,
-    /// Two documents define the same object differently.
-    Conflict,
-    /// Two documents define the same object identically.
-    Repetition,
-}
-
 /// A reason for rejecting an object.
 pub struct Rejection {
     /// The path of the field, such as `spec.containers[0].name`.
@@ -82,57 +57,60 @@ impl Rejection {
     }
 }
 
-/// Fills in the objects, the custom documents and the problems of a model.
-pub fn classify(model: &mut Model) {
-    for error in &model.target.errors {
-        model.problems.push(Problem {
+/// Validates the documents of a target for a cluster with a minor version; `None` for a current one.
+pub fn classify(target: Target, kubernetes_minor: Option<u32>) -> Manifests {
+    let mut classified = Manifests { target, ..Manifests::default() };
+    let manifests = &mut classified;
+    for error in &manifests.target.errors {
+        manifests.problems.push(Problem {
             kind: ProblemKind::Rejected,
             object: String::new(),
             location: error.location.clone(),
             message: without_quoted_input(&error.message),
         });
     }
-    report_duplicates(model);
-    for index in 0..model.target.documents.len() {
-        if is_generated(model.document(index)) {
-            model.superseded.insert(index);
+    report_duplicates(manifests);
+    for index in 0..manifests.target.documents.len() {
+        if is_generated(manifests.document(index)) {
+            manifests.superseded.insert(index);
         }
-        if model.superseded.contains(&index) {
+        if manifests.superseded.contains(&index) {
             continue;
         }
-        let document = model.document(index);
+        let document = manifests.document(index);
         let api_version = document.text("/apiVersion");
         let kind = document.kind();
         let result = match Kind::of_manifest(api_version, kind) {
-            Some(kind) => accept(model, index, kind),
+            Some(kind) => accept(manifests, index, kind),
             None if api_version.is_empty() || kind.is_empty() => {
                 Err(Rejection { field: String::new(), message: "an object needs `kind` and `apiVersion`".to_owned() })
             }
-            None => match api_versions::classify(api_version, kind, model.kubernetes_minor) {
+            None => match api_versions::classify(api_version, kind, kubernetes_minor) {
                 Unserved::Invalid(message) => Err(Rejection { field: "apiVersion".to_owned(), message }),
                 Unserved::Unknown => {
-                    model.custom.push(index);
+                    manifests.custom.push(index);
                     Ok(())
                 }
             },
         };
         if let Err(rejection) = result {
-            reject(model, index, &rejection);
+            reject(manifests, index, &rejection);
         }
     }
+    classified
 }
 
 /// Reports that a cluster rejects a document.
-pub fn reject(model: &mut Model, index: usize, rejection: &Rejection) {
-    report(model, index, ProblemKind::Rejected, rejection);
-    if runs_pods(model.document(index)) {
-        model.skip(index, "a cluster would reject it");
+pub fn reject(manifests: &mut Manifests, index: usize, rejection: &Rejection) {
+    report(manifests, index, ProblemKind::Rejected, rejection);
+    if runs_pods(manifests.document(index)) {
+        manifests.skip(index, "a cluster would reject it");
     }
 }
 
 /// Reports the objects that are defined twice. As with `kubectl apply`, the last definition wins.
-fn report_duplicates(model: &mut Model) {
-    let Model { target, problems, superseded, .. } = model;
+fn report_duplicates(manifests: &mut Manifests) {
+    let Manifests { target, problems, superseded, .. } = manifests;
     let mut latest = HashMap::new();
     for (index, document) in target.documents.iter().enumerate().filter(|(_, document)| !document.name().is_empty()) {
         let key = [document.group(), document.kind(), document.namespace_or(&target.namespace), document.name()];
@@ -184,17 +162,17 @@ fn has_containers(value: &Value) -> bool {
 }
 
 /// Validates an object as an apiserver would, and adds it to the model.
-fn accept(model: &mut Model, index: usize, kind: Kind) -> Result<(), Rejection> {
-    let document = model.document(index);
+fn accept(manifests: &mut Manifests, index: usize, kind: Kind) -> Result<(), Rejection> {
+    let document = manifests.document(index);
     // The output of `kubectl get` may have fields that are newer than Squall.
     let is_from_cluster = !manifest::meta(&document.json, "uid").is_empty();
-    let is_chart = matches!(model.target.kind, TargetKind::Chart { .. });
+    let is_chart = matches!(manifests.target.kind, TargetKind::Chart { .. });
     let mut json = without_server_fields(&document.json);
     // Helm sends null fields to the server, but `kubectl apply` does not.
     if !is_chart {
         manifest::remove_nulls(&mut json);
     }
-    let namespace = if kind.info().is_namespaced() { document.namespace_or(&model.target.namespace) } else { "" };
+    let namespace = if kind.info().is_namespaced() { document.namespace_or(&manifests.target.namespace) } else { "" };
     let namespace = namespace.to_owned();
     if let Some(field) = decode::unknown_fields(kind, &json).into_iter().next() {
         let message =
@@ -203,14 +181,14 @@ fn accept(model: &mut Model, index: usize, kind: Kind) -> Result<(), Rejection> 
         if !is_from_cluster && !is_chart && document.lender.is_none() {
             return Err(rejection);
         }
-        report(model, index, ProblemKind::IgnoredField, &Rejection::ignored_field(rejection.field));
+        report(manifests, index, ProblemKind::IgnoredField, &Rejection::ignored_field(rejection.field));
     }
     // Ignore the errors of a Job that was exported from a cluster. It has a server-generated selector, which validation
     // rejects in a new Job.
     let is_existing_job = is_from_cluster && kind.info().kind == "Job";
     match with_defaults(kind, &json, index, namespace)? {
         (_, Some(rejection)) if !is_existing_job => return Err(rejection),
-        (object, _) => model.objects.push(object),
+        (object, _) => manifests.objects.push(object),
     }
     Ok(())
 }
@@ -303,10 +281,10 @@ pub fn without_server_fields(json: &Value) -> Value {
 }
 
 /// Adds a problem of a document to the model.
-pub fn report(model: &mut Model, index: usize, kind: ProblemKind, rejection: &Rejection) {
+pub fn report(manifests: &mut Manifests, index: usize, kind: ProblemKind, rejection: &Rejection) {
     // The target that deploys a borrowed object reports its problems.
-    let Some(document) = Some(model.document(index)).filter(|document| document.lender.is_none()) else { return };
+    let Some(document) = Some(manifests.document(index)).filter(|document| document.lender.is_none()) else { return };
     let location = document.location(&rejection.pointer());
     let problem = Problem { kind, object: document.title(), location, message: rejection.message.clone() };
-    model.problems.push(problem);
+    manifests.problems.push(problem);
 }

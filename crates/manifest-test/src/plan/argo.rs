@@ -28,7 +28,7 @@ const ROUTE_HEADER: &str = "x-squall-workload";
 
 /// Returns the step that defines the custom kinds of a batch, if it has any.
 pub fn definitions(model: &Model, batch: &Batch) -> Option<Step> {
-    let mut rollouts = batch.workloads(model).filter_map(Workload::rollout).peekable();
+    let mut rollouts = batch.workloads(model).filter_map(|workload| workload.rollout()).peekable();
     rollouts.peek()?;
     let routes = rollouts.any(|rollout| rollout.method == Method::RoutedCanary).then(argo::http_route_definition);
     Some(apply_objects([argo::rollout_definition()].into_iter().chain(routes)))

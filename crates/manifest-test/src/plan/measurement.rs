@@ -10,7 +10,7 @@ use squall_lab::scenario::{Protocol, Status, Step, WorkloadKind};
 
 use super::{Batch, Plan, Setup, WORKLOAD_ANNOTATION, clients};
 use crate::check::Check;
-use crate::model::{ContainerRole, Member, Model, Workload, probes, stop_timeout};
+use crate::model::{ContainerRole, Member, Model, Workload, WorkloadSpec, probes, stop_timeout};
 use crate::redaction::SecretValues;
 
 /// How long a container may take to start, beyond the time that the user states or that its probes wait.
@@ -44,7 +44,7 @@ impl MeasurementPlan {
         workloads.sort_by_key(|index| real.workloads[*index].is_back_end);
         let subjects: Vec<Subject> = workloads.iter().map(|index| subject(model, &real, *index)).collect();
         let longest = subjects.iter().map(|subject| subject.start_timeout).max()?;
-        real.workloads.iter_mut().for_each(remove_delays);
+        real.workloads.iter_mut().map(Workload::spec_mut).for_each(remove_delays);
         // No workload is observed, so the check adds no steps. This one also leaves the objects as they are.
         let setup = Setup { backend: Backend::Processes, ..Setup::default() };
         let mut plan = Plan::new(&real, &Batch::of(&real, [].into()), Check::Undo, setup);
@@ -101,7 +101,7 @@ fn probe_allowance(container: &Container) -> Duration {
 }
 
 /// Lets a workload become ready as soon as it can, and get its stop signals as soon as a pod is deleted.
-fn remove_delays(workload: &mut Workload) {
+fn remove_delays(workload: &mut WorkloadSpec) {
     workload.min_ready_seconds = 0;
     if workload.kind == WorkloadKind::Deployment {
         workload.replicas = 1;

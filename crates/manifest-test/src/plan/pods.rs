@@ -12,6 +12,7 @@ use squall_api::core::v1::{
     TcpSocketAction,
 };
 use squall_api::intstr::IntOrString;
+use squall_api::kinds::pod_spec::is_sidecar;
 
 use super::{images, placement, timing};
 use crate::check::Check;
@@ -29,8 +30,6 @@ const REPEATED_PORT: i32 = 29_500;
 const START_ALLOWANCE: Duration = Duration::from_secs(10);
 /// How long after its assumed start a container may be killed by a probe at the earliest.
 const START_MARGIN: Duration = Duration::from_secs(2);
-/// The tags that conventionally denote a nonexistent image.
-const MISSING_TAGS: [&str; 4] = [":does-not-exist", ":missing", ":nonexistent", ":not-found"];
 
 /// Returns the template for the test cluster, with the main container first.
 pub fn template(model: &Model, workload: &Workload, check: Check) -> PodTemplateSpec {
@@ -60,7 +59,7 @@ pub fn template(model: &Model, workload: &Workload, check: Check) -> PodTemplate
             container.image = images::for_real(workload, &container.name);
         } else if Program::from_image(&container.image).is_none() {
             let hop = chain.path.iter().position(|member| member.name == container.name);
-            let runs_once = index >= ordinary && container.restart_policy.is_none();
+            let runs_once = index >= ordinary && !is_sidecar(container);
             if !runs_once {
                 declare_probed_ports(container, workload, index);
                 simulate_probes(container, model, workload, start_allowance(workload, hop));
@@ -288,9 +287,6 @@ fn simulated_handler(probe: &Probe, own_port: i32, model: &Model, workload: &Wor
 fn simulate_program(container: &mut Container, server_image: Option<String>) {
     container.security_context = None;
     container.image_pull_policy.clear();
-    if MISSING_TAGS.iter().any(|tag| container.image.ends_with(tag)) {
-        return;
-    }
     if exits_at_once(container) {
         images::TASK.clone_into(&mut container.image);
         return;
@@ -303,4 +299,32 @@ fn simulate_program(container: &mut Container, server_image: Option<String>) {
         container.ports.clear();
     }
     container.image = server_image.unwrap_or_else(|| images::TASK.to_owned());
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fixtures::{edited, model};
+
+    fn simulated(edit: [&str; 2]) -> PodSpec {
+        let model = model(&edited(&[edit]));
+        template(&model, &model.workloads[0], Check::Rollout).spec
+    }
+
+    #[test]
+    fn init_container_runs_to_completion_unless_it_is_a_sidecar() {
+        for (policy, image) in [("Always", images::SIDECAR), ("OnFailure", images::TASK), ("Never", images::TASK)] {
+            let init =
+                format!("initContainers: [{{name: init, image: a, restartPolicy: {policy}}}]\n      containers:");
+            assert_eq!(simulated(["containers:", &init]).init_containers[0].image, image, "{policy}");
+        }
+    }
+
+    #[test]
+    fn tag_of_an_image_does_not_change_the_simulated_pod() {
+        let usual = simulated(["shop/web:1", "shop/web:2"]);
+        for tag in ["does-not-exist", "missing", "nonexistent", "not-found"] {
+            assert_eq!(simulated(["shop/web:1", &format!("shop/web:{tag}")]), usual, "{tag}");
+        }
+    }
 }

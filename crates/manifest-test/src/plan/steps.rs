@@ -131,8 +131,11 @@ impl Script<'_> {
                 vec![kill("dead-node", Victim::BusiestNode, 3, NODE_OUTAGE_SECONDS), pause(NODE_OUTAGE_SECONDS + 4)]
             }
             Check::NodeLost => {
-                let victim =
-                    if self.observed().any(Workload::has_one_pod) { Victim::Node(0) } else { Victim::BusiestNode };
+                let victim = if self.observed().any(|workload| workload.has_one_pod()) {
+                    Victim::Node(0)
+                } else {
+                    Victim::BusiestNode
+                };
                 let fault = Fault::Kill(Kill::of(victim));
                 let step =
                     FaultStep { name: LOST_NODE.to_owned(), fault, trigger: Trigger::Now, healing: Healing::AtEnd };

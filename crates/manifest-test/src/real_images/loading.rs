@@ -6,7 +6,7 @@ use anyhow::{Context as _, ensure};
 use squall_image::{Image, ProgressCallback, PullPolicy, Selection, Store};
 
 use super::{ImageSource, RealImages};
-use crate::model::{ImageSet, Model, Program, SIMULATED_PROGRAM, SelectedImage, Workload, images};
+use crate::model::{ImageSet, Model, Program, SIMULATED_PROGRAM, SelectedImage, images};
 
 /// Shows the user how far an image or a source has been read.
 pub trait ProgressView {
@@ -52,7 +52,7 @@ impl UsedImages {
             for image in of_jobs.filter(|image| Program::from_image(image).is_none()) {
                 used.entry(image.to_owned()).or_insert(PullPolicy::IfNotPresent);
             }
-            for container in model.workloads.iter().flat_map(Workload::image_containers) {
+            for container in model.workloads.iter().flat_map(|workload| workload.image_containers()) {
                 let policy = match container.image_pull_policy.as_str() {
                     "Always" => PullPolicy::Always,
                     "Never" => PullPolicy::Never,

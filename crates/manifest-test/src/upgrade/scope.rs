@@ -71,10 +71,10 @@ fn paired(model: &Model, context: &Context) -> Option<Upgrade> {
         }
     };
     for (index, workload) in other.workloads.iter_mut().enumerate() {
-        workload.title = format!("{}-removed-{index}", workload.title);
+        workload.spec_mut().title = format!("{}-removed-{index}", workload.title);
     }
     for (new, old) in &predecessors {
-        other.workloads[*old].title.clone_from(&model.workloads[*new].title);
+        other.workloads[*old].spec_mut().title.clone_from(&model.workloads[*new].title);
     }
     Some(Upgrade { other: Arc::new(other), predecessors, ..Upgrade::default() })
 }

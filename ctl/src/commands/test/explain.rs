@@ -22,6 +22,8 @@ use crate::output::{line, line_error};
 
 /// The `--explain` topic that lists the test's assumptions.
 const ASSUMPTIONS_TOPIC: &str = "assumptions";
+/// The `--explain` topic that shows what is known or guessed about each workload.
+pub const PROFILES_TOPIC: &str = "profiles";
 /// The `--explain` topic that lists the rules.
 const RULES_TOPIC: &str = "rules";
 
@@ -36,13 +38,15 @@ pub fn rule_text(topic: &str) -> Option<String> {
     Some(format!("{}\nManual: {}", manual::rule_page(rule), manual::rule_path(rule)))
 }
 
-/// Explains a check and prints its scenarios, lists the assumptions, or lists the checks.
+/// Explains a check and prints its scenarios, lists the assumptions or the profiles, or lists the checks.
 pub fn explain(topic: &str, checks: &[Check], models: &[Model]) -> Result<(), Failure> {
     if topic.is_empty() {
         checks.iter().for_each(|check| line(&format!("{check:<12} {}", check.description())));
     } else if topic == ASSUMPTIONS_TOPIC {
         models.iter().flat_map(plan::assumptions).for_each(|assumption| line(&visible(&assumption)));
         ASSUMPTIONS.into_iter().for_each(line);
+    } else if topic == PROFILES_TOPIC {
+        profiles(models).lines().for_each(|text| line(&visible(text)));
     } else {
         let check = topic.parse::<Check>().map_err(|error| {
             usage_error(format!("{error}\nto list the rules, run \"{} test --explain {RULES_TOPIC}\"", own_name()))
@@ -61,6 +65,15 @@ pub fn explain(topic: &str, checks: &[Check], models: &[Model]) -> Result<(), Fa
         }
     }
     Ok(())
+}
+
+fn profiles(models: &[Model]) -> String {
+    let workloads = models.iter().flat_map(|model| model.workloads.iter().map(move |workload| (model, workload)));
+    let texts = workloads.map(|(model, workload)| {
+        let location = model.document(workload.object.document).location("");
+        format!("{} {} ({location})\n{}", workload.kind_name(), workload.title, workload.profile)
+    });
+    texts.collect::<Vec<_>>().join("\n")
 }
 
 /// Writes a scenario for each check, as a starting point for custom scenarios. If the test uses several clusters, each

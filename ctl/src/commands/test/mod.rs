@@ -66,12 +66,13 @@ async fn test(global: &Global, args: &TestArgs) -> Result<(), Failure> {
     }
     let project =
         Project::find(&working_directory, &request.boundary).map_err(|error| usage_error(format!("{error:#}")))?;
-    if let Some(topic) =
-        args.explain.as_ref().filter(|topic| topic.is_empty() || (request.paths.is_empty() && project.is_none()))
-    {
+    let has_no_manifests = request.paths.is_empty() && project.is_none();
+    let needs_no_manifests =
+        |topic: &&String| topic.is_empty() || (has_no_manifests && *topic != explain::PROFILES_TOPIC);
+    if let Some(topic) = args.explain.as_ref().filter(needs_no_manifests) {
         return explain::explain(topic, &checks, &[]);
     }
-    if request.paths.is_empty() && project.is_none() {
+    if has_no_manifests {
         let text =
             "specify the manifests to test: a file, a directory, a chart, or - for standard input; or run with --init";
         return Err(Failure::usage("test", text));

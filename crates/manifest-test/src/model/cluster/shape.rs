@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
+use squall_api::core::v1::Node;
 use squall_api::core::v1::Taint;
 use squall_api::names;
 use squall_api::quantity::{self, Milli, Quantity};
-
-use super::test_nodes::TestNode;
 
 /// The node label that holds the node's name.
 pub const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
@@ -109,6 +108,17 @@ pub enum VolumeKind {
     Local,
     /// On all nodes at once.
     Shared,
+}
+
+/// A node of the test cluster that stands in for a node that the user has stated.
+#[derive(Debug, Clone, PartialEq)]
+pub struct TestNode {
+    /// The labels and the taints. The node has no name yet, and its hostname label is empty.
+    pub node: Node,
+    /// What the node offers to pods.
+    pub allocatable: Amounts,
+    /// What is free on the user's node.
+    pub free: Amounts,
 }
 
 impl Default for NodeGroup {

@@ -13,7 +13,7 @@ use super::shape::{
     Amount, Amounts, ClusterShape, HOSTNAME_LABEL, NodeGroup, NodeTaint, StorageClassShape, VolumeKind, ZONE_LABEL,
 };
 use super::volumes::{is_default_class, text};
-use crate::model::knowledge::INFRASTRUCTURE;
+use crate::model::profile::knowledge::INFRASTRUCTURE;
 
 /// The prefixes of the taints that describe a passing state of a node.
 const TRANSIENT_TAINTS: [&str; 6] = [

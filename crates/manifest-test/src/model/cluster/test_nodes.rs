@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use squall_api::core::v1::Node;
 
-use super::shape::{Amounts, ClusterShape, HOSTNAME_LABEL, NodeGroup, NodeTaint, ZONE_LABEL};
+use super::shape::{ClusterShape, HOSTNAME_LABEL, NodeGroup, NodeTaint, TestNode, ZONE_LABEL};
 
 /// The zone of each node if the user states no nodes. The first zone is the one that fails.
 const DEFAULT_ZONES: [&str; 4] = ["zone-a", "zone-a", "zone-b", "zone-c"];
@@ -23,17 +23,6 @@ const KUBELET_LABELS: [[&str; 3]; 2] = [
     ["kubernetes.io/os", "beta.kubernetes.io/os", "linux"],
     ["kubernetes.io/arch", "beta.kubernetes.io/arch", "amd64"],
 ];
-
-/// A node of the test cluster that stands in for a node that the user has stated.
-#[derive(Debug, Clone, PartialEq)]
-pub struct TestNode {
-    /// The labels and the taints. The node has no name yet, and its hostname label is empty.
-    pub node: Node,
-    /// What the node offers to pods.
-    pub allocatable: Amounts,
-    /// What is free on the user's node.
-    pub free: Amounts,
-}
 
 /// Equal nodes in one zone.
 pub(super) struct Pool {

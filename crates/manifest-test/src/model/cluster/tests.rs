@@ -4,9 +4,8 @@ use serde_json::{Value, json};
 use squall_api::core::v1::{Node, Pod};
 use squall_api::manifest;
 
-use super::*;
 use crate::fixtures::{GOOD, edited, target};
-use crate::model::{Context, Model};
+use crate::model::*;
 
 fn model(cluster: &str, text: &str) -> Model {
     Model::new(target(text), &Context { cluster: manifest::typed(cluster).unwrap(), ..Context::default() })

@@ -9,7 +9,7 @@ use serde_json::Value;
 use squall_api::manifest;
 
 use super::shape::{ClusterShape, VolumeKind};
-use crate::model::knowledge::INFRASTRUCTURE;
+use crate::model::profile::knowledge::INFRASTRUCTURE;
 
 /// The sources of a PersistentVolume that never keep a pod from starting.
 const SHARED_SOURCES: [&str; 5] = ["nfs", "cephfs", "glusterfs", "azureFile", "hostPath"];

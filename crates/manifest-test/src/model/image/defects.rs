@@ -6,7 +6,7 @@ use squall_api::core::v1::{Container, PodSpec};
 
 use super::files::{Files, Lookup};
 use super::first_process::{FirstProcess, inline_script};
-use crate::model::knowledge::COMMANDS;
+use crate::model::profile::knowledge::COMMANDS;
 
 /// The commands and keywords of shells, which need no file.
 const BUILTINS: &str = ". : alias builtin case cd command declare echo eval exec exit export false for function hash \

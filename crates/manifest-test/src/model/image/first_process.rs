@@ -7,7 +7,7 @@ use std::path::Path;
 
 use super::files::{Files, Lookup};
 use crate::model::hooks::base_name;
-use crate::model::knowledge::COMMANDS;
+use crate::model::profile::knowledge::COMMANDS;
 
 /// The number of programs that a command is followed through.
 const MAX_DEPTH: usize = 8;

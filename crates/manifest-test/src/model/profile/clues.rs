@@ -4,13 +4,16 @@
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
-use serde_json::Value;
 use squall_api::core::v1::Container;
 use squall_api::duration;
 
-use super::container_roles::is_database_proxy;
 use super::knowledge::COMMANDS;
-use crate::model::{Model, Shutdown, Workload};
+use super::known_images::is_database_proxy;
+use crate::model::configuration;
+use crate::model::facts::Shutdown;
+use crate::model::manifests::Manifests;
+use crate::model::object::Object;
+use crate::model::spec::WorkloadSpec;
 
 const LOOPBACK_HOSTS: [&str; 2] = ["localhost", "127.0.0.1"];
 const WILDCARD_HOST: &str = "0.0.0.0";
@@ -64,19 +67,17 @@ pub struct Clues {
 
 /// The ConfigMaps and Secrets of a model, by kind, namespace and name. Each is read at most once.
 pub struct Configurations<'a> {
-    objects: HashMap<[&'a str; 3], &'a Value>,
+    objects: HashMap<[&'a str; 3], &'a Object>,
     clues: HashMap<[&'a str; 3], Clues>,
 }
 
 impl<'a> Configurations<'a> {
-    pub fn new(model: &'a Model) -> Self {
-        let objects = model.objects_of("ConfigMap").chain(model.objects_of("Secret"));
-        let objects = objects.map(|object| ([object.kind_name(), &*object.namespace, &*object.name], &object.json));
-        Self { objects: objects.collect(), clues: HashMap::new() }
+    pub fn new(manifests: &'a Manifests) -> Self {
+        Self { objects: configuration::objects(manifests).collect(), clues: HashMap::new() }
     }
 
     /// Returns the clues of a container.
-    pub fn read(&mut self, workload: &'a Workload, container: &'a Container) -> Clues {
+    pub fn read(&mut self, workload: &'a WorkloadSpec, container: &'a Container) -> Clues {
         let namespace = workload.object.namespace.as_str();
         let mut clues = Clues::default();
         let words: Vec<&str> = container.command.iter().chain(&container.args).map(String::as_str).collect();
@@ -85,11 +86,11 @@ impl<'a> Configurations<'a> {
             let reference = variable.value_from.as_ref().and_then(|source| source.config_map_key_ref.as_ref());
             let referenced = reference.and_then(|key| {
                 let object = self.objects.get(&["ConfigMap", namespace, &*key.local_object_reference.name])?;
-                object["data"][&key.key].as_str().filter(|value| value.len() <= MAX_VARIABLE_LEN)
+                object.json["data"][&key.key].as_str().filter(|value| value.len() <= MAX_VARIABLE_LEN)
             });
             clues.add(&format!("{}={}", variable.name, referenced.unwrap_or(&variable.value)));
         }
-        for [kind, name] in sources(workload, container) {
+        for [kind, name] in configuration::sources(workload.pod(), container) {
             let key = [kind, namespace, name];
             if let Some(object) = self.objects.get(&key) {
                 clues.merge(self.clues.entry(key).or_insert_with(|| Clues::of_object(object)));
@@ -103,36 +104,15 @@ impl<'a> Configurations<'a> {
     }
 }
 
-/// Returns the kind and the name of each ConfigMap and Secret that a container mounts or takes its variables from.
-fn sources<'a>(workload: &'a Workload, container: &'a Container) -> BTreeSet<[&'a str; 2]> {
-    let mut found = BTreeSet::new();
-    for source in &container.env_from {
-        found.extend(source.config_map_ref.iter().map(|map| ["ConfigMap", &*map.local_object_reference.name]));
-        found.extend(source.secret_ref.iter().map(|secret| ["Secret", &*secret.local_object_reference.name]));
-    }
-    let mounted: BTreeSet<&str> = container.volume_mounts.iter().map(|mount| mount.name.as_str()).collect();
-    for volume in workload.pod().volumes.iter().filter(|volume| mounted.contains(volume.name.as_str())) {
-        let source = &volume.volume_source;
-        found.extend(source.config_map.iter().map(|map| ["ConfigMap", &*map.local_object_reference.name]));
-        found.extend(source.secret.iter().map(|secret| ["Secret", &*secret.secret_name]));
-        let projected = source.projected.iter().flat_map(|projected| &projected.sources);
-        let maps = projected.filter_map(|source| source.config_map.as_ref());
-        found.extend(maps.map(|map| ["ConfigMap", &*map.local_object_reference.name]));
-    }
-    found
-}
-
 impl Clues {
     /// Whether the configuration names a port of its own pod, in one setting or as a separate host and port.
     pub fn calls(&self, port: i32) -> bool {
         self.local_ports.contains(&port) || (self.has_loopback_host && self.numbers.contains(&port))
     }
 
-    fn of_object(object: &Value) -> Self {
+    fn of_object(object: &Object) -> Self {
         let mut clues = Self::default();
-        let fields = ["data", "stringData"].into_iter().filter_map(|field| object.get(field)?.as_object());
-        for (key, value) in fields.flatten() {
-            let value = value.as_str().unwrap_or_default();
+        for (key, value) in configuration::entries(object) {
             let separator = if value.contains('\n') { '\n' } else { '=' };
             clues.add(&format!("{key}{separator}{value}"));
         }

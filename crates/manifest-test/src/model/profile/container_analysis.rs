@@ -1,71 +1,90 @@
-//! Builds the [`Chain`] of each workload.
+//! Builds the [`Chain`] of each workload, and the profiles of its containers.
 
 use std::collections::{BTreeSet, HashMap};
 
 use serde_json::Value;
 use squall_api::core::v1::{Container, LifecycleHandler};
+use squall_api::kinds::pod_spec::is_sidecar;
 
+use super::app::App;
 use super::clues::Configurations;
 use super::container_roles::{self, Candidate, Hop};
 use super::fact::{Evidence, Fact, Setting};
 use super::knowledge::{COMMANDS, ProxyKind, proxies};
-use super::known_images::{self, Tools};
+use super::known_images::{self, Tools, is_database_proxy};
+use super::known_shutdown::{self, KnownShutdown};
+use super::role::{self, Role, Singleton};
+use super::state;
 use super::summary::ContainerProfile;
-use crate::model::hooks::{base_name, malformed_sleep, standard_program};
-use crate::model::{
-    Chain, ContainerRole, KnownShutdown, Member, Mesh, MissingProgram, Model, Position, PreStop, Program, Role,
-    Shutdown, Singleton, Workload, known_shutdown, mesh, probe_port, probes,
-};
+use crate::model::chain::{Chain, Member, Position};
+use crate::model::facts::{ContainerRole, Program, Shutdown};
+use crate::model::hooks::{MissingProgram, PreStop, base_name, malformed_sleep, standard_program};
+use crate::model::links::Service;
+use crate::model::manifests::Manifests;
+use crate::model::mesh::{self, Mesh};
+use crate::model::probes::{probe_port, probes};
 
-/// Fills in the chain of each workload.
-pub fn analyze(model: &mut Model) {
-    let mut configurations = Configurations::new(model);
-    let namespaces: HashMap<&str, &Value> =
-        model.objects_of("Namespace").map(|object| (object.name.as_str(), &object.json["metadata"])).collect();
-    let limited: BTreeSet<&String> =
-        model.objects_of("LimitRange").map(|range| &range.namespace).chain(&model.quota_namespaces).collect();
-    let mut chains = Vec::new();
-    for workload in &model.workloads {
-        let namespace = &workload.object.namespace;
-        let mesh = mesh::find(model, workload, namespaces.get(namespace.as_str()).copied().unwrap_or(&Value::Null));
+/// Analyzes the containers of the apps of one target.
+pub struct Analyzer<'a> {
+    services: &'a [Service],
+    configurations: Configurations<'a>,
+    /// The metadata of each Namespace.
+    namespaces: HashMap<&'a str, &'a Value>,
+    /// The namespaces with a LimitRange or a ResourceQuota.
+    limited: BTreeSet<&'a str>,
+    kubernetes_minor: Option<u32>,
+}
+
+impl<'a> Analyzer<'a> {
+    pub fn new(manifests: &'a Manifests, services: &'a [Service], kubernetes_minor: Option<u32>) -> Self {
+        let namespaces =
+            manifests.objects_of("Namespace").map(|object| (object.name.as_str(), &object.json["metadata"]));
+        let limits = manifests.objects_of("LimitRange").chain(manifests.objects_of("ResourceQuota"));
+        Self {
+            services,
+            configurations: Configurations::new(manifests),
+            namespaces: namespaces.collect(),
+            limited: limits.map(|limit| limit.namespace.as_str()).collect(),
+            kubernetes_minor,
+        }
+    }
+
+    /// Returns the chain of an app, and the profile of each of its members.
+    pub fn analyze(&mut self, app: &'a App) -> (Chain, Vec<ContainerProfile>) {
+        let namespace = app.object.namespace.as_str();
+        let metadata = self.namespaces.get(namespace).copied().unwrap_or(&Value::Null);
         // The resources of an injected proxy are unknown, and invented ones could violate a quota or a limit.
-        let is_simulated = can_forward(workload) && !limited.contains(namespace);
-        let mesh = mesh.map(|mesh| Mesh { is_simulated, ..mesh });
-        let (chain, containers) = chain(model, workload, &mut configurations);
-        chains.push((Chain { mesh, ..chain }, containers));
+        let is_simulated = can_forward(app) && !self.limited.contains(namespace);
+        let mesh = mesh::find(app, metadata, self.kubernetes_minor).map(|mesh| Mesh { is_simulated, ..mesh });
+        chain(app, mesh, self.services, &mut self.configurations)
     }
-    for (workload, (chain, containers)) in model.workloads.iter_mut().zip(chains) {
-        workload.chain = chain;
-        workload.profile.containers = containers;
-        workload.profile.listens = super::role::listens(workload);
-    }
-    model.confirm_with_old_version();
 }
 
 /// Whether requests are followed through the pod. That needs simulated containers, and matters only if another pod can
 /// take over from this one.
-fn can_forward(workload: &Workload) -> bool {
+fn can_forward(workload: &App) -> bool {
     let has_program = workload.facts.process.is_some()
         || workload.running_containers().any(|container| Program::from_image(&container.image).is_some());
-    matches!(workload.role, Role::Server | Role::Singleton(Singleton::LocalState))
+    matches!(role::role(workload).value, Role::Server | Role::Singleton(Singleton::LocalState))
         && workload.entry.as_ref().is_some_and(|entry| entry.container_port.is_some())
-        && !workload.is_back_end
+        && !state::is_data_store(workload).value
         && !has_program
         && !workload.runs_images
 }
 
 fn chain<'a>(
-    model: &Model,
-    workload: &'a Workload,
+    workload: &'a App,
+    mesh: Option<Mesh>,
+    services: &[Service],
     configurations: &mut Configurations<'a>,
 ) -> (Chain, Vec<ContainerProfile>) {
     let pod = workload.pod();
-    let sidecars = pod.init_containers.iter().enumerate().filter(|(_, container)| container.restart_policy.is_some());
+    let sidecars = pod.init_containers.iter().enumerate().filter(|(_, container)| is_sidecar(container));
     let positions: Vec<Position> = (0..pod.containers.len())
         .map(Position::Ordinary)
         .chain(sidecars.map(|(index, _)| Position::Sidecar(index)))
         .collect();
-    let service_ports = workload.services.iter().flat_map(|index| &model.services[*index].spec.ports);
+    let service_ports = workload.services.iter().flat_map(|index| &services[*index].spec.ports);
     let targeted: BTreeSet<i32> = service_ports.filter_map(|port| workload.resolve_port(&port.target_port)).collect();
     let candidates: Vec<Candidate<'_>> = (workload.running_containers())
         .map(|container| (container, workload.inspections.get(&container.name)))
@@ -98,7 +117,7 @@ fn chain<'a>(
     let chain = Chain {
         doubtful: doubtful.map(|other| other.container.name.clone()).collect(),
         bystanders: others.iter().map(member).collect(),
-        mesh: None,
+        mesh,
         is_guessed: hops.iter().skip(1).any(|hop| candidates[hop.index].stated.is_none()),
         is_probed_through_proxy: !is_app_probed
             && hops.iter().any(|hop| passes_probe_on(workload, &candidates[hop.index], hop)),
@@ -110,7 +129,7 @@ fn chain<'a>(
     (chain, profiles)
 }
 
-fn profile(workload: &Workload, member: &Member, role: Fact<ContainerRole>) -> ContainerProfile {
+fn profile(workload: &App, member: &Member, role: Fact<ContainerRole>) -> ContainerProfile {
     let setting = |key, value: &str| Setting {
         container: Some(member.name.clone()),
         ..Setting::new(&workload.object.name, key, value)
@@ -145,7 +164,7 @@ fn profile(workload: &Workload, member: &Member, role: Fact<ContainerRole>) -> C
     }
 }
 
-fn member(workload: &Workload, candidate: &Candidate<'_>, position: Position, hop: &Hop) -> Member {
+fn member(workload: &App, candidate: &Candidate<'_>, position: Position, hop: &Hop) -> Member {
     let container = candidate.container;
     let facts = &workload.facts;
     let own = facts.containers.get(&container.name).cloned().unwrap_or_default();
@@ -194,7 +213,7 @@ fn member(workload: &Workload, candidate: &Candidate<'_>, position: Position, ho
         is_main,
         role: hop.role,
         reachable_port: hop.port.filter(|port| Some(*port) == entry_port || is_reachable(candidate, *port)),
-        is_database_proxy: container_roles::is_database_proxy(container),
+        is_database_proxy: is_database_proxy(container),
         overruled: stated.filter(|stated| shutdown.as_ref().is_some_and(|known| known.behavior != *stated)),
         shutdown,
         is_behind_shell: may_swallow_signal
@@ -212,7 +231,7 @@ fn member(workload: &Workload, candidate: &Candidate<'_>, position: Position, ho
 
 /// Returns the standard programs of a container. A command or a probe that runs a shell shows that the image has it,
 /// whatever the name of the image suggests.
-fn tools(workload: &Workload, container: &Container) -> Option<Fact<Tools>> {
+fn tools(workload: &App, container: &Container) -> Option<Fact<Tools>> {
     if let Some(has_shell) = workload.facts.containers.get(&container.name).and_then(|facts| facts.shell) {
         return Some(Fact::stated(if has_shell { Tools::Shell } else { Tools::None }, "shell"));
     }
@@ -241,7 +260,7 @@ fn missing_programs(container: &Container, tools: Tools) -> Vec<MissingProgram> 
 /// gunicorn and uvicorn do so by default.
 fn is_reachable(candidate: &Candidate<'_>, port: i32) -> bool {
     let Candidate { container, clues, .. } = candidate;
-    if container_roles::is_database_proxy(container) {
+    if is_database_proxy(container) {
         // Its health checks and metrics have an address of their own.
         let is_open = clues.has_wildcard_address || clues.wildcard_ports.contains(&port);
         return is_open && !clues.local_ports.contains(&port);
@@ -253,7 +272,7 @@ fn is_reachable(candidate: &Candidate<'_>, port: i32) -> bool {
 }
 
 /// Whether a proxy may pass the probe that makes it ready on to the app.
-fn passes_probe_on(workload: &Workload, proxy: &Candidate<'_>, hop: &Hop) -> bool {
+fn passes_probe_on(workload: &App, proxy: &Candidate<'_>, hop: &Hop) -> bool {
     let container = proxy.container;
     let checks_itself = proxies(ProxyKind::SelfChecking).any(|name| container.image.contains(name));
     let mut gates = container.readiness_probe.iter().chain(&container.startup_probe);

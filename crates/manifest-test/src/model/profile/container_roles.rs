@@ -4,14 +4,18 @@
 use std::collections::BTreeSet;
 
 use squall_api::core::v1::Container;
+use squall_api::kinds::pod_spec::is_sidecar;
 
 use super::clues::Clues;
 use super::fact::Fact;
 use super::knowledge::{NAMES, ProxyKind, proxies};
-use crate::model::{
-    ContainerRole, MeshKind, PreStop, is_operational_port, known_images, known_shutdown, probe_port, probes,
-    repository_name,
-};
+use super::known_images::{self, is_database_proxy};
+use super::known_shutdown;
+use super::port_names::is_operational_port;
+use crate::model::facts::ContainerRole;
+use crate::model::hooks::{PreStop, repository_name};
+use crate::model::mesh::MeshKind;
+use crate::model::probes::{probe_port, probes};
 
 /// The maximum number of containers that a request passes.
 const MAX_PATH_LEN: usize = 8;
@@ -183,7 +187,7 @@ fn probed_sibling(candidates: &[Candidate<'_>], front: &Candidate<'_>, free: &[u
 /// Whether `other` serves a port that only its own pod seems to use, and stops before `front` does.
 pub fn may_be_behind(front: &Candidate<'_>, other: &Candidate<'_>) -> bool {
     let hook = PreStop::of(other.container);
-    let stops_first = other.container.restart_policy.is_none()
+    let stops_first = !is_sidecar(other.container)
         && !matches!(hook, PreStop::Opaque { .. })
         && hook.sleeps() < PreStop::of(front.container).sleeps();
     stops_first && serves_own_pod(other)
@@ -251,13 +255,6 @@ fn is_proxy(container: &Container) -> bool {
     let known = known_images::find(&container.image).and_then(|known| known.role);
     (known == Some(ContainerRole::Proxy) || find_word(container, proxies(ProxyKind::Reverse)).is_some())
         && !is_database_proxy(container)
-}
-
-/// Whether a container is a well-known proxy for a database.
-pub fn is_database_proxy(container: &Container) -> bool {
-    let names = format!("{} {}", container.name, repository_name(&container.image)).replace(['-', '_'], "");
-    known_images::find(&container.image).is_some_and(|known| known.role == Some(ContainerRole::Backend))
-        || proxies(ProxyKind::Database).any(|name| names.contains(name))
 }
 
 fn is_bystander(container: &Container) -> bool {

@@ -1,8 +1,11 @@
 //! Looks up images and commands in the knowledge about well-known ones.
 
+use squall_api::core::v1::Container;
+
 use super::fact::Fact;
-use super::knowledge::{IMAGES, Known, NAMES, Shell, Words};
-use crate::model::repository_name;
+use super::knowledge::{IMAGES, Known, NAMES, ProxyKind, Shell, Words, proxies};
+use crate::model::facts::ContainerRole;
+use crate::model::hooks::repository_name;
 
 /// The standard programs of an image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,6 +47,13 @@ pub fn is_one_of(image: &str, repositories: &Words) -> bool {
 /// Whether an image is a well-known data store.
 pub fn is_data_store(image: &str) -> bool {
     find(image).is_some_and(|known| known.is_store) || is_one_of(image, &IMAGES.data_stores)
+}
+
+/// Whether a container is a well-known proxy, or is named like one, for a database.
+pub fn is_database_proxy(container: &Container) -> bool {
+    let names = format!("{} {}", container.name, repository_name(&container.image)).replace(['-', '_'], "");
+    find(&container.image).is_some_and(|known| known.role == Some(ContainerRole::Backend))
+        || proxies(ProxyKind::Database).any(|name| names.contains(name))
 }
 
 /// Returns the server that a command starts.

@@ -8,8 +8,10 @@ use super::clues::Clues;
 use super::fact::Evidence;
 use super::knowledge::{COMMANDS, DEFAULT_SIGNAL, Known};
 use super::known_images;
-use crate::model::hooks::base_name;
-use crate::model::{FirstProcess, Inspection, Shutdown, repository_name};
+use crate::model::facts::Shutdown;
+use crate::model::hooks::{base_name, repository_name};
+use crate::model::image::first_process::FirstProcess;
+use crate::model::image_inspection::Inspection;
 
 /// The delay of an app with `onSigterm: delay` and no `shutdownDelay`.
 const DEFAULT_DELAY: Duration = Duration::from_secs(5);

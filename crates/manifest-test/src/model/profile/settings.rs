@@ -3,12 +3,17 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use serde_json::Value;
 use squall_api::core::v1::Probe;
 use squall_lab::scenario::WorkloadKind;
 
 use super::knowledge::COMMANDS;
-use crate::model::{Model, Object, Workload};
+use super::leader_election;
+use crate::model::configuration;
+use crate::model::links::{Links, Service};
+use crate::model::manifests::Manifests;
+use crate::model::object::Object;
+use crate::model::probes::probes;
+use crate::model::spec::WorkloadSpec;
 
 /// What can be inferred from the configuration of a workload.
 #[derive(Debug, Clone, Default)]
@@ -27,9 +32,8 @@ pub struct Settings {
 struct ServiceIndex<'a>(HashMap<[&'a str; 2], usize>);
 
 impl<'a> ServiceIndex<'a> {
-    fn new(model: &'a Model) -> Self {
-        let services = model.services.iter().enumerate();
-        Self(services.map(|(index, service)| ([&*service.object.namespace, &service.object.name], index)).collect())
+    fn new(services: &'a [Service], indexes: impl Iterator<Item = usize>) -> Self {
+        Self(indexes.map(|index| ([&*services[index].object.namespace, &services[index].object.name], index)).collect())
     }
 
     /// Resolves a host name such as `db`, `db.shop.svc` or `db-0.db` to a Service, relative to `namespace`.
@@ -52,44 +56,47 @@ impl Settings {
             self.services.extend(hosts.resolve(word, namespace));
             self.ports.extend(word.parse::<u16>().ok());
         }
-        let compact = text.replace(['-', '_', '.', '"'], "");
-        let is_on = |option: &str| {
-            let mut values = compact.split(option).skip(1).filter_map(|rest| rest.lines().next().or(Some("")));
-            values.next().map(|value| !["=false", ": false", "=0", ": 0"].iter().any(|off| value.contains(off)))
-        };
-        self.uses_sqlite |= COMMANDS.embedded_databases.occurs_in(&compact);
-        self.leader_election = self.leader_election.or_else(|| is_on("leaderelect"));
+        self.uses_sqlite |= COMMANDS.embedded_databases.occurs_in(&text);
     }
 
     fn merge(&mut self, other: &Self) {
         self.services.extend(&other.services);
         self.ports.extend(&other.ports);
+        self.uses_sqlite |= other.uses_sqlite;
         self.leader_election = self.leader_election.or(other.leader_election);
     }
 }
 
-/// Fills in the settings and the dependencies of each workload.
-pub fn read(model: &mut Model) {
-    let hosts = ServiceIndex::new(model);
-    let configurations: HashMap<[&str; 2], Settings> =
-        (model.objects_of("Secret").chain(model.objects_of("ConfigMap")))
-            .map(|object| ([&*object.namespace, &object.name], configuration_settings(object, &hosts)))
-            .collect();
-    let all: Vec<Settings> =
-        model.workloads.iter().map(|workload| workload_settings(workload, &hosts, &configurations)).collect();
+/// Returns the settings of each workload.
+pub fn read(manifests: &Manifests, links: &Links) -> Vec<Settings> {
+    let hosts = ServiceIndex::new(&links.services, 0..links.services.len());
+    let configurations: HashMap<[&str; 3], Settings> = (configuration::objects(manifests))
+        .map(|(key, object)| (key, configuration_settings(object, &hosts)))
+        .collect();
+    links.workloads.iter().map(|workload| workload_settings(workload, &hosts, &configurations)).collect()
+}
+
+/// Returns the indexes of the dependencies of each workload: the workloads that it connects to, and that do not connect
+/// to any other workload themselves.
+pub fn dependencies(links: &Links, all: &[Settings]) -> Vec<Vec<usize>> {
     let direct: Vec<BTreeSet<usize>> = (all.iter().enumerate())
         .map(|(own, settings)| {
-            let others = settings.services.iter().flat_map(|service| &model.services[*service].workloads);
+            let others = settings.services.iter().flat_map(|service| &links.services[*service].workloads);
             others.copied().filter(|other| *other != own).collect()
         })
         .collect();
-    let is_leaf: Vec<bool> = (model.workloads.iter().zip(&direct))
-        .map(|(workload, others)| others.is_empty() && workload.kind != WorkloadKind::DaemonSet)
-        .collect();
-    for ((workload, settings), others) in model.workloads.iter_mut().zip(all).zip(direct) {
-        workload.settings = settings;
-        workload.dependencies = others.into_iter().filter(|other| is_leaf[*other]).collect();
-    }
+    let is_leaf = |index: &usize| direct[*index].is_empty() && links.workloads[*index].kind != WorkloadKind::DaemonSet;
+    direct.iter().map(|others| others.iter().copied().filter(is_leaf).collect()).collect()
+}
+
+/// Returns the Service among `candidates`, which are indexes, that an `exec` probe in a namespace connects to.
+pub fn probed_among<'a>(
+    services: &'a [Service],
+    candidates: impl Iterator<Item = usize>,
+    probe: &Probe,
+    namespace: &str,
+) -> Option<&'a Service> {
+    probed_service(probe, namespace, &ServiceIndex::new(services, candidates)).map(|index| &services[index])
 }
 
 /// Joins a name and its value as `-NAME=VALUE`. The leading dash keeps a name such as `DB` from being mistaken for a
@@ -100,43 +107,36 @@ fn assignment(name: &str, value: &str) -> String {
 
 fn configuration_settings(object: &Object, hosts: &ServiceIndex<'_>) -> Settings {
     let mut settings = Settings::default();
-    let fields = ["data", "stringData"].into_iter().filter_map(|field| object.json.get(field)?.as_object());
-    for (key, value) in fields.flatten() {
-        settings.add_text(&assignment(key, value.as_str().unwrap_or_default()), &object.namespace, hosts);
+    for (key, value) in configuration::entries(object) {
+        let text = assignment(key, &value);
+        settings.add_text(&text, &object.namespace, hosts);
+        settings.leader_election = settings.leader_election.or_else(|| leader_election::switch(&text));
     }
     settings
 }
 
 fn workload_settings(
-    workload: &Workload,
+    workload: &WorkloadSpec,
     hosts: &ServiceIndex<'_>,
-    configurations: &HashMap<[&str; 2], Settings>,
+    configurations: &HashMap<[&str; 3], Settings>,
 ) -> Settings {
     let namespace = workload.object.namespace.as_str();
     let mut settings = Settings::default();
     for container in workload.pod().containers.iter().chain(&workload.pod().init_containers) {
         let variables = container.env.iter().map(|variable| assignment(&variable.name, &variable.value));
-        for text in container.command.iter().chain(&container.args).cloned().chain(variables) {
+        let words: Vec<&str> = container.command.iter().chain(&container.args).map(String::as_str).collect();
+        for text in [words.join(" ")].into_iter().chain(variables) {
             settings.add_text(&text, namespace, hosts);
+            settings.leader_election = settings.leader_election.or_else(|| leader_election::switch(&text));
         }
-        let probed = crate::model::probes(container).filter_map(|probe| probed_service(probe, namespace, hosts));
+        let probed = probes(container).filter_map(|probe| probed_service(probe, namespace, hosts));
         settings.services.extend(probed);
     }
     workload.facts.probes_need.iter().for_each(|host| settings.add_text(host, namespace, hosts));
-    let mut names = BTreeSet::new();
-    collect_strings(&workload.object.json["spec"]["template"]["spec"], &mut names);
-    names.iter().filter_map(|name| configurations.get(&[namespace, name])).for_each(|other| settings.merge(other));
+    let sources = configuration::sources_of_pod(workload.pod()).into_iter();
+    let found = sources.filter_map(|[kind, name]| configurations.get(&[kind, namespace, name]));
+    found.for_each(|other| settings.merge(other));
     settings
-}
-
-/// Collects every string in a value. Each may be the name of a ConfigMap or a Secret.
-fn collect_strings<'a>(value: &'a Value, strings: &mut BTreeSet<&'a str>) {
-    match value {
-        Value::String(text) => drop(strings.insert(text)),
-        Value::Array(items) => items.iter().for_each(|item| collect_strings(item, strings)),
-        Value::Object(fields) => fields.values().for_each(|field| collect_strings(field, strings)),
-        _ => {}
-    }
 }
 
 fn probed_service(probe: &Probe, namespace: &str, hosts: &ServiceIndex<'_>) -> Option<usize> {
@@ -151,19 +151,4 @@ fn probed_hosts(probe: &Probe) -> Vec<&str> {
     let after_flag = words.windows(2).filter(|pair| COMMANDS.host_flags.contains(pair[0])).map(|pair| pair[1]);
     let in_url = words.iter().filter_map(|word| word.split_once("://")?.1.rsplit('@').next()?.split([':', '/']).next());
     after_flag.chain(in_url).collect()
-}
-
-impl Model {
-    /// Returns the Service that an `exec` probe connects to, if that Service belongs to one of the workload's
-    /// dependencies.
-    #[must_use]
-    pub fn probed_dependency(&self, workload: &Workload, probe: &Probe) -> Option<&crate::model::Service> {
-        let services = workload.dependencies.iter().flat_map(|index| &self.workloads[*index].services);
-        let candidates = services.map(|index| {
-            let object = &self.services[*index].object;
-            ([&*object.namespace, &*object.name], *index)
-        });
-        let index = probed_service(probe, &workload.object.namespace, &ServiceIndex(candidates.collect()))?;
-        Some(&self.services[index])
-    }
 }

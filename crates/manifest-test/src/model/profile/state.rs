@@ -1,12 +1,28 @@
 //! Decides whether a workload keeps data: as a data store, or inside its pod.
 
-use super::fact::Fact;
+use squall_lab::scenario::WorkloadKind;
+
+use super::app::App;
+use super::fact::{Fact, Setting};
 use super::knowledge::{IMAGES, NAMES, PORTS};
 use super::known_images;
-use crate::model::{Workload, repository_name};
+use crate::model::hooks::repository_name;
+
+/// Returns whether a workload is a data store that the user runs but does not develop.
+pub fn is_data_store(workload: &App) -> Fact<bool> {
+    let fact = data_store(workload).unwrap_or_else(|| match workload.facts.data_store {
+        Some(stated) => Fact::stated(stated, "dataStore"),
+        None if workload.kind == WorkloadKind::StatefulSet && workload.is_needed => {
+            Fact::guessed(true, "it is a StatefulSet that another workload connects to")
+        }
+        None => Fact::guessed(false, "neither its image nor its name or port suggests one"),
+    });
+    let setting = Setting::new(&workload.object.name, "dataStore", fact.value);
+    fact.settled_by(setting)
+}
 
 /// Returns why a workload is taken for a data store; `None` if nothing suggests it.
-pub fn data_store(workload: &Workload) -> Option<Fact<bool>> {
+pub fn data_store(workload: &App) -> Option<Fact<bool>> {
     if let Some(is_store) = workload.facts.data_store {
         return is_store.then(|| Fact::stated(true, "dataStore"));
     }
@@ -42,7 +58,7 @@ pub fn data_store(workload: &Workload) -> Option<Fact<bool>> {
 }
 
 /// Returns why a workload seems to keep state inside its pod; `None` if nothing suggests it.
-pub fn local_state(workload: &Workload) -> Option<Fact<bool>> {
+pub fn local_state(workload: &App) -> Option<Fact<bool>> {
     let container = workload.container();
     let image = repository_name(&container.image);
     if known_images::is_one_of(&container.image, &IMAGES.local_state) {

@@ -5,9 +5,12 @@ use std::time::Duration;
 
 use squall_api::duration;
 
+use super::app::App;
 use super::fact::Fact;
 use super::known_images::Tools;
-use super::role::Role;
+use super::role::{self, Role};
+use super::state;
+use super::users;
 use crate::model::facts::{ContainerRole, Shutdown};
 
 /// What is known or guessed about a workload. It is displayed with one fact on each line.
@@ -43,6 +46,18 @@ pub struct ContainerProfile {
 }
 
 impl Profile {
+    /// Derives the profile of an app whose containers have been analyzed.
+    pub(in crate::model) fn new(app: &App, containers: Vec<ContainerProfile>) -> Self {
+        Self {
+            role: role::role(app),
+            is_data_store: state::is_data_store(app),
+            allows_second_pod: role::allows_second_pod(app),
+            has_users: users::has_users(app),
+            listens: users::listens(app),
+            containers,
+        }
+    }
+
     /// Returns the profile of a container.
     #[must_use]
     pub fn container(&self, name: &str) -> Option<&ContainerProfile> {
@@ -89,19 +104,5 @@ impl fmt::Display for Profile {
             }
         }
         Ok(())
-    }
-}
-
-impl Default for Profile {
-    fn default() -> Self {
-        let unknown = Fact::guessed(false, "");
-        Self {
-            role: unknown.implies(Role::Server),
-            is_data_store: unknown.clone(),
-            allows_second_pod: unknown.clone(),
-            has_users: unknown,
-            listens: None,
-            containers: Vec::new(),
-        }
     }
 }

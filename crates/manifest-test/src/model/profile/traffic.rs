@@ -4,14 +4,17 @@
 use std::collections::{HashMap, HashSet};
 
 use serde_json::Value;
-use squall_api::core::v1::{Container, Probe, ServicePort};
-use squall_api::intstr::IntOrString;
+use squall_api::core::v1::ServicePort;
 
-use super::fact::{Evidence, Fact};
-use super::knowledge::{IMAGES, INFRASTRUCTURE, NAMES, PORTS};
+use super::fact::Fact;
+use super::knowledge::{IMAGES, INFRASTRUCTURE, NAMES};
 use super::known_images;
-use crate::model::{Model, Reference, Service, Workload, references, repository_name, text};
-use crate::target::Document;
+use super::port_names::is_operational_port;
+use super::service_selection::Intrusions;
+use crate::model::hooks::repository_name;
+use crate::model::links::{LinkedWorkload, Service};
+use crate::model::manifests::Manifests;
+use crate::model::route_references::Reference;
 
 /// Where users reach a workload.
 #[derive(Debug, Clone, PartialEq)]
@@ -42,41 +45,23 @@ pub struct Routes {
 }
 
 /// Returns the routes to the Services.
-pub fn routes(model: &Model) -> Routes {
+pub fn routes(manifests: &Manifests, references: &[Reference]) -> Routes {
     let mut routes = Routes::default();
-    for reference in references(model) {
-        routes.references.entry(reference.service).or_default().push(reference);
+    for reference in references {
+        routes.references.entry(reference.service).or_default().push(reference.clone());
     }
-    for webhook in &model.webhooks {
-        let service = &webhook.json["clientConfig"]["service"];
-        routes.mentioned.insert([text(service, "/namespace"), text(service, "/name")].map(str::to_owned));
-    }
-    for document in model.custom.iter().map(|index| model.document(*index)).chain(model.api_services()) {
+    routes.mentioned.extend(manifests.apiserver_callees().map(|callee| callee.map(str::to_owned)));
+    let apis = manifests.objects_of("APIService").map(|object| manifests.document(object.document));
+    for document in manifests.custom.iter().map(|index| manifests.document(*index)).chain(apis) {
         let mut names = Vec::new();
         if INFRASTRUCTURE.route_kinds.contains(document.kind()) {
             collect_names(&document.json["spec"], &mut names);
         }
         let namespace = Some(document.text("/spec/service/namespace")).filter(|name| !name.is_empty());
-        let namespace = namespace.unwrap_or(document.namespace_or(&model.target.namespace));
+        let namespace = namespace.unwrap_or(document.namespace_or(&manifests.target.namespace));
         routes.mentioned.extend(names.into_iter().map(|name| [namespace, name].map(str::to_owned)));
     }
     routes
-}
-
-impl Model {
-    /// Whether the apiserver sends requests to a Service, for an admission webhook or an aggregated API.
-    #[must_use]
-    pub fn is_called_by_apiserver(&self, service: &Service) -> bool {
-        let webhooks = self.webhooks.iter().map(|webhook| &webhook.json["clientConfig"]["service"]);
-        let apis = self.api_services();
-        webhooks
-            .chain(apis.map(|api| &api.json["spec"]["service"]))
-            .any(|called| called["namespace"] == service.object.namespace && called["name"] == service.object.name)
-    }
-
-    fn api_services(&self) -> impl Iterator<Item = &Document> {
-        self.objects_of("APIService").map(|object| self.document(object.document))
-    }
 }
 
 /// Collects the strings in a route's spec that may be Service names.
@@ -93,11 +78,16 @@ fn collect_names<'a>(value: &'a Value, names: &mut Vec<&'a str>) {
 
 /// Returns the best candidate for the entry of a workload. Exposed ports are preferred, and a headless Service is the
 /// last choice. Without a candidate, returns the weakest of the reasons for which the ports have no users.
-pub fn entry(model: &Model, workload: &Workload, routes: &Routes) -> Result<Entry, Fact<bool>> {
+pub fn entry(
+    services: &[Service],
+    workload: &LinkedWorkload,
+    intrusions: &Intrusions,
+    routes: &Routes,
+) -> Result<Entry, Fact<bool>> {
     let mut objections = Vec::new();
     let mut candidates = Vec::new();
     for index in &workload.services {
-        let service = &model.services[*index];
+        let service = &services[*index];
         let name = Some(service.object.name.as_str());
         // The preview Service of a Rollout is for testers. The stable one is for users, unless pods split the traffic.
         if workload.rollout().is_some_and(|rollout| rollout.preview_service() == name) {
@@ -114,7 +104,7 @@ pub fn entry(model: &Model, workload: &Workload, routes: &Routes) -> Result<Entr
             let is_operational = objection.is_some();
             let objection = objection.filter(|_| workload.facts.users != Some(true)).or_else(|| {
                 let reason = format!("the Service {} seems to select it by mistake", service.object.name);
-                model.is_intruder(service, port, workload).then(|| Fact::guessed(false, reason))
+                intrusions.contains(service, port).then(|| Fact::guessed(false, reason))
             });
             if let Some(objection) = objection {
                 objections.push(objection);
@@ -154,7 +144,7 @@ pub fn entry(model: &Model, workload: &Workload, routes: &Routes) -> Result<Entr
 }
 
 /// Returns why a port of a Service has no users; `None` if it may have some.
-fn objection(workload: &Workload, service: &Service, port: &ServicePort) -> Option<Fact<bool>> {
+fn objection(workload: &LinkedWorkload, service: &Service, port: &ServicePort) -> Option<Fact<bool>> {
     let number = workload.resolve_port(&port.target_port);
     let container = number.and_then(|number| workload.owner_of_port(number)).unwrap_or(&workload.pod().containers[0]);
     let (image, name) = (repository_name(&container.image), &service.object.name);
@@ -170,75 +160,4 @@ fn objection(workload: &Workload, service: &Service, port: &ServicePort) -> Opti
         .or_else(|| NAMES.metrics_service_suffixes.suffix_of(name).map(|_| format!("its Service is named {name}")))
         .or_else(|| NAMES.exporter_suffixes.suffix_of(image).map(|end| format!("its image name ends with {end}")))?;
     Some(Fact::guessed(false, reason))
-}
-
-/// Returns whether the app listens on the port of its entry. A Service that points to a port is no evidence, because
-/// chart templates give one to every app.
-pub fn listens(workload: &Workload, entry: &Entry) -> Fact<bool> {
-    let Some(port) = entry.container_port else {
-        return Fact::declared(false, format!("no container declares a port named {}", entry.port.target_port));
-    };
-    let owner = workload.owner_of_port(port);
-    let container = owner.unwrap_or_else(|| workload.container());
-    let name = &container.name;
-    let is_probed = probes(container).filter_map(probe_port).any(|one| workload.resolve_port(&one) == Some(port));
-    let usual = known_images::find(&container.image).map(|known| &known.ports);
-    let exposed = workload.inspections.get(name).map(|image| &image.ports).or(usual);
-    if workload.measured(name).is_some_and(|measured| measured.protocol.is_some()) {
-        Fact::new(true, Evidence::Measured, format!("container {name} has responded"))
-    } else if is_probed {
-        Fact::declared(true, format!("container {name} is probed on port {port}"))
-    } else if owner.is_some() {
-        Fact::declared(true, format!("container {name} declares port {port}"))
-    } else if workload.facts.users == Some(true) {
-        Fact::stated(true, "users")
-    } else if exposed.is_some_and(|ports| ports.contains(&port)) {
-        Fact::of_image(true, format!("the image {} serves on port {port}", repository_name(&container.image)))
-    } else {
-        Fact::guessed(true, format!("only a Service points to port {port}"))
-    }
-}
-
-/// Whether the name of a port shows that the port is used for metrics, health checks or debugging.
-#[must_use]
-pub fn is_operational_port(name: &str) -> bool {
-    name.split('-').any(|part| {
-        let part = part.trim_start_matches("https").trim_start_matches("http");
-        PORTS.operational_names.contains(part)
-    })
-}
-
-/// Returns the probes of a container.
-pub fn probes(container: &Container) -> impl Iterator<Item = &Probe> {
-    [&container.readiness_probe, &container.liveness_probe, &container.startup_probe]
-        .into_iter()
-        .filter_map(Option::as_deref)
-}
-
-/// Returns the port that a probe connects to; `None` for an `exec` probe.
-#[must_use]
-pub fn probe_port(probe: &Probe) -> Option<IntOrString> {
-    let handler = &probe.handler;
-    let http = handler.http_get.as_ref().map(|http| http.port.clone());
-    let tcp = handler.tcp_socket.as_ref().map(|tcp| tcp.port.clone());
-    http.or(tcp).or_else(|| handler.grpc.as_ref().map(|grpc| IntOrString::int(grpc.port)))
-}
-
-impl Workload {
-    /// Returns the number of a port of its pods; `None` for a name that no container declares.
-    #[must_use]
-    pub fn resolve_port(&self, port: &IntOrString) -> Option<i32> {
-        let Some(name) = port.as_str() else { return port.as_int() };
-        let mut declared = self.running_containers().flat_map(|container| &container.ports);
-        declared.find(|declared| declared.name == name).map(|declared| declared.container_port)
-    }
-
-    /// Returns the container that declares a port, or else the container whose probes use the port.
-    #[must_use]
-    pub fn owner_of_port(&self, number: i32) -> Option<&Container> {
-        let declares = |container: &&Container| container.ports.iter().any(|port| port.container_port == number);
-        let probes_it =
-            |container: &&Container| probes(container).filter_map(probe_port).any(|port| port.as_int() == Some(number));
-        self.running_containers().find(declares).or_else(|| self.running_containers().find(probes_it))
-    }
 }

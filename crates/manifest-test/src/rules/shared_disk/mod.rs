@@ -70,7 +70,7 @@ fn possibly_shared_disk(case: &Case<'_>) -> Option<Finding> {
     if let Some((disk, other)) = other_user {
         let mut others = case.model.workloads.iter().filter(|one| one.title == *other);
         // A workload that follows this one, or is pinned, is meant to share its node.
-        if disk.is_for_one_pod || !others.any(Workload::stays_on_one_node) {
+        if disk.is_for_one_pod || !others.any(|other| other.stays_on_one_node()) {
             let message = format!("{other} also uses {}, and only one of the two may be able to start", describe(disk));
             let text = "Use a ReadWriteMany volume, or keep both workloads on one node with required pod affinity.";
             let finding = case.finding(RULE, "/spec/template/spec/volumes", message, Vec::new());

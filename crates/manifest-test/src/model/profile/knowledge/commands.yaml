@@ -48,6 +48,15 @@ upstreamOptions:
 embeddedDatabases:
   source: name of the project
   items: [sqlite]
+leaderElectionOptions:
+  source: flags of kube-controller-manager and of projects from Kubebuilder
+  items: [leaderelection, leaderelect]
+enablingWords:
+  source: naming convention
+  items: [enable, enabled]
+disablingWords:
+  source: naming convention
+  items: [disable, disabled, 'no', skip]
 reloadWords:
   source: naming convention
   items: [reload, watch]

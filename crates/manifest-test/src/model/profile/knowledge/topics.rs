@@ -123,6 +123,12 @@ pub struct Commands {
     pub upstream_options: Words,
     /// The words in a setting that name a database inside the pod.
     pub embedded_databases: Words,
+    /// The options that turn leader election on or off. A longer name precedes its beginning.
+    pub leader_election_options: Words,
+    /// The words after the name of a feature that make it a switch.
+    pub enabling_words: Words,
+    /// The words before or after the name of a feature that make it the opposite switch.
+    pub disabling_words: Words,
     /// The words in a name, an image or a flag that suggest that changed files are read again.
     pub reload_words: Words,
     /// The texts in a pod that show that it stops its proxy, or that a mesh injects the proxy as a native sidecar.

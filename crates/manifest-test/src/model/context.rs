@@ -1,0 +1,26 @@
+//! What the user specifies outside the manifests.
+
+use std::collections::BTreeMap;
+
+use squall_api::pod_security::Standard;
+
+use super::cluster::shape::ClusterShape;
+use super::facts::Facts;
+use super::programs::ProgramPolicy;
+
+/// What the user specifies about the apps and the cluster outside the manifests.
+#[derive(Debug, Clone, Default)]
+pub struct Context {
+    /// The facts about each app that the project file states, by workload name or `namespace/name`.
+    pub facts: BTreeMap<String, Facts>,
+    /// Which real programs may run.
+    pub programs: ProgramPolicy,
+    /// The minor version of the user's Kubernetes cluster; `None` to assume a current version.
+    pub kubernetes_minor: Option<u32>,
+    /// The nodes and the storage of the user's cluster.
+    pub cluster: ClusterShape,
+    /// What the project file states about the edge in front of every app.
+    pub edge: squall_edge::Settings,
+    /// The Pod Security level of namespaces without a label, by name or `*`.
+    pub pod_security: BTreeMap<String, Standard>,
+}

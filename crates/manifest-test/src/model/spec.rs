@@ -1,0 +1,217 @@
+//! A workload as its own manifest, its autoscaler and the user describe it. Nothing here depends on other workloads.
+
+use std::path::Path;
+use std::time::Duration;
+
+use serde_json::Value;
+use squall_api::core::v1::{Container, PodSpec, PodTemplateSpec};
+use squall_api::intstr::IntOrString;
+use squall_api::kinds::pod_spec::is_sidecar;
+use squall_api::labels::Selector;
+use squall_api::limits::Limits;
+use squall_api::metav1::v1::LabelSelector;
+use squall_lab::scenario::WorkloadKind;
+
+use super::autoscalers::Autoscaler;
+use super::custom::{Custom, Dialect, Field};
+use super::facts::Facts;
+use super::object::{Object, items, text};
+use super::probes::{probe_port, probes};
+use super::profile::knowledge::NAMES;
+use super::rollout::{ROLLOUT_HASH_LABEL, Rollout};
+
+/// A response time from which every request counts as a long one.
+const LONG_REQUEST: Duration = Duration::from_secs(2);
+
+/// What is declared and stated about a workload.
+#[derive(Debug, Clone)]
+pub struct WorkloadSpec {
+    /// The name in reports, unique within the target: `web`, or `web-shop-3` if several workloads share the name.
+    pub title: String,
+    /// The kind of `object`.
+    pub kind: WorkloadKind,
+    /// The object, with Kubernetes' defaults. For a custom kind, this is its built-in stand-in.
+    pub object: Object,
+    /// What the manifest has instead of `object`, if its kind is a custom one.
+    pub custom: Option<Custom>,
+    /// The minimum number of pods: `spec.replicas`, or the minimum of the autoscaler.
+    pub replicas: i32,
+    /// `spec.replicas`, if the manifest sets it.
+    pub declared_replicas: Option<i32>,
+    /// `spec.selector`.
+    pub selector: LabelSelector,
+    /// `spec.template`.
+    pub template: PodTemplateSpec,
+    /// How a new version replaces the pods.
+    pub strategy: Strategy,
+    /// `spec.minReadySeconds`.
+    pub min_ready_seconds: i32,
+    /// `spec.progressDeadlineSeconds` of a Deployment.
+    pub progress_deadline_seconds: Option<i32>,
+    /// The facts that the user has stated.
+    pub facts: Facts,
+    /// The autoscaler that targets the workload.
+    pub autoscaler: Option<Autoscaler>,
+}
+
+/// How a new version replaces the pods of a workload.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Strategy {
+    /// A Deployment replaces a few pods at a time.
+    Rolling {
+        /// `maxSurge`.
+        max_surge: IntOrString,
+        /// `maxUnavailable`.
+        max_unavailable: IntOrString,
+    },
+    /// A Deployment removes all pods before it creates new ones.
+    Recreate,
+    /// A StatefulSet or a DaemonSet replaces one pod after the other.
+    InPlace,
+    /// Pods are replaced manually or by an operator: `OnDelete`, or a partition.
+    Manual,
+}
+
+impl WorkloadSpec {
+    /// Returns the pod spec.
+    #[must_use]
+    pub fn pod(&self) -> &PodSpec {
+        &self.template.spec
+    }
+
+    /// Returns the containers that run as long as the pod: the ordinary ones and the native sidecars.
+    pub fn running_containers(&self) -> impl Iterator<Item = &Container> {
+        let sidecars = self.pod().init_containers.iter().filter(|container| is_sidecar(container));
+        self.pod().containers.iter().chain(sidecars)
+    }
+
+    /// Returns the limits of a rolling Deployment.
+    #[must_use]
+    pub fn limits(&self) -> Option<Limits> {
+        let Strategy::Rolling { max_surge, max_unavailable } = &self.strategy else { return None };
+        Some(Limits::resolve(self.replicas, max_surge, max_unavailable))
+    }
+
+    /// Returns `terminationGracePeriodSeconds`.
+    #[must_use]
+    pub fn grace_seconds(&self) -> i64 {
+        self.pod().termination_grace_period_seconds.unwrap_or(30)
+    }
+
+    /// Whether a label selector matches its pods.
+    #[must_use]
+    pub fn is_selected_by(&self, selector: Option<&LabelSelector>) -> bool {
+        Selector::from_label_selector(selector).is_some_and(|selector| selector.matches(&self.template.metadata.labels))
+    }
+
+    /// Returns the names of the claims that all of its pods share.
+    pub fn claims(&self) -> impl Iterator<Item = &str> {
+        let claims =
+            self.pod().volumes.iter().filter_map(|volume| volume.volume_source.persistent_volume_claim.as_ref());
+        claims.map(|claim| claim.claim_name.as_str())
+    }
+
+    /// Whether the workload keeps data in a volume that is not a claim, such as a disk, a network file system or a host
+    /// directory.
+    #[must_use]
+    pub fn has_inline_disk(&self) -> bool {
+        items(&self.object.json, "/spec/template/spec/volumes").filter_map(Value::as_object).flatten().any(
+            |(kind, source)| match kind.as_str() {
+                "name"
+                | "configMap"
+                | "downwardAPI"
+                | "emptyDir"
+                | "ephemeral"
+                | "image"
+                | "persistentVolumeClaim"
+                | "projected"
+                | "secret" => false,
+                "hostPath" => {
+                    !NAMES.node_system_paths.iter().any(|system| Path::new(text(source, "/path")).starts_with(system))
+                }
+                _ => source["readOnly"] != true,
+            },
+        )
+    }
+
+    /// Whether the workload runs a single pod in the whole cluster.
+    #[must_use]
+    pub fn has_one_pod(&self) -> bool {
+        self.kind != WorkloadKind::DaemonSet && self.replicas == 1
+    }
+
+    /// Returns the number of a port of its pods; `None` for a name that no container declares.
+    #[must_use]
+    pub fn resolve_port(&self, port: &IntOrString) -> Option<i32> {
+        let Some(name) = port.as_str() else { return port.as_int() };
+        let mut declared = self.running_containers().flat_map(|container| &container.ports);
+        declared.find(|declared| declared.name == name).map(|declared| declared.container_port)
+    }
+
+    /// Returns the container that declares a port, or else the container whose probes use the port.
+    #[must_use]
+    pub fn owner_of_port(&self, number: i32) -> Option<&Container> {
+        let declares = |container: &&Container| container.ports.iter().any(|port| port.container_port == number);
+        let probes_it =
+            |container: &&Container| probes(container).filter_map(probe_port).any(|port| port.as_int() == Some(number));
+        self.running_containers().find(declares).or_else(|| self.running_containers().find(probes_it))
+    }
+
+    /// Returns how long the longest request takes; `None` if all requests are short.
+    #[must_use]
+    pub fn longest_request(&self) -> Option<Duration> {
+        let usual = self.facts.answers_in.filter(|time| *time >= LONG_REQUEST);
+        self.facts.traffic.longest_request.filter(|time| !time.is_zero()).max(usual)
+    }
+
+    /// Returns the kind in the manifest.
+    #[must_use]
+    pub fn kind_name(&self) -> &str {
+        self.custom.as_ref().map_or(self.object.kind_name(), |custom| &custom.kind)
+    }
+
+    /// Returns the strategy of an Argo Rollout.
+    #[must_use]
+    pub fn rollout(&self) -> Option<&Rollout> {
+        let Dialect::Rollout(rollout) = &self.custom.as_ref()?.dialect else { return None };
+        Some(rollout)
+    }
+
+    /// Returns where the manifests have, or would have, the field at a JSON pointer of [`Self::object`].
+    #[must_use]
+    pub fn field(&self, pointer: &str) -> Field {
+        let own = |pointer| Field { document: self.object.document, pointer };
+        let Some(custom) = &self.custom else { return own(pointer.to_owned()) };
+        if let Some(rest) = pointer.strip_prefix("/spec/template") {
+            return Field { pointer: format!("{}{rest}", custom.template.pointer), ..custom.template };
+        }
+        let limit = custom.limits_pointer().zip(pointer.strip_prefix("/spec/strategy/rollingUpdate"));
+        let in_spec = pointer.strip_prefix("/spec").map(|rest| (custom.spec.as_str(), rest));
+        let (parent, rest) = limit.or(in_spec).unwrap_or(("", pointer));
+        own(format!("{parent}{rest}"))
+    }
+
+    /// Returns the label that tells the versions of a Deployment or a Rollout apart; `None` for other kinds.
+    #[must_use]
+    pub fn template_hash_label(&self) -> Option<&'static str> {
+        match &self.custom {
+            None => (self.object.kind_name() == "Deployment").then_some("pod-template-hash"),
+            Some(_) => self.rollout().map(|_| ROLLOUT_HASH_LABEL),
+        }
+    }
+}
+
+impl Strategy {
+    pub(super) fn of(object: &Object, kind: WorkloadKind) -> Self {
+        let partition: i32 = object.field("/spec/updateStrategy/rollingUpdate/partition");
+        match kind {
+            WorkloadKind::Deployment if text(&object.json, "/spec/strategy/type") == "Recreate" => Self::Recreate,
+            WorkloadKind::Deployment => Self::Rolling {
+                max_surge: object.field("/spec/strategy/rollingUpdate/maxSurge"),
+                max_unavailable: object.field("/spec/strategy/rollingUpdate/maxUnavailable"),
+            },
+            _ if partition > 0 || text(&object.json, "/spec/updateStrategy/type") == "OnDelete" => Self::Manual,
+            WorkloadKind::StatefulSet | WorkloadKind::DaemonSet => Self::InPlace,
+        }
+    }
+}
