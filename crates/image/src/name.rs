@@ -23,23 +23,51 @@ pub struct Name {
     pub digest: Option<Digest>,
 }
 
+/// The parts of an image name as they are written. They need not be valid, so a name with a placeholder has parts too.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct NameParts<'a> {
+    /// Everything before the tag and the digest.
+    name: &'a str,
+    /// The registry; `docker.io` if the name has none.
+    pub registry: &'a str,
+    /// The path in the registry. `library/` is not added.
+    pub repository: &'a str,
+    pub tag: Option<&'a str>,
+    pub digest: Option<&'a str>,
+}
+
+impl<'a> NameParts<'a> {
+    /// Splits an image name.
+    #[must_use]
+    pub fn split(text: &'a str) -> Self {
+        let (rest, digest) = text.split_once('@').map_or((text, None), |(rest, digest)| (rest, Some(digest)));
+        let (name, tag) = match rest.rsplit_once(':') {
+            Some((name, tag)) if !tag.contains('/') => (name, Some(tag)),
+            _ => (rest, None),
+        };
+        let (registry, repository) = match name.split_once('/') {
+            Some(("index.docker.io", repository)) => (DOCKER_HUB, repository),
+            Some((host, repository)) if looks_like_host(host) => (host, repository),
+            _ => (DOCKER_HUB, name),
+        };
+        Self { name, registry, repository, tag, digest }
+    }
+
+    /// Returns the name of one of Docker Hub's official images; `None` for any other image.
+    #[must_use]
+    pub fn official(&self) -> Option<&'a str> {
+        let name = self.repository.strip_prefix("library/").unwrap_or(self.repository);
+        (self.registry == DOCKER_HUB && !name.contains('/')).then_some(name)
+    }
+}
+
 impl Name {
     pub fn parse(text: &str) -> Result<Self> {
         let invalid = |reason| Error::invalid(format!("invalid image name \"{}\": {reason}", excerpt(text)));
-        let (rest, digest) = match text.split_once('@') {
-            Some((rest, digest)) => (rest, Some(digest.parse().map_err(|_| invalid("the digest is malformed"))?)),
-            None => (text, None),
-        };
-        let (rest, tag) = match rest.rsplit_once(':') {
-            Some((rest, tag)) if !tag.contains('/') => (rest, Some(tag)),
-            _ => (rest, digest.is_none().then_some("latest")),
-        };
-        let (registry, repository) = match rest.split_once('/') {
-            Some(("index.docker.io", repository)) => (DOCKER_HUB, repository),
-            Some((host, repository)) if looks_like_host(host) => (host, repository),
-            _ => (DOCKER_HUB, rest),
-        };
-        if rest.len() > MAX_NAME_BYTES {
+        let NameParts { name, registry, repository, tag, digest } = NameParts::split(text);
+        let digest = digest.map(str::parse::<Digest>).transpose().map_err(|_| invalid("the digest is malformed"))?;
+        let tag = tag.or(digest.is_none().then_some("latest"));
+        if name.len() > MAX_NAME_BYTES {
             return Err(invalid("it is longer than 255 characters"));
         }
         if !is_registry(registry) {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use squall_api::core::v1::{Container, LifecycleHandler};
+use squall_image::NameParts;
 
 use super::profile::knowledge::{COMMANDS, IMAGES};
 
@@ -154,10 +155,8 @@ fn is_duration(word: &str) -> bool {
 #[must_use]
 pub fn exits_at_once(container: &Container) -> bool {
     let line: Vec<String> = container.command.iter().chain(&container.args).cloned().collect();
-    let is_base_image = IMAGES.base_images.iter().any(|base| {
-        let image = container.image.trim_start_matches("docker.io/").trim_start_matches("library/");
-        image.split([':', '@']).next() == Some(base)
-    });
+    let is_base_image =
+        NameParts::split(&container.image).official().is_some_and(|name| IMAGES.base_images.contains(name));
     if line.is_empty() {
         return is_base_image && !container.stdin && !container.tty;
     }
@@ -169,7 +168,7 @@ pub fn exits_at_once(container: &Container) -> bool {
 /// Returns the last part of an image's repository, for example `redis` for `docker.io/bitnami/redis:7`.
 #[must_use]
 pub fn repository_name(image: &str) -> &str {
-    base_name(image.split('@').next().unwrap_or_default()).split(':').next().unwrap_or_default()
+    base_name(NameParts::split(image).repository)
 }
 
 /// Returns the last part of a path.

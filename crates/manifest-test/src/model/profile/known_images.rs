@@ -1,6 +1,7 @@
 //! Looks up images and commands in the knowledge about well-known ones.
 
 use squall_api::core::v1::Container;
+use squall_image::NameParts;
 
 use super::fact::Fact;
 use super::knowledge::{IMAGES, Known, NAMES, ProxyKind, Shell, Words, proxies};
@@ -102,10 +103,8 @@ pub fn words(name: &str) -> impl Iterator<Item = &str> {
 
 /// Returns the path of an image without its registry, and its tag.
 fn split(image: &str) -> (&str, &str) {
-    let image = image.split('@').next().unwrap_or_default();
-    let (name, tag) = image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).unwrap_or((image, "latest"));
-    let registry = name.split_once('/').filter(|(host, _)| host.contains(['.', ':']) || *host == "localhost");
-    (registry.map_or(name, |(_, path)| path), tag)
+    let parts = NameParts::split(image);
+    (parts.repository, parts.tag.unwrap_or("latest"))
 }
 
 /// Whether a path is the repository `name`, or a mirror of it. An official image has no owner in its name, so
