@@ -14,6 +14,7 @@ use super::links::Service;
 use super::manifests::Manifests;
 use super::node_checks::{self, NodeChecks};
 use super::profile::app::App;
+use super::profile::knowledge::INFRASTRUCTURE;
 use super::profile::state;
 use super::profile::traffic::Entry;
 use super::rollout::Rollout;
@@ -23,8 +24,6 @@ use super::route_references::{FaultKind, Reference, RouteFault};
 pub const GATE_LABEL: &str = "elbv2.k8s.aws/pod-readiness-gate-inject";
 /// The label that has the same effect in EKS Auto Mode.
 pub const AUTO_MODE_GATE_LABEL: &str = "eks.amazonaws.com/pod-readiness-gate-inject";
-/// The prefixes of the readiness gates that the load balancers of AWS and Google set.
-const GATE_PREFIXES: [&str; 2] = ["target-health.", "cloud.google.com/load-balancer-neg-ready"];
 /// The kinds that describe the controller of a route or configure a load balancer.
 const RELATED_KINDS: [&str; 8] = [
     "BackendConfig",
@@ -283,7 +282,8 @@ impl Finder<'_> {
     /// Whether the pods get a readiness gate for the edge.
     fn has_gates(&self, workload: &App, profile: &Profile) -> bool {
         let mut gates = workload.pod().readiness_gates.iter();
-        let is_declared = gates.any(|gate| GATE_PREFIXES.iter().any(|prefix| gate.condition_type.starts_with(prefix)));
+        let is_declared = gates
+            .any(|gate| INFRASTRUCTURE.readiness_gates.iter().any(|prefix| gate.condition_type.starts_with(prefix)));
         let is_injected = || {
             let namespace = self.manifests.namespace(&workload.object.namespace);
             matches!(profile.name, ProfileName::AwsAlb | ProfileName::AwsNlb)

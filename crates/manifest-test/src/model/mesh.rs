@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
 use squall_api::kinds::pod_spec::is_sidecar;
+use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{duration, manifest};
 
 use super::facts::{ContainerRole, Shutdown};
@@ -133,15 +133,14 @@ impl Mesh {
     }
 }
 
-/// Returns the proxy that is injected into the pods of a workload. `namespace` is the metadata of its Namespace, or
-/// null.
-pub fn find(workload: &App, namespace: &Value, kubernetes_minor: Option<u32>) -> Option<Mesh> {
+/// Returns the proxy that is injected into the pods of a workload. `namespace` is the metadata of its Namespace, which
+/// is empty if the target does not define it.
+pub fn find(workload: &App, namespace: &ObjectMeta, kubernetes_minor: Option<u32>) -> Option<Mesh> {
     let metadata = &workload.template.metadata;
-    let annotation = |key: &str| {
-        metadata.annotations.get(key).map(String::as_str).or_else(|| namespace["annotations"][key].as_str())
-    };
+    let annotation =
+        |key: &str| metadata.annotations.get(key).or_else(|| namespace.annotations.get(key)).map(String::as_str);
     let of_pod = |key: &str| metadata.annotations.get(key).map(String::as_str);
-    let kuma = metadata.labels.get(KUMA_INJECT).map(String::as_str).or(namespace["labels"][KUMA_INJECT].as_str());
+    let kuma = metadata.labels.get(KUMA_INJECT).or(namespace.labels.get(KUMA_INJECT)).map(String::as_str);
     let declared = |kind: MeshKind| workload.running_containers().find(|one| one.name == kind.container_name());
     let kind = match annotation("linkerd.io/inject") {
         _ if workload.pod().host_network => return None,
@@ -194,15 +193,15 @@ pub fn find(workload: &App, namespace: &Value, kubernetes_minor: Option<u32>) ->
     Some(Mesh { kind, serves_for, holds_app, is_certain, is_simulated: false })
 }
 
-fn is_istio_injected(workload: &App, namespace: &Value) -> bool {
+fn is_istio_injected(workload: &App, namespace: &ObjectMeta) -> bool {
     let metadata = &workload.template.metadata;
     let of_pod = metadata.labels.get(ISTIO_INJECT).or_else(|| metadata.annotations.get(ISTIO_INJECT));
-    let labels = &namespace["labels"];
-    match (labels["istio-injection"].as_str(), of_pod) {
+    let labels = &namespace.labels;
+    match (labels.get("istio-injection").map(String::as_str), of_pod) {
         (Some("disabled"), _) => false,
         (_, Some(value)) => value == "true",
         (Some(value), None) => value == "enabled",
-        (None, None) => labels["istio.io/rev"].is_string() || metadata.labels.contains_key("istio.io/rev"),
+        (None, None) => labels.contains_key("istio.io/rev") || metadata.labels.contains_key("istio.io/rev"),
     }
 }
 

@@ -52,6 +52,7 @@ mod requests;
 mod rollout;
 mod rollout_validation;
 mod route_references;
+mod routes;
 mod spec;
 mod stand_in;
 #[cfg(test)]

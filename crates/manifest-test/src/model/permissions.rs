@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::manifests::Manifests;
 use super::object::{items, text};
+use super::profile::knowledge::NAMES;
 
 /// What a service account may do with the Kubernetes API.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -55,7 +56,9 @@ pub fn by_account(manifests: &Manifests) -> HashMap<[String; 2], Permissions> {
         let name = text(&binding.json, "/roleRef/name");
         // If the manifests do not define the role (for example `edit`), assume that it allows writes, unless its name
         // suggests otherwise.
-        let is_read_only = name == "view" || name.starts_with("system:") || name.ends_with("-reader");
+        let is_read_only = NAMES.read_only_roles.contains(name)
+            || name.starts_with("system:")
+            || NAMES.read_only_role_suffixes.suffix_of(name).is_some();
         let granted = roles
             .get(&[role_namespace, name])
             .copied()

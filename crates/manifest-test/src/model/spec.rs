@@ -73,6 +73,13 @@ pub enum Strategy {
 }
 
 impl WorkloadSpec {
+    /// Returns the key under `apps` in the project file that means only this workload.
+    #[must_use]
+    pub fn app_key(&self) -> String {
+        let Object { namespace, name, .. } = &self.object;
+        if self.title == *name { name.clone() } else { format!("{namespace}/{name}") }
+    }
+
     /// Returns the pod spec.
     #[must_use]
     pub fn pod(&self) -> &PodSpec {

@@ -11,11 +11,12 @@ use super::traffic::{self, Entry};
 use crate::model::links::{LinkedWorkload, Links, Service};
 use crate::model::manifests::Manifests;
 use crate::model::route_references::Reference;
+use crate::model::routes::routes;
 use crate::model::spec::{Strategy, WorkloadSpec};
 
 /// Returns an app without real images for each workload.
 pub fn infer(manifests: &Manifests, links: &Links, references: &[Reference]) -> Vec<App> {
-    let routes = traffic::routes(manifests, references);
+    let routes = routes(manifests, references);
     let settings = settings::read(manifests, links);
     let dependencies = settings::dependencies(links, &settings);
     let needed: BTreeSet<usize> = dependencies.iter().flatten().copied().collect();

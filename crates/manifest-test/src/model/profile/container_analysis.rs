@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use serde_json::Value;
 use squall_api::core::v1::{Container, LifecycleHandler};
 use squall_api::kinds::pod_spec::is_sidecar;
+use squall_api::metav1::v1::ObjectMeta;
 
 use super::app::App;
 use super::clues::Configurations;
@@ -29,7 +29,7 @@ pub struct Analyzer<'a> {
     services: &'a [Service],
     configurations: Configurations<'a>,
     /// The metadata of each Namespace.
-    namespaces: HashMap<&'a str, &'a Value>,
+    namespaces: HashMap<&'a str, ObjectMeta>,
     /// The namespaces with a LimitRange or a ResourceQuota.
     limited: BTreeSet<&'a str>,
     kubernetes_minor: Option<u32>,
@@ -38,7 +38,7 @@ pub struct Analyzer<'a> {
 impl<'a> Analyzer<'a> {
     pub fn new(manifests: &'a Manifests, services: &'a [Service], kubernetes_minor: Option<u32>) -> Self {
         let namespaces =
-            manifests.objects_of("Namespace").map(|object| (object.name.as_str(), &object.json["metadata"]));
+            manifests.objects_of("Namespace").map(|object| (object.name.as_str(), object.field("/metadata")));
         let limits = manifests.objects_of("LimitRange").chain(manifests.objects_of("ResourceQuota"));
         Self {
             services,
@@ -52,7 +52,8 @@ impl<'a> Analyzer<'a> {
     /// Returns the chain of an app, and the profile of each of its members.
     pub fn analyze(&mut self, app: &'a App) -> (Chain, Vec<ContainerProfile>) {
         let namespace = app.object.namespace.as_str();
-        let metadata = self.namespaces.get(namespace).copied().unwrap_or(&Value::Null);
+        let undefined = ObjectMeta::default();
+        let metadata = self.namespaces.get(namespace).unwrap_or(&undefined);
         // The resources of an injected proxy are unknown, and invented ones could violate a quota or a limit.
         let is_simulated = can_forward(app) && !self.limited.contains(namespace);
         let mesh = mesh::find(app, metadata, self.kubernetes_minor).map(|mesh| Mesh { is_simulated, ..mesh });
@@ -132,7 +133,7 @@ fn chain<'a>(
 fn profile(workload: &App, member: &Member, role: Fact<ContainerRole>) -> ContainerProfile {
     let setting = |key, value: &str| Setting {
         container: Some(member.name.clone()),
-        ..Setting::new(&workload.object.name, key, value)
+        ..Setting::new(workload.app_key(), key, value)
     };
     let starts_in = match (member.starts_in, workload.measured(&member.name)) {
         (Some(time), _) => Fact::stated(Some(time), "startsIn"),

@@ -35,7 +35,7 @@ pub struct Fact<T> {
 /// A line for `squall.yaml`. It is displayed as `apps: {web: {singleton: true}}`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Setting {
-    /// The name of the workload.
+    /// The name of the workload, with its namespace if the name is not unique.
     pub app: String,
     /// The name of the container, if the fact is about one.
     pub container: Option<String>,
@@ -86,8 +86,8 @@ impl<T> Fact<T> {
 }
 
 impl Setting {
-    pub(in crate::model) fn new(app: &str, key: &'static str, value: impl fmt::Display) -> Self {
-        Self { app: app.to_owned(), container: None, key, value: value.to_string() }
+    pub(in crate::model) fn new(app: String, key: &'static str, value: impl fmt::Display) -> Self {
+        Self { app, container: None, key, value: value.to_string() }
     }
 
     /// Returns the line that states the opposite; `None` unless the value is `true` or `false`.

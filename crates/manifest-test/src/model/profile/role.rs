@@ -80,7 +80,7 @@ pub fn role(workload: &App) -> Fact<Role> {
 /// Returns whether two pods of a workload may run at once.
 pub fn allows_second_pod(workload: &App) -> Fact<bool> {
     let (objection, fact) = second_pod(workload);
-    fact.settled_by(Setting::new(&workload.object.name, "singleton", objection.is_some()))
+    fact.settled_by(Setting::new(workload.app_key(), "singleton", objection.is_some()))
 }
 
 /// Returns the first reason against a second pod, and the strongest evidence for or against one.

@@ -17,7 +17,7 @@ pub fn is_data_store(workload: &App) -> Fact<bool> {
         }
         None => Fact::guessed(false, "neither its image nor its name or port suggests one"),
     });
-    let setting = Setting::new(&workload.object.name, "dataStore", fact.value);
+    let setting = Setting::new(workload.app_key(), "dataStore", fact.value);
     fact.settled_by(setting)
 }
 

@@ -1,20 +1,17 @@
 //! Finds the entry of a workload: the Service port through which users reach it. Metrics and health ports have no
 //! users.
 
-use std::collections::{HashMap, HashSet};
-
-use serde_json::Value;
 use squall_api::core::v1::ServicePort;
 
 use super::fact::Fact;
-use super::knowledge::{IMAGES, INFRASTRUCTURE, NAMES};
+use super::knowledge::{IMAGES, NAMES};
 use super::known_images;
 use super::port_names::is_operational_port;
 use super::service_selection::Intrusions;
 use crate::model::hooks::repository_name;
 use crate::model::links::{LinkedWorkload, Service};
-use crate::model::manifests::Manifests;
 use crate::model::route_references::Reference;
+use crate::model::routes::Routes;
 
 /// Where users reach a workload.
 #[derive(Debug, Clone, PartialEq)]
@@ -33,47 +30,6 @@ pub struct Entry {
     pub path: String,
     /// Whether an Ingress, a route, a load balancer or the apiserver sends requests to the Service.
     pub is_exposed: bool,
-}
-
-/// How traffic from outside reaches the Services.
-#[derive(Debug, Default)]
-pub struct Routes {
-    /// The backends of Ingresses, HTTPRoutes and GRPCRoutes, by the index of their Service.
-    references: HashMap<usize, Vec<Reference>>,
-    /// The namespaces and names of the Services that other kinds of routes, or the apiserver, may send requests to.
-    mentioned: HashSet<[String; 2]>,
-}
-
-/// Returns the routes to the Services.
-pub fn routes(manifests: &Manifests, references: &[Reference]) -> Routes {
-    let mut routes = Routes::default();
-    for reference in references {
-        routes.references.entry(reference.service).or_default().push(reference.clone());
-    }
-    routes.mentioned.extend(manifests.apiserver_callees().map(|callee| callee.map(str::to_owned)));
-    let apis = manifests.objects_of("APIService").map(|object| manifests.document(object.document));
-    for document in manifests.custom.iter().map(|index| manifests.document(*index)).chain(apis) {
-        let mut names = Vec::new();
-        if INFRASTRUCTURE.route_kinds.contains(document.kind()) {
-            collect_names(&document.json["spec"], &mut names);
-        }
-        let namespace = Some(document.text("/spec/service/namespace")).filter(|name| !name.is_empty());
-        let namespace = namespace.unwrap_or(document.namespace_or(&manifests.target.namespace));
-        routes.mentioned.extend(names.into_iter().map(|name| [namespace, name].map(str::to_owned)));
-    }
-    routes
-}
-
-/// Collects the strings in a route's spec that may be Service names.
-fn collect_names<'a>(value: &'a Value, names: &mut Vec<&'a str>) {
-    match value {
-        Value::Array(items) => items.iter().for_each(|item| collect_names(item, names)),
-        Value::Object(fields) => {
-            names.extend(["name", "host"].iter().filter_map(|field| fields.get(*field)?.as_str()?.split('.').next()));
-            fields.values().for_each(|field| collect_names(field, names));
-        }
-        _ => {}
-    }
 }
 
 /// Returns the best candidate for the entry of a workload. Exposed ports are preferred, and a headless Service is the

@@ -12,13 +12,13 @@ pub fn has_users(workload: &App) -> Fact<bool> {
     let is_internal = workload.entry.as_ref().is_some_and(|entry| !entry.is_exposed);
     let doubt = listens(workload).filter(|listens| is_internal && listens.is_guessed());
     let fact = doubt.unwrap_or_else(|| workload.has_entry.clone());
-    fact.settled_by(Setting::new(&workload.object.name, "users", workload.entry.is_some()))
+    fact.settled_by(Setting::new(workload.app_key(), "users", workload.entry.is_some()))
 }
 
 /// Returns whether the app listens on the port of its entry; `None` if it has no entry.
 pub fn listens(workload: &App) -> Option<Fact<bool>> {
     let listens = listens_at(workload, workload.entry.as_ref()?);
-    Some(listens.settled_by(Setting::new(&workload.object.name, "users", true)))
+    Some(listens.settled_by(Setting::new(workload.app_key(), "users", true)))
 }
 
 /// A Service that points to a port is no evidence, because chart templates give one to every app.

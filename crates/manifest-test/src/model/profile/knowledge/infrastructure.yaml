@@ -19,6 +19,9 @@ controllerPeers:
 watchingBalancers:
   source: names of the projects
   items: [cilium, kube-vip, metallb, purelb, tailscale]
+readinessGates:
+  source: readiness gates of the AWS Load Balancer Controller and of GKE
+  items: [target-health., cloud.google.com/load-balancer-neg-ready]
 reloaderAnnotations:
   source: annotations of stakater/Reloader and wave-k8s/wave
   items: [reloader.stakater.com/, wave.pusher.com/]

@@ -80,3 +80,9 @@ patternKinds:
 overrideFields:
   source: naming convention
   items: [overlay, override, patch]
+readOnlyRoles:
+  source: Kubernetes documentation, "Using RBAC Authorization", user-facing roles
+  items: [view]
+readOnlyRoleSuffixes:
+  source: naming convention
+  items: ['-reader']

@@ -58,6 +58,10 @@ pub struct Names {
     pub pattern_kinds: Words,
     /// The words in the path of a pod template that mark it as an addition to what a controller generates.
     pub override_fields: Words,
+    /// The roles outside the manifests that allow no writes.
+    pub read_only_roles: Words,
+    /// The name suffixes of such roles.
+    pub read_only_role_suffixes: Words,
 }
 
 /// The numbers and the names of ports. A match is only a guess.
@@ -155,6 +159,8 @@ pub struct Infrastructure {
     pub controller_peers: Words,
     /// The words that mark a load balancer that watches endpoints instead of checking nodes.
     pub watching_balancers: Words,
+    /// The prefixes of the readiness gates that load balancers set.
+    pub readiness_gates: Words,
     /// The parts of the annotation names with which controllers restart a workload when its configuration changes.
     pub reloader_annotations: Words,
     /// The words in the name of a node label that many nodes have.
