@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use serde_json::Value;
 use similar::{ChangeTag, TextDiff};
-use squall_tests::Ctl;
+use squall_tests::{Ctl, Output};
 
 use super::image;
 
@@ -17,6 +17,7 @@ pub const RULES_DIR: &str = "crates/manifest-test/src/rules";
 const MAIN_FILE: &str = "manifest.yaml";
 
 /// Manifests, and what one rule must say about them.
+#[derive(Clone)]
 pub struct Case {
     /// The identifier of the rule.
     pub rule: String,
@@ -85,8 +86,16 @@ impl Case {
         })
     }
 
-    /// Tests a copy of the case in a temporary directory, where neither a repository nor a cache affects the result.
+    /// Tests the case on a backend.
     pub async fn run(&self, backend: &str) -> anyhow::Result<Run> {
+        let output = self.output(&format!("-o json --backend {backend}")).await?;
+        let report = serde_json::from_str(&output.stdout).with_context(|| format!("reading the report: {output:?}"))?;
+        Ok(Run { exit_code: output.code, report })
+    }
+
+    /// Runs `squall test` with further flags on a copy of the case in a temporary directory, where neither a repository
+    /// nor a cache affects the result.
+    pub async fn output(&self, flags: &str) -> anyhow::Result<Output> {
         let (dir, cache) = (tempfile::tempdir()?, tempfile::tempdir()?);
         for (name, text) in &self.files {
             if name == image::DECLARATION {
@@ -100,10 +109,7 @@ impl Case {
             .with_env("SQUALL_IMAGE_CACHE", &cache.path().join("images").to_string_lossy())
             .with_env("SQUALL_IMAGE_ENGINES", "")
             .with_env("SQUALL_OFFLINE", "true");
-        let command = format!("test {} -o json --backend {backend} {}", self.main_file, self.flags.join(" "));
-        let output = ctl.run(command.trim_end()).await?;
-        let report = serde_json::from_str(&output.stdout).with_context(|| format!("reading the report: {output:?}"))?;
-        Ok(Run { exit_code: output.code, report })
+        ctl.run(format!("test {} {flags} {}", self.main_file, self.flags.join(" ")).trim_end()).await
     }
 
     /// Returns the number of lines that are removed or added between the files of two cases, without comments.

@@ -4,6 +4,7 @@
 mod backends;
 mod case;
 mod image;
+mod renaming;
 mod snapshot;
 
 use std::collections::BTreeSet;
