@@ -111,7 +111,8 @@ fn paths(code: &str, children: &BTreeSet<String>) -> Vec<String> {
             expand_use_tree("self::", tree, &mut paths);
         }
     }
-    for part in code.split("crate::").skip(1) {
+    // A visibility such as `pub(in crate::a)` imports nothing.
+    for part in code.replace("pub(in crate::", "pub(in ").split("crate::").skip(1) {
         let end = part
             .find(|character: char| !character.is_alphanumeric() && !"_:".contains(character))
             .unwrap_or(part.len());
@@ -259,6 +260,8 @@ mod tests {
         write(dir.path(), "a/one.rs", "use super::two::{Two, Other};\n");
         write(dir.path(), "a/two.rs", "use super::one::One;\n// use crate::b::B;\n");
         write(dir.path(), "b/mod.rs", "use crate::a::one::One;\n");
+        assert_eq!(Graph::read(dir.path()).cycles(), [""; 0]);
+        write(dir.path(), "a/two.rs", "pub(in crate::b) fn f() {}\n");
         assert_eq!(Graph::read(dir.path()).cycles(), [""; 0]);
         write(dir.path(), "a/two.rs", "fn f() { crate::b::g() }\n");
         assert_eq!(Graph::read(dir.path()).cycles().len(), 2);

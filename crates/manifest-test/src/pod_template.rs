@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::change::escape;
-use crate::model::knowledge::{NAMES, Words};
+use crate::model::profile::knowledge::{NAMES, Words};
 use crate::target::Document;
 
 /// How many levels below `spec` a pod template is looked for.

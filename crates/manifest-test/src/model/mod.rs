@@ -45,7 +45,7 @@ mod object;
 mod permissions;
 mod pod_security;
 mod probes;
-mod profile;
+pub(crate) mod profile;
 mod programs;
 mod queries;
 mod requests;
