@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::check::Check;
 use crate::finding::Finding;
+use crate::model::knowledge::{COMMANDS, ProxyKind, proxies};
 use crate::model::{items, repository_name, text};
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::detector::Detector;
@@ -24,12 +25,6 @@ pub const RULE: Rule = Rule(&Declaration {
 });
 
 pub const DETECTORS: &[Detector] = &[Detector::Upgrade(stages)];
-
-/// The images of proxies that run until they are stopped.
-const PROXY_IMAGES: [&str; 6] = ["alloydb-auth-proxy", "cloud-sql-proxy", "envoy", "gce-proxy", "pgbouncer", "proxyv2"];
-/// The words in a pod that show that it stops its proxy, or that a mesh injects the proxy as a native sidecar.
-const SHUTDOWN_WORDS: [&str; 8] =
-    ["/shutdown", "kill ", "killall ", "linkerd-await", "native-sidecar", "nativeSidecar", "quitquitquit", "scuttle"];
 
 /// An object that the tool waits for.
 struct Awaited<'a> {
@@ -113,12 +108,14 @@ impl Awaited<'_> {
     fn endless_proxy(&self) -> Option<Finding> {
         let template = self.item.template()?;
         let source = template.to_string();
-        if SHUTDOWN_WORDS.iter().any(|word| source.contains(word)) {
+        if COMMANDS.proxy_stoppers.occurs_in(&source) {
             return None;
         }
         let base = self.item.template_pointer();
         let containers = items(template, "/spec/containers");
-        let is_proxy = |(_, one): &(usize, &Value)| PROXY_IMAGES.contains(&repository_name(text(one, "/image")));
+        let is_proxy = |(_, one): &(usize, &Value)| {
+            proxies(ProxyKind::NeverExits).any(|name| name == repository_name(text(one, "/image")))
+        };
         if let Some((index, proxy)) = containers.clone().enumerate().find(is_proxy).filter(|_| containers.len() > 1) {
             let message = format!("{} hangs: its container {} never exits", self.subject(), text(proxy, "/name"));
             let advice =

@@ -5,12 +5,9 @@ use squall_lab::runner::measurement::Failure;
 use super::RULE;
 use crate::finding::Finding;
 use crate::model::Workload;
+use crate::model::knowledge::COMMANDS;
 use crate::rules::case::{Case, POD};
 
-/// How programs print the error `EROFS`.
-const READ_ONLY_ERRORS: [&str; 3] = ["Read-only file system", ": read-only file system", "EROFS"];
-/// Signs that such an error is about the kernel's files, which the sandbox makes read-only.
-const KERNEL_FILES: [&str; 4] = ["/dev/", "/proc/", "/sys/", "sysctl"];
 /// The number of lines at the end of a log that say why a program has exited, including Squall's note of the exit.
 const LAST_WORDS: usize = 4;
 
@@ -21,8 +18,8 @@ pub fn explains_failed_start(workload: &Workload, failure: &Failure) -> bool {
     exited.any(|container| {
         let is_about_root = |line: &String| {
             let mounts = container.volume_mounts.iter().map(|mount| mount.mount_path.as_str());
-            READ_ONLY_ERRORS.iter().any(|error| line.contains(error))
-                && !mounts.chain(KERNEL_FILES).any(|other| line.contains(other))
+            COMMANDS.read_only_errors.occurs_in(line)
+                && !mounts.chain(COMMANDS.kernel_files.iter()).any(|other| line.contains(other))
         };
         let context = container.security_context.as_ref().filter(|context| context.privileged != Some(true));
         context.is_some_and(|context| context.read_only_root_filesystem == Some(true))

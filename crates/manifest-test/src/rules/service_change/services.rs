@@ -7,14 +7,12 @@ use squall_referee::evidence::CauseKind;
 use super::RULE;
 use crate::change::{self, Change};
 use crate::finding::{Finding, Symptom};
+use crate::model::knowledge::NAMES;
 use crate::model::{Service, Workload, is_operational_port};
 use crate::rules::upgrade_case::{UpgradeCase, changed_line, describe_changes, stops_first};
 use crate::upgrade::difference::changed_fields;
 use crate::upgrade::release::Item;
 use crate::upgrade::transition::Transition;
-
-/// The labels that Helm's conventions change with each release.
-const VERSION_LABELS: [&str; 3] = ["app.kubernetes.io/version", "chart", "helm.sh/chart"];
 
 /// A Service that reaches none of the running pods once it is updated.
 pub struct Cutoff<'a> {
@@ -146,7 +144,7 @@ fn selector_finding(case: &UpgradeCase<'_>, cutoff: &Cutoff<'_>, workload: Optio
     let unmatched = cutoff.new.spec.selector.iter().filter(|(key, value)| running.get(*key) != Some(value));
     let labels: Vec<&str> = unmatched.map(|(key, _)| key.as_str()).collect();
     let pointers: Vec<String> = labels.iter().map(|key| format!("/spec/selector/{}", change::escape(key))).collect();
-    let is_version = transition.is_version_bump || labels.iter().all(|key| VERSION_LABELS.contains(key));
+    let is_version = transition.is_version_bump || labels.iter().all(|key| NAMES.version_labels.contains(key));
     let problem = match is_version {
         true => "the selector contains the version, so every upgrade drops all running pods at once",
         false => "the new selector matches none of the running pods",

@@ -6,6 +6,7 @@ use squall_referee::evidence::Blocker;
 
 use crate::check::Check;
 use crate::finding::Finding;
+use crate::model::knowledge::INFRASTRUCTURE;
 use crate::model::{Disk, Hang, VolumeKind, Workload};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
@@ -93,8 +94,8 @@ fn describe(disk: &Disk) -> String {
 
 /// Whether the pods select a label of the user's own, which is a common way to keep a volume's pods on one node.
 fn may_select_one_node(workload: &Workload) -> bool {
-    let names_many = |key: &str| ["kubernetes.io/", "pool", "group", "karpenter"].iter().any(|word| key.contains(word));
-    workload.placement.nodes.is_none() && workload.pod().node_selector.keys().any(|key| !names_many(key))
+    workload.placement.nodes.is_none()
+        && workload.pod().node_selector.keys().any(|key| !INFRASTRUCTURE.node_group_labels.occurs_in(key))
 }
 
 fn recreate(case: &Case<'_>, finding: Finding) -> Finding {

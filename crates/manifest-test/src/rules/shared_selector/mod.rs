@@ -6,6 +6,7 @@ use squall_referee::evidence::CauseKind;
 use crate::change::{Change, escape};
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
+use crate::model::knowledge::NAMES;
 use crate::model::{Service, Workload, items};
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::{Case, is_first_server};
@@ -22,11 +23,6 @@ pub const RULE: Rule = Rule(&Declaration {
 });
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(shared_selector)];
-
-/// The names of labels that say what a pod does, best first. Other labels may change with the next release, or may be
-/// what tells a canary from the stable version.
-const ROLE_LABELS: [&str; 11] =
-    ["component", "role", "tier", "process", "proc", "type", "service", "name", "app", "k8s-app", "run"];
 
 /// Reports a Service that also selects the pods of a workload or a Job that does not listen on its port.
 fn shared_selector(case: &Case<'_>) -> Option<Finding> {
@@ -86,7 +82,7 @@ fn separating_label<'a>(servers: &[&'a Workload], unwanted: &[&Labels]) -> Optio
     });
     let ranked = separating.filter_map(|(key, value)| {
         let name = key.rsplit(['/', '.']).next()?;
-        Some((ROLE_LABELS.iter().position(|role| *role == name)?, key.as_str(), value.as_str()))
+        Some((NAMES.role_labels.iter().position(|role| role == name)?, key.as_str(), value.as_str()))
     });
     ranked.min().map(|(_, key, value)| (key, value))
 }

@@ -3,6 +3,7 @@
 use crate::check::Check;
 use crate::finding::Finding;
 use crate::model::Workload;
+use crate::model::knowledge::{COMMANDS, INFRASTRUCTURE};
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::{UpgradeCase, changes_after};
@@ -22,9 +23,6 @@ pub const RULE: Rule = Rule(&Declaration {
 });
 
 pub const DETECTORS: &[Detector] = &[Detector::Upgrade(stale)];
-
-/// The parts of the annotation names with which controllers restart a workload when its configuration changes.
-const RELOADER_ANNOTATIONS: [&str; 2] = ["reloader.stakater.com/", "wave.pusher.com/"];
 
 /// Reports each workload that keeps its pods although its configuration changes.
 fn stale(case: &UpgradeCase<'_>) -> Vec<Finding> {
@@ -89,20 +87,32 @@ fn changed_entry<'a>(transition: &'a Transition<'_>, need: &Need) -> Option<Chan
 
 /// Whether a controller restarts the pods, or their template has a value that differs in each deployment.
 fn is_restarted_otherwise(item: &Item<'_>, workload: &Workload) -> bool {
-    let own = item.document.json["metadata"]["annotations"].as_object().into_iter().flat_map(|map| map.keys());
-    let mut names = own.chain(workload.template.metadata.annotations.keys());
+    let own = item.document.json["metadata"]["annotations"].as_object().into_iter().flatten();
+    let own = own.map(|(name, value)| (name, value.as_str().unwrap_or_default()));
+    let mut annotations =
+        own.chain(workload.template.metadata.annotations.iter().map(|(name, value)| (name, &**value)));
+    let asks_for_restart = |(name, value): (&String, &str)| {
+        let is_opt_out = name.ends_with("/ignore") || name.ends_with("/exclude") || ["", "false"].contains(&value);
+        INFRASTRUCTURE.reloader_annotations.occurs_in(name) && !is_opt_out
+    };
     // `helm template` renders `.Release.Revision` as 1 in both versions.
     let mut pod = workload.template.metadata.annotations.iter().chain(&workload.template.metadata.labels);
     let has_revision = pod.any(|(name, value)| name.to_lowercase().contains("revision") && value == "1");
-    names.any(|name| RELOADER_ANNOTATIONS.iter().any(|part| name.contains(part))) || has_revision
+    annotations.any(asks_for_restart) || has_revision
 }
 
 /// Whether a sidecar or a flag suggests that changed files are read again.
 fn reloads_files(workload: &Workload) -> bool {
-    workload.running_containers().any(|container| {
-        [&container.name, &container.image].into_iter().chain(&container.args).any(|text| text.contains("reload"))
-            || container.args.iter().any(|argument| argument.split(['-', '.', '=']).any(|word| word == "watch"))
-    })
+    // `--preload` and `--no-reload` do not ask for it.
+    let suggests_it = |text: &String| {
+        let words: Vec<&str> = text.split(|c: char| !c.is_ascii_alphanumeric()).collect();
+        words.iter().any(|word| COMMANDS.reload_words.contains(word))
+            && !words.contains(&"no")
+            && !text.ends_with("=false")
+    };
+    workload
+        .running_containers()
+        .any(|container| [&container.name, &container.image].into_iter().chain(&container.args).any(suggests_it))
 }
 
 const fn restart_advice(kind: &TargetKind) -> &'static str {

@@ -4,6 +4,7 @@ use squall_api::core::v1::{ContainerPort, ServicePort};
 
 use crate::change::Change;
 use crate::finding::{Finding, Symptom};
+use crate::model::knowledge::PORTS;
 use crate::model::{Workload, is_operational_port, probe_port, probes};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
@@ -123,5 +124,5 @@ fn serves_users(workload: &Workload, port: &ContainerPort) -> bool {
             probe_port(probe).and_then(|probed| workload.resolve_port(&probed)) == Some(port.container_port);
         is_this_port && probe.handler.http_get.as_ref().is_none_or(|http| http.path == "/")
     });
-    ["http", "web"].contains(&port.name.as_str()) || (port.name.is_empty() && is_probed)
+    PORTS.user_names.contains(&port.name) || (port.name.is_empty() && is_probed)
 }

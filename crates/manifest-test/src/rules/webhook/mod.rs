@@ -24,8 +24,9 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(webhook)];
 fn webhook(case: &Case<'_>) -> Option<Finding> {
     let checks = case.checks_showing(Symptom::Stall, &[Check::Webhook])?;
     let mut webhooks = case.model.webhooks.iter();
-    let webhook = webhooks
-        .find(|webhook| webhook.json["failurePolicy"] != "Ignore" && intercepts(&webhook.json, case.workload))?;
+    let webhook = webhooks.find(|webhook| {
+        webhook.json["failurePolicy"] != "Ignore" && intercepts(&webhook.json, case.model, case.workload)
+    })?;
     let name = text(&webhook.json, "/name");
     let pointer = format!("/webhooks/{}/failurePolicy", webhook.index);
     let document = case.model.document(webhook.document);

@@ -59,7 +59,7 @@ disablingWords:
   items: [disable, disabled, 'no', skip]
 reloadWords:
   source: naming convention
-  items: [reload, watch]
+  items: [autoreload, configreloader, reload, reloader, watch]
 proxyStoppers:
   source: endpoints, tools and annotations of Envoy, Istio and Linkerd
   items: [/shutdown, 'kill ', 'killall ', linkerd-await, native-sidecar, nativeSidecar, quitquitquit, scuttle]
