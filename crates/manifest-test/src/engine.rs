@@ -16,6 +16,7 @@ use crate::check::Check;
 use crate::existing;
 use crate::files::FileUses;
 use crate::finding::Finding;
+use crate::hazard;
 use crate::model::{Context, Model, Role, Shutdown};
 use crate::observation::{Behavior, RunResult};
 use crate::plan::{Batch, Setup, Variant};
@@ -109,6 +110,7 @@ pub fn test(mut models: Vec<Model>, options: &Options, progress: ProgressCallbac
         for target in &mut outcome.targets {
             target.findings = find(&target.model, &target.behaviors, options);
             outcome.warnings.extend(confirmation::confirm_checks(target, options, &mut runner).await);
+            withhold_hazardous_fixes(target, options);
             let warnings = mark_existing(target, options, &mut runner).await;
             outcome.warnings.extend(warnings.iter().map(|warning| format!("while testing the old version: {warning}")));
         }
@@ -243,6 +245,19 @@ fn with_other_shutdowns<'a>(job: &Job<'a>) -> Vec<Job<'a>> {
         ..*job
     };
     Shutdown::ALTERNATIVES.map(repeat).into()
+}
+
+/// Turns each fix that would do harm if a guess were wrong into a decision.
+fn withhold_hazardous_fixes(TargetOutcome { model, findings, .. }: &mut TargetOutcome, options: &Options) {
+    for experiment in verification::experiments(Stage::Alone, model, findings) {
+        let fixed = Model::new(experiment.target(model, findings), &options.context);
+        // Verification reports a fix that makes a workload invalid.
+        if fixed.workloads.len() == model.workloads.len() {
+            for index in experiment.judged {
+                hazard::withhold_if_hazardous(&mut findings[index], model, &fixed);
+            }
+        }
+    }
 }
 
 /// Runs one stage of verification, and records the results in the fixes. Returns the warnings of the runs.

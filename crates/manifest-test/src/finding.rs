@@ -8,6 +8,7 @@ use squall_referee::evidence::CauseKind;
 
 use crate::change::Change;
 use crate::check::Check;
+use crate::model::{Fact, Setting};
 use crate::observation::{ClientKind, Observation};
 use crate::rule::Rule;
 use crate::target::Location;
@@ -37,12 +38,23 @@ pub struct Finding {
     pub assumption: Option<&'static str>,
     /// What the finding is based on, in full. It takes the place of `assumption` in reports.
     pub basis: Option<String>,
+    /// The guesses without which the finding does not hold. They keep it from being an error.
+    pub guesses: Vec<Guess>,
     /// Whether the problem keeps the workload from working at all.
     pub is_fatal: bool,
     /// How to resolve the problem.
     pub remedy: Remedy,
     /// Whether the user has accepted the finding.
     pub status: Status,
+}
+
+/// Something that a finding depends on, and that is not known to be true.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Guess {
+    /// Completes the sentence "This holds only if ...".
+    pub condition: String,
+    /// The line for `squall.yaml` that confirms it.
+    pub setting: Option<Setting>,
 }
 
 /// How serious a finding is.
@@ -238,6 +250,7 @@ impl Finding {
             checks: Vec::new(),
             assumption: None,
             basis: None,
+            guesses: Vec::new(),
             is_fatal: false,
             remedy: Remedy::None,
             status: Status::New,
@@ -254,6 +267,14 @@ impl Finding {
     #[must_use]
     pub fn fatal(self) -> Self {
         Self { is_fatal: true, ..self }
+    }
+
+    /// Records that the finding holds only under a `condition`, of which `fact` says how it is known.
+    #[must_use]
+    pub fn resting_on<T>(mut self, fact: &Fact<T>, condition: impl Into<String>) -> Self {
+        let guess = Guess { condition: condition.into(), setting: fact.setting.clone() };
+        self.guesses.extend(fact.is_guessed().then_some(guess));
+        self
     }
 
     /// Sets the cause.

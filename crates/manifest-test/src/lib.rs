@@ -9,7 +9,8 @@
 //! 2. [`model`] validates the documents of a target and builds its typed model.
 //! 3. `schedule` splits the [`Check`]s into runs, and [`plan`] turns each into a scenario for the crash lab
 //!    (`squall_lab`). `runner` runs the scenario, and `observation` reads the record of the run.
-//! 4. `rules` derives findings and proposes fixes. `verification` has all checks run again with the fixes applied, and
+//! 4. `rules` derives findings and proposes fixes, and `hazard` withholds those that a wrong guess makes harmful.
+//!    `verification` has all checks run again with the fixes applied, and
 //!    `comparison` compares the results. `upgrade` compares the target with another of its [`versions`].
 //! 5. [`Baseline`] marks the known findings, and [`report`] writes the result in every format.
 //! 6. [`Edits`] expresses the verified fixes in the user's files.
@@ -34,6 +35,7 @@ pub mod files;
 mod finding;
 #[cfg(test)]
 mod fixtures;
+mod hazard;
 mod inline_yaml;
 pub mod manual;
 pub mod model;

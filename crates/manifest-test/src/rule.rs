@@ -56,6 +56,10 @@ pub enum Proof {
 /// Something that only some rules have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Property {
+    /// What a check exposes is harmful only if the workload has users.
+    NeedsUsers,
+    /// The findings depend on the nodes and the storage classes of the cluster.
+    DependsOnCluster,
     /// The findings depend on how an app starts and stops, so a run with real containers can refute them.
     Refutable,
     /// The fix also guards against a future version that is broken, which a real run of this version cannot refute.

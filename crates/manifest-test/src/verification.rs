@@ -204,7 +204,7 @@ mod tests {
 
     /// Returns two unrelated workloads, each of which needs a second pod and a budget, and their behavior in a drain.
     fn two_lone_workloads() -> (Model, Vec<Behavior>) {
-        let text = edited(&[["replicas: 3", "replicas: 1"]]);
+        let text = edited(&[["replicas: 3", "replicas: 1"], ["shop/web:1", "nginx"]]);
         let web = text.rsplit_once("---").unwrap().0;
         let model = model(&format!("{web}---\n{}", web.replace("web", "cart")));
         (model, drained(losing(CauseKind::Gap, 50)))

@@ -60,12 +60,12 @@ async fn container_that_fails_requests_is_named_and_fixed() {
     std::fs::write(dir.path().join("k8s.yaml"), manifests.concat()).unwrap();
     let output = Ctl::in_dir(dir.path()).unwrap().run("test k8s.yaml --only rollout -o json").await.unwrap();
     let report: Value = serde_json::from_str(&output.stdout).unwrap();
-    let errors = report["findings"].as_array().unwrap().iter().filter(|finding| finding["severity"] == "error");
+    let findings = report["findings"].as_array().unwrap().iter().filter(|finding| finding["severity"] != "note");
     let describe = |finding: &Value| {
         assert!(finding["fix"].is_object(), "{finding:#}");
         format!("{}: {}", finding["rule"].as_str().unwrap(), finding["object"].as_str().unwrap())
     };
-    let mut found: Vec<String> = errors.map(describe).collect();
+    let mut found: Vec<String> = findings.map(describe).collect();
     found.sort();
     let expected = [
         "container-exits-early: Deployment early, container app",

@@ -88,6 +88,7 @@ async fn mistakes_in_front_of_the_pods_are_found_and_their_fixes_verified() {
     ];
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("k8s.yaml"), manifests.concat()).unwrap();
+    std::fs::write(dir.path().join("squall.yaml"), "apps: {worker: {users: false}}").unwrap();
     let output = Ctl::in_dir(dir.path()).unwrap().run("test k8s.yaml -o json --only rollout").await.unwrap();
     let report: Value = serde_json::from_str(&output.stdout).with_context(|| format!("{output:?}")).unwrap();
 

@@ -87,6 +87,7 @@ async fn bugs_are_found_and_fixes_verified_with_flags_and_keys_of_earlier_releas
     let _serial = SERIAL.lock().await;
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("shop.yaml"), SHOP).unwrap();
+    std::fs::write(dir.path().join("squall.yaml"), "apps: {web: {singleton: false}}").unwrap();
     let ctl = Ctl::in_dir(dir.path()).unwrap();
     assert_eq!(ctl.run("test . --mended shop.yaml").await.unwrap().code, 2, "a manifest is never replaced");
     let files = "--sarif out.sarif --report out.html --mended out.yaml";
@@ -233,6 +234,7 @@ async fn fix_that_breaks_another_check_is_withheld() {
     // A second pod would survive the drain, but would use the quota that a rollout needs for its surge pod.
     let quota = "{apiVersion: v1, kind: ResourceQuota, metadata: {name: pods}, spec: {hard: {pods: '2'}}}";
     std::fs::write(dir.path().join("web.yaml"), format!("{BARE}---\n{quota}")).unwrap();
+    std::fs::write(dir.path().join("squall.yaml"), "apps: {web: {singleton: false}}").unwrap();
     let ctl = Ctl::in_dir(dir.path()).unwrap();
     let output = ctl.run("test web.yaml --only rollout,drain -o json --fixed fixed.yaml").await.unwrap();
     let report: Value = serde_json::from_str(&output.stdout).unwrap();

@@ -22,7 +22,7 @@ use super::profile::apps;
 use super::profile::container_analysis::Analyzer;
 use super::profile::old_version;
 use super::programs;
-use super::route_references;
+use super::route_references::{self, DanglingBackend};
 use super::validation;
 use super::workload::Workload;
 use crate::target::Target;
@@ -37,6 +37,8 @@ pub struct Model {
     pub workloads: Vec<Workload>,
     /// The Services that select their pods by label.
     pub services: Vec<Service>,
+    /// The backends of routes whose Services are not in the target.
+    pub dangling_backends: Vec<DanglingBackend>,
     /// The PodDisruptionBudgets.
     pub budgets: Vec<Budget>,
     /// The admission webhooks.
@@ -103,6 +105,7 @@ impl Model {
         Self {
             workloads: analyze(&manifests, &links.services, context.kubernetes_minor, apps, edges),
             pod_security: pod_security::policies(&manifests, &links.workloads, context),
+            dangling_backends: route_references::dangling(&manifests, &links, &references),
             services: links.services,
             budgets: links.budgets,
             webhooks: links::webhooks(&manifests),

@@ -105,6 +105,6 @@ pub use programs::{ProgramPolicy, SIMULATED_PROGRAM, images};
 pub use queries::UnreadyAddresses;
 pub use requests::{MAX_GRPC_STATUS, Traffic};
 pub use rollout::{CanaryStep, Exposure, GATEWAY_PLUGIN, Gate, Method, ROLLOUT_HASH_LABEL, Rollout};
-pub use route_references::{FaultKind, RouteFault, name_stem};
+pub use route_references::{DanglingBackend, FaultKind, RouteFault, name_stem};
 pub use spec::{Strategy, WorkloadSpec};
 pub use workload::Workload;

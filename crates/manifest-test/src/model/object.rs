@@ -27,7 +27,7 @@ impl Object {
     }
 
     /// Deserializes a field, or returns the default if the field is absent. Validation has already checked the types.
-    pub(super) fn field<T: DeserializeOwned + Default>(&self, pointer: &str) -> T {
+    pub(crate) fn field<T: DeserializeOwned + Default>(&self, pointer: &str) -> T {
         self.json.pointer(pointer).and_then(|value| T::deserialize(value).ok()).unwrap_or_default()
     }
 }

@@ -1,5 +1,5 @@
 //! Resolves the backends of Ingresses, HTTPRoutes and GRPCRoutes to the Services of the target, and finds the broken
-//! ones. A backend whose Service is not in the target is left out, because that Service may be defined elsewhere.
+//! ones. A backend whose Service is not in the target is *dangling*. That Service may be defined elsewhere.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -37,6 +37,17 @@ pub struct Reference {
     pub port_index: Option<usize>,
     /// What is wrong with the backend.
     pub fault: Option<FaultKind>,
+}
+
+/// A backend of a route whose Service is not in the target.
+#[derive(Debug, Clone)]
+pub struct DanglingBackend {
+    /// The index of the document with the route.
+    pub document: usize,
+    /// The backend as it is written.
+    pub backend: Backend,
+    /// The index of a Service without a route, whose name differs by a prefix or a suffix.
+    pub similar: Option<usize>,
 }
 
 /// A mistake in a route.
@@ -158,6 +169,38 @@ pub fn references(manifests: &Manifests, links: &Links) -> Vec<Reference> {
         (backend.weight > 0 || reference.fault.is_none()).then_some(reference)
     };
     backends.filter_map(resolve).collect()
+}
+
+/// Returns the backends that mean no Service of the target, one for each name.
+#[must_use]
+pub fn dangling(manifests: &Manifests, links: &Links, references: &[Reference]) -> Vec<DanglingBackend> {
+    let services = manifests.target.documents.iter().filter(|document| document.kind() == "Service");
+    let mut known: BTreeSet<[String; 2]> = services
+        .map(|document| [document.namespace_or(&manifests.target.namespace), document.name()].map(str::to_owned))
+        .collect();
+    known.extend(references.iter().map(|reference| key(&reference.backend).map(str::to_owned)));
+    let routed: BTreeSet<usize> = references.iter().map(|reference| reference.service).collect();
+    let extends =
+        |long: &str, short: &str| long.ends_with(&format!("-{short}")) || long.starts_with(&format!("{short}-"));
+    let similar = |backend: &Backend| {
+        links.services.iter().enumerate().position(|(index, service)| {
+            let (name, written) = (&service.object.name, &backend.service);
+            service.object.namespace == backend.namespace
+                && !routed.contains(&index)
+                && (extends(name, written) || extends(written, name))
+        })
+    };
+    // With this port name, the backend is an action of AWS and not a Service.
+    let is_action = |backend: &Backend| matches!(&backend.port, BackendPort::Name(name) if name == "use-annotation");
+    let mut dangling = Vec::new();
+    for (document, rule) in rules(manifests) {
+        for backend in rule.backends.iter().filter(|backend| backend.weight > 0 && !is_action(backend)) {
+            if dangling.len() < MAX_UNKNOWN_NAMES && known.insert(key(backend).map(str::to_owned)) {
+                dangling.push(DanglingBackend { document, backend: backend.clone(), similar: similar(backend) });
+            }
+        }
+    }
+    dangling
 }
 
 /// Returns the name of a Service or a workload without a suffix that only indicates its kind, such as `-svc`.

@@ -9,7 +9,9 @@ use super::argo;
 use super::references::{AUTOMATIC, References, collect_references};
 use super::size::tested_replicas;
 use super::timing::{self, MAX_DELAY_SECONDS};
-use crate::model::{ContainerRole, Dialect, Edge, Measured, Member, Model, PreStop, Role, Shutdown, Workload};
+use crate::model::{
+    ContainerRole, DanglingBackend, Dialect, Edge, Measured, Member, Model, PreStop, Role, Shutdown, Workload,
+};
 
 /// The behaviors with which a container accepts connections after its stop signal.
 const KEEPS_SERVING: [Shutdown; 3] = [Shutdown::Delay, Shutdown::Drain, Shutdown::Ignore];
@@ -23,6 +25,9 @@ pub fn assumptions(model: &Model) -> Vec<String> {
         let with = if keys.is_empty() { String::new() } else { format!(", with {}", keys.join(", ")) };
         format!("{reference} exists{with}")
     });
+    let backends = model.dangling_backends.iter().map(|DanglingBackend { document, backend, .. }| {
+        format!("Service {} exists, to which {} sends requests", backend.service, model.document(*document).title())
+    });
     let per_workload = model.workloads.iter().flat_map(|workload| {
         workload_assumptions(model, workload).into_iter().map(|assumption| format!("{}: {assumption}", workload.title))
     });
@@ -33,6 +38,7 @@ pub fn assumptions(model: &Model) -> Vec<String> {
         .cloned()
         .chain(model.cluster.assumptions())
         .chain(missing)
+        .chain(backends)
         .chain(per_workload)
         .collect()
 }

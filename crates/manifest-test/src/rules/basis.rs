@@ -5,7 +5,7 @@ use super::case::Case;
 use super::stop_times::whole_seconds;
 use crate::check::Check;
 use crate::finding::Symptom;
-use crate::model::Shutdown;
+use crate::model::{Evidence, Fact, Setting, Shutdown};
 use crate::observation::Observation;
 
 /// Returns the basis of a finding whose symptom depends on how the app shuts down.
@@ -68,4 +68,14 @@ fn describe(case: &Case<'_>, shutdown: Shutdown) -> String {
 /// Returns the delay with which [`Shutdown::Delay`] is simulated for an unknown app.
 fn delay_seconds(case: &Case<'_>) -> u64 {
     whole_seconds(case.workload.needed_hook())
+}
+
+/// Returns the basis of a finding that follows from one fact; `None` if that is the manifests.
+pub fn of_fact(fact: &Fact<bool>) -> Option<String> {
+    let reason = &fact.reason;
+    match (fact.evidence, fact.setting.as_ref().and_then(Setting::opposite)) {
+        (Evidence::Declared, _) => None,
+        (Evidence::Guessed, Some(other)) => Some(format!("a guess: {reason}; otherwise set `{other}` in squall.yaml")),
+        _ => Some(reason.clone()),
+    }
 }

@@ -111,7 +111,24 @@ impl Case<'_> {
 
     /// Whether the workload's pods are interchangeable and serve users.
     pub fn is_server(&self) -> bool {
-        self.workload.role == Role::Server
+        self.workload.role == Role::Server || self.only_resembles_data_store()
+    }
+
+    /// Whether only a name or a port number suggests that a workload with users is a data store. Such a guess must not
+    /// hide a failure, so the rules treat the workload as a server.
+    pub fn only_resembles_data_store(&self) -> bool {
+        let profile = &self.workload.profile;
+        let has_no_other_reason = match self.workload.role {
+            Role::ReplicatedStore => true,
+            Role::Singleton(Singleton::DataStore) => profile.allows_second_pod.is_guessed(),
+            Role::Singleton(_) | Role::Server | Role::Controller { .. } | Role::Worker => false,
+        };
+        has_no_other_reason && profile.role.is_guessed() && self.workload.entry.is_some()
+    }
+
+    /// Whether the workload serves users with one pod, and only a guess says that it keeps state in that pod.
+    pub fn may_keep_local_state(&self) -> bool {
+        self.workload.role == Role::Singleton(Singleton::LocalState) && self.workload.profile.role.is_guessed()
     }
 
     /// Whether a rollout runs a new pod alongside the old one. Only then can probes and hooks prevent all lost

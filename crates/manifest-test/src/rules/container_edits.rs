@@ -9,7 +9,7 @@ use squall_referee::evidence::CauseKind;
 use super::case::{Case, POD};
 use crate::change::Change;
 use crate::check::Check;
-use crate::finding::Symptom;
+use crate::finding::{Finding, Symptom};
 use crate::model::{ContainerRole, Member, Position, PreStop, Shutdown};
 
 /// The minor version of Kubernetes from which the `sleep` action is on by default.
@@ -155,4 +155,12 @@ pub fn grace_change(case: &Case<'_>, added: Duration, longest: Duration) -> Opti
     let is_needed = case.declared_field(&pointer).is_some() || longest > MAX_HOOK_IN_DEFAULT_GRACE;
     let extended = grace.saturating_add(seconds(added).into()).max(i64::from(seconds(longest)) + 1);
     (is_needed && extended > grace).then(|| case.set(&pointer, extended))
+}
+
+/// Records that a finding holds only if requests need a container.
+pub fn resting_on_path(case: &Case<'_>, member: &Member, finding: Finding) -> Finding {
+    match case.workload.profile.container(&member.name).filter(|_| !member.is_main) {
+        Some(profile) => finding.resting_on(&profile.role, format!("requests need container {}", member.name)),
+        None => finding,
+    }
 }

@@ -3,10 +3,11 @@
 use super::case::Case;
 use super::custom_kinds;
 use super::detector::Detector;
+use super::evidence::{self, decide_severity};
 use super::stop_times::align_grace_periods;
 use super::upgrade_case::UpgradeCase;
 use crate::check::Check;
-use crate::finding::{Finding, Severity};
+use crate::finding::Finding;
 use crate::model::Model;
 use crate::observation::Behavior;
 use crate::upgrade::Transition;
@@ -80,7 +81,7 @@ impl Detection {
             }
         }
         align_grace_periods(case, &mut findings);
-        findings.into_iter().map(|finding| custom_kinds::qualify(case, finding)).collect()
+        findings.into_iter().map(|finding| custom_kinds::qualify(case, evidence::add_declared(case, finding))).collect()
     }
 
     fn failures(&self, case: &UpgradeCase<'_>) -> Vec<Finding> {
@@ -112,11 +113,6 @@ fn supersedes(finding: &Finding, other: &Finding) -> bool {
         && finding.workload.is_some()
         && finding.workload == other.workload
         && (finding.rule.checks.is_empty() || other.checks.iter().all(covers))
-}
-
-fn decide_severity(finding: Finding) -> Finding {
-    let is_preview_error = finding.rule.is_preview && finding.severity == Severity::Error;
-    finding.advice_if(is_preview_error)
 }
 
 #[cfg(test)]

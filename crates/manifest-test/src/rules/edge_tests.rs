@@ -8,7 +8,7 @@ use crate::fixtures::{edited, model, target, worst_behaviors};
 use crate::model::{Context, Model};
 use crate::target::Target;
 use crate::verification;
-use squall_edge::{ProfileName, Targets};
+use squall_edge::ProfileName;
 
 const ALB: [&str; 2] = [
     "{name: shop}, spec: {ingressClassName: traefik",

@@ -11,6 +11,7 @@ mod custom_kinds;
 mod detection;
 mod detector;
 mod diagnosis;
+mod evidence;
 mod image_defects;
 mod open_requests;
 mod probes;

@@ -7,7 +7,7 @@ use crate::model::Pin;
 /// Returns the changes that give a workload a second pod. If a second pod may not be safe, the error gives the reason.
 pub fn second_pod(case: &Case<'_>) -> Result<Vec<Change>, &'static str> {
     let workload = case.workload;
-    if !case.is_server() || workload.has_peers || workload.pin() == Some(Pin::Node) {
+    if !(case.is_server() || case.may_keep_local_state()) || workload.has_peers || workload.pin() == Some(Pin::Node) {
         return Err("the workload is meant to run once");
     }
     if workload.permissions.writes && !workload.elects_leader() {

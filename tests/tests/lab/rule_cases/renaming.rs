@@ -13,6 +13,9 @@ use squall_api::manifest;
 use super::case::Case;
 use crate::SERIAL;
 
+/// The cases about the one name that does decide: a port that is named for metrics or health checks gets no requests.
+const NAMED_PORT_CASES: [&str; 1] = ["no-users/metrics-port"];
+
 /// The cases that are simulated after the renaming.
 #[derive(Clone, Copy, PartialEq)]
 enum Scope {
@@ -47,7 +50,8 @@ async fn violation(case: &Case, scope: Scope) -> anyhow::Result<Option<String>> 
     let renamed = renamed(case)?;
     let profiles = profiles(case).await?;
     let is_known = profiles.iter().any(|fact| fact.ends_with("known image"));
-    if is_known || (scope == Scope::ChangedProfiles && self::profiles(&renamed).await? == profiles) {
+    let is_exempt = is_known || NAMED_PORT_CASES.contains(&case.id.as_str());
+    if is_exempt || (scope == Scope::ChangedProfiles && self::profiles(&renamed).await? == profiles) {
         return Ok(None);
     }
     let snapshot = fs::read_to_string(&case.snapshot)?;

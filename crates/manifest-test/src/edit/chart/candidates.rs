@@ -43,6 +43,14 @@ pub struct Candidate {
     pub is_preset: bool,
 }
 
+impl Candidate {
+    /// Whether the value is a list of arbitrary objects, such as `extraDeploy`.
+    pub fn is_object_list(&self) -> bool {
+        let key = key_of(&self.pointer).to_ascii_lowercase().replace(['_', '-'], "");
+        OBJECT_LISTS.iter().any(|stem| key.contains(stem))
+    }
+}
+
 /// Returns the candidates for a goal, best first.
 pub fn candidates(catalog: &Catalog, goal: Goal<'_>) -> Vec<Candidate> {
     let template = catalog.templates.get(goal.template);

@@ -56,8 +56,15 @@ impl Clues<'_> {
         };
         let catalog = self.catalog;
         let fields: Vec<&String> = catalog.relative_fields.iter().filter(|field| matches(field)).collect();
+        // A subchart may be switched off or replaced, and the object would then lose what its values gave it.
+        let scopes = catalog.templates.values().map(|template| template.scope.as_str());
+        let subcharts: BTreeSet<&str> = scopes.filter(|scope| !is_within(self.scope, scope)).collect();
+        let is_own = |pointer: &str| {
+            let mut own = self.templates.iter().filter(|template| template.scope == self.scope);
+            subcharts.iter().all(|scope| !is_within(pointer, scope)) || own.any(|it| it.uses.contains(pointer))
+        };
         let mut guesses = Vec::new();
-        for pointer in catalog.pointers.iter().filter(|pointer| is_within(pointer, self.scope)) {
+        for pointer in catalog.pointers.iter().filter(|pointer| is_within(pointer, self.scope) && is_own(pointer)) {
             if matches(key_of(pointer)) {
                 guesses.push(Guess { pointer: pointer.clone(), score: self.score(pointer, rendered) });
             } else if !fields.is_empty() && self.may_be_component(pointer) {

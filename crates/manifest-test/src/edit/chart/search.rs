@@ -188,7 +188,8 @@ impl<'a> Search<'a> {
         for (candidate, caveat) in [(nothing, None)].into_iter().chain(candidates) {
             let values = [task.values, &candidate.changes].concat();
             let overrides = self.overrides(&values);
-            if best.is_some() && tried.len() > MAX_TRIES_WITH_MATCH {
+            // The chart's own switch is better than a raw object, even if it needs a review.
+            if best.is_some() && (tried.len() > MAX_TRIES_WITH_MATCH || candidate.is_object_list()) {
                 break;
             } else if tried.contains(&overrides) {
                 continue;

@@ -119,3 +119,20 @@ fn values_go_into_the_field_that_the_release_object_uses() {
         assert_eq!(rewrites([&changes]).unwrap()[0].text, format!("{before}{added}"));
     }
 }
+
+#[test]
+fn value_of_a_subchart_is_used_only_for_the_objects_of_that_subchart() {
+    let cache =
+        ChartParts { definition: json!({"name": "cache"}), ..chart("{extraDeploy: [], pdb: {create: false}}", "") };
+    let parent = ChartParts { subcharts: vec![cache], ..chart("{}", "") };
+    let catalog = Catalog::new(&parent, &json!({}));
+    let change = Change::Add(json!({"kind": "PodDisruptionBudget", "spec": {"maxUnavailable": 1}}));
+    let document =
+        Document { json: json!({"kind": "Deployment", "metadata": {"name": "cache"}}), ..Document::default() };
+    for (template, scope) in catalog.templates.iter().map(|(path, template)| (path, &template.scope)) {
+        let found =
+            candidates(&catalog, Goal { change: &change, document: &document, object: &document.json, template });
+        assert_eq!(found.is_empty(), scope.is_empty(), "{template}: {found:?}");
+    }
+    assert_eq!(catalog.templates.len(), 2);
+}

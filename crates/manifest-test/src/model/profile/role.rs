@@ -115,5 +115,8 @@ fn second_pod(workload: &App) -> (Option<Singleton>, Fact<bool>) {
     let objections = objections.iter().filter_map(|(reason, fact)| Some((*reason, fact.as_ref()?)));
     let strongest = objections.clone().rev().max_by_key(|(_, fact)| fact.evidence).map(|(_, fact)| fact.implies(false));
     let presumed = || Fact::guessed(true, "it has one pod, and nothing shows that it keeps state");
-    (objections.map(|(reason, _)| reason).next(), strongest.unwrap_or_else(presumed))
+    (
+        objections.map(|(reason, _)| reason).next(),
+        strongest.or_else(|| state::stateless(workload)).unwrap_or_else(presumed),
+    )
 }

@@ -60,7 +60,8 @@ fn is_intruder(
 ) -> bool {
     let Some(number) = shared_port(service, port) else { return false };
     let is_named_alike = |one: &LinkedWorkload| name_stem(&one.object.name) == name_stem(&service.object.name);
-    if service.workloads.len() < 2 || workload.owner_of_port(number).is_some() || is_named_alike(workload) {
+    let serves_it = workload.owner_of_port(number).is_some() || workload.facts.users == Some(true);
+    if service.workloads.len() < 2 || serves_it || is_named_alike(workload) {
         return false;
     }
     let selected = service.workloads.iter().map(|index| &links.workloads[*index]);

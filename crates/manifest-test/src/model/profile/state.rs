@@ -80,3 +80,12 @@ pub fn local_state(workload: &App) -> Option<Fact<bool>> {
         .or_else(|| NAMES.local_state.contains(image).then(|| format!("its image is named {image}")))?;
     Some(Fact::guessed(true, reason))
 }
+
+/// Returns why a second pod is harmless, if all containers run well-known servers without state.
+pub fn stateless(workload: &App) -> Option<Fact<bool>> {
+    let mut containers = workload.running_containers();
+    let image = repository_name(&workload.container().image);
+    containers
+        .all(|container| known_images::is_one_of(&container.image, &IMAGES.stateless))
+        .then(|| Fact::of_image(true, format!("the image {image} keeps no state")))
+}

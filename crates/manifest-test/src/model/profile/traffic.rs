@@ -113,7 +113,6 @@ fn objection(workload: &LinkedWorkload, service: &Service, port: &ServicePort) -
     let declared = container.ports.iter().find(|own| Some(own.container_port) == number && port.name.is_empty());
     let mut names = [&*port.name].into_iter().chain(port.target_port.as_str()).chain(declared.map(|own| &*own.name));
     let reason = (names.find(|name| is_operational_port(name)).map(|name| format!("its port is named {name}")))
-        .or_else(|| NAMES.metrics_service_suffixes.suffix_of(name).map(|_| format!("its Service is named {name}")))
-        .or_else(|| NAMES.exporter_suffixes.suffix_of(image).map(|end| format!("its image name ends with {end}")))?;
+        .or_else(|| NAMES.metrics_service_suffixes.suffix_of(name).map(|_| format!("its Service is named {name}")))?;
     Some(Fact::guessed(false, reason))
 }

@@ -21,7 +21,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Drain],
     proof: Proof::PatternAndRun,
-    properties: &[Property::FixNeeds("replicas"), Property::ChartNeeds("replicas")],
+    properties: &[Property::NeedsUsers, Property::FixNeeds("replicas"), Property::ChartNeeds("replicas")],
     example_of: &[Check::Drain],
     ..Declaration::STABLE
 });
@@ -35,7 +35,10 @@ const EVICTION_POLICY_SINCE: u32 = 27;
 fn missing(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let is_replicated = match workload.role {
-        Role::Server => workload.replicas > 1 || second_pod(case).is_ok(),
+        // A single pod needs a budget only together with the fix that adds a second one.
+        Role::Server => {
+            workload.replicas > 1 || (second_pod(case).is_ok() && !workload.profile.allows_second_pod.is_guessed())
+        }
         Role::ReplicatedStore => workload.replicas > 1,
         Role::Singleton(_) | Role::Controller { .. } | Role::Worker => false,
     };
@@ -65,7 +68,7 @@ fn missing(case: &Case<'_>) -> Option<Finding> {
     // Reuse the workload's selector, because it is immutable. Other pod labels, such as the version, change with the
     // next release.
     let mut spec = json!({"maxUnavailable": 1, "selector": case.selector()?});
-    if case.is_server() && case.has_kubernetes(EVICTION_POLICY_SINCE) {
+    if workload.role == Role::Server && case.has_kubernetes(EVICTION_POLICY_SINCE) {
         // Without this policy, crashing pods would block every drain.
         spec["unhealthyPodEvictionPolicy"] = "AlwaysAllow".into();
     }

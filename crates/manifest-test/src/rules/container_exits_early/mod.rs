@@ -29,7 +29,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Rollout, Check::Errors, Check::Undo, Check::Scale, Check::Drain, Check::Failover, Check::NodeDies],
     proof: Proof::PatternAndRun,
-    properties: &[Property::Refutable],
+    properties: &[Property::NeedsUsers, Property::Refutable],
     ..Declaration::STABLE
 });
 
@@ -77,6 +77,9 @@ fn exits_early(case: &Case<'_>) -> Option<Finding> {
     let mesh = short_mesh.map(|(mesh, _)| mesh);
     let is_mesh_early = mesh.is_some_and(|mesh| mesh.is_certain);
     let finding = finding(case, &early, mesh, &evidence).advice_if(early.is_empty() && !is_mesh_early);
+    // One container that requests certainly need is enough for an error.
+    let on_path = early.iter().map(|deadline| container_edits::resting_on_path(case, deadline.member, finding.clone()));
+    let finding = on_path.filter(|_| !is_mesh_early).min_by_key(|finding| finding.guesses.len()).unwrap_or(finding);
     let is_front = |member: &Member| case.workload.chain.path.first().is_some_and(|front| front.name == member.name);
     let finding = match early.as_slice() {
         [only] if only.member.is_main && is_front(only.member) && !is_mesh_early => {

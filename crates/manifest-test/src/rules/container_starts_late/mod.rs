@@ -27,7 +27,7 @@ pub const RULE: Rule = Rule(&Declaration {
         Check::Failover,
     ],
     proof: Proof::PatternAndRun,
-    properties: &[Property::Refutable],
+    properties: &[Property::NeedsUsers, Property::Refutable],
     ..Declaration::STABLE
 });
 
@@ -56,6 +56,16 @@ fn starts_late(case: &Case<'_>) -> Option<Finding> {
     let of_path = late.iter().filter_map(|member| container_edits::path_basis(case, member));
     let assumed: Vec<String> = of_path.chain(late.iter().filter_map(|member| start_basis(case, member))).collect();
     let finding = if assumed.is_empty() { finding } else { finding.with_basis(container_edits::assumes(&assumed)) };
+    let resting_on_guesses = |member: &&Member| {
+        let finding = container_edits::resting_on_path(case, member, finding.clone());
+        let condition = format!("container {} starts more slowly than the rest of its pod", member.name);
+        match case.workload.profile.container(&member.name) {
+            Some(profile) => finding.resting_on(&profile.starts_in, condition),
+            None => finding,
+        }
+    };
+    // One container that is certainly late is enough for an error.
+    let finding = late.iter().map(resting_on_guesses).min_by_key(|finding| finding.guesses.len())?;
     let changes = late.iter().map(|member| Some(case.set(&probe_pointer(member), probe(case, member)?)));
     Some(match changes.collect::<Option<Vec<_>>>() {
         Some(changes) => {

@@ -2,7 +2,7 @@
 
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::rule::{Declaration, Proof, Rule};
+use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::probes::depends_on_back_end;
@@ -14,6 +14,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::BackEnd],
     proof: Proof::PatternAndRun,
+    properties: &[Property::NeedsUsers],
     ..Declaration::STABLE
 });
 

@@ -21,7 +21,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Rollout, Check::Errors, Check::Undo, Check::Scale, Check::Drain, Check::Failover, Check::NodeDies],
     proof: Proof::PatternAndRun,
-    properties: &[Property::Refutable],
+    properties: &[Property::NeedsUsers, Property::Refutable],
     overwrites: &["/terminationGracePeriodSeconds"],
     ..Declaration::STABLE
 });

@@ -22,7 +22,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Rollout, Check::Errors, Check::Undo, Check::Scale, Check::Drain, Check::Failover, Check::NodeDies],
     proof: Proof::PatternAndRun,
-    properties: &[Property::Refutable],
+    properties: &[Property::NeedsUsers, Property::Refutable],
     ..Declaration::STABLE
 });
 
@@ -62,6 +62,10 @@ fn hook_program(case: &Case<'_>) -> Option<Finding> {
             member.container(case.workload).image,
             container_edits::otherwise(case, member, "shell: true")
         )])),
+    };
+    let finding = match case.workload.profile.container(name).filter(|_| malformed.is_none()) {
+        Some(profile) => finding.resting_on(&profile.programs, format!("the image has no `{program}`")),
+        None => finding,
     };
     let changes = sleep_actions(case, &broken, evidence.is_some());
     Some(match (changes, evidence) {

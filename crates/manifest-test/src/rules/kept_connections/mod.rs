@@ -21,7 +21,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Rollout],
     proof: Proof::PatternAndRun,
-    properties: &[Property::AboutOpenRequests],
+    properties: &[Property::NeedsUsers, Property::AboutOpenRequests],
     ..Declaration::STABLE
 });
 

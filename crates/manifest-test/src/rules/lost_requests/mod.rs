@@ -30,7 +30,7 @@ pub const RULE: Rule = Rule(&Declaration {
         Check::Autoscaler,
     ],
     proof: Proof::Run,
-    properties: &[Property::Refutable, Property::DependsOnStrategy],
+    properties: &[Property::NeedsUsers, Property::Refutable, Property::DependsOnStrategy],
     ..Declaration::STABLE
 });
 
@@ -42,7 +42,7 @@ pub const DETECTORS: &[Detector] =
 fn lost_requests(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
     let mut found: Vec<(Option<CauseKind>, Finding)> = Vec::new();
     let observations = case.behavior.observations.iter();
-    for (check, observation) in observations.filter(|(check, _)| case.is_server() && check.is_routine()) {
+    for (check, observation) in observations.filter(|(check, _)| case.is_replicated() && check.is_routine()) {
         let Some((cause_kind, finding)) = unexplained_in(case, *check, observation, findings) else { continue };
         // Report a cause that does not fail the test only once.
         let is_minor = |finding: &Finding| finding.severity != Severity::Error;
@@ -93,6 +93,7 @@ fn loss(case: &Case<'_>, check: Check, client: Option<ClientKind>, cause: &Cause
     };
     // A simulated app fails the test only for a missing pod. Its other losses may be a limit of the simulation.
     let severity = match client {
+        _ if !case.is_server() => Severity::Note,
         None if kind == CauseKind::Gap || case.runs_real_program() => Severity::Error,
         _ if suspect.is_none() || check == Check::Failover => Severity::Note,
         _ => Severity::Advice,
@@ -110,7 +111,8 @@ fn loss(case: &Case<'_>, check: Check, client: Option<ClientKind>, cause: &Cause
         None => case.finding(RULE, "", message, vec![check]),
     };
     let first = (!cause.error.is_empty()).then(|| format!("first error: {}", cause.error));
-    let details = finding.details.iter().cloned().chain(first).collect();
+    let excuse = (!case.is_server()).then(|| "the clients of a data store are expected to retry".to_owned());
+    let details = finding.details.iter().cloned().chain(first).chain(excuse).collect();
     // If other workloads share the Service, they may have caused the loss.
     Finding { severity, details, ..finding }
         .advice_if(severity == Severity::Error && case.workload.has_peers)

@@ -9,7 +9,7 @@ use squall_lab::scenario::WorkloadKind;
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
 use crate::plan::{BROKEN_VERSION_SECONDS, tested_replicas};
-use crate::rule::{Declaration, Proof, Rule};
+use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::surge::may_allow_unavailable_pod;
@@ -21,6 +21,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Crash],
     proof: Proof::PatternAndRun,
+    properties: &[Property::NeedsUsers],
     example_of: &[Check::Crash],
     overwrites: &["/minReadySeconds"],
     ..Declaration::STABLE
@@ -66,7 +67,7 @@ fn min_ready(case: &Case<'_>) -> Option<Finding> {
     let delay = probe.map_or(0, |probe| probe.initial_delay_seconds.saturating_add(probe.period_seconds));
     let has_some_delay = workload.min_ready_seconds > 0 || delay > QUICK_PROBE_SECONDS;
     let finding = case.finding(RULE, pointer, message, checks).advice_if(has_some_delay);
-    let finding = Finding { assumption: has_some_delay.then_some("a broken version crashes after 8 s"), ..finding };
+    let finding = Finding { assumption: Some("a broken version crashes after 8 s"), ..finding };
     Some(match workload.progress_deadline_seconds.is_some_and(|deadline| deadline < SUFFICIENT_DEADLINE_SECONDS) {
         true => {
             finding.with_decision("Raise minReadySeconds to 10, and progressDeadlineSeconds by as much.", Vec::new())

@@ -5,6 +5,7 @@ use squall_lab::scenario::WorkloadKind;
 use crate::finding::Finding;
 use crate::model::Role;
 use crate::rule::{Declaration, Proof, Rule};
+use crate::rules::basis;
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 
@@ -24,7 +25,10 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(no_users)];
 fn no_users(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let note = |advice: &str| {
-        (!case.behavior.observations.is_empty()).then(|| case.note(RULE, format!("no user traffic; {advice}")))
+        (!case.behavior.observations.is_empty()).then(|| Finding {
+            basis: basis::of_fact(&workload.profile.has_users),
+            ..case.note(RULE, format!("no user traffic; {advice}"))
+        })
     };
     match workload.role {
         Role::Server | Role::ReplicatedStore | Role::Singleton(_) => None,

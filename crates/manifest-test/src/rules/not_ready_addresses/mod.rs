@@ -6,7 +6,7 @@ use crate::change::Change;
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
 use crate::model::UnreadyAddresses;
-use crate::rule::{Declaration, Proof, Rule};
+use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::{Case, is_first_server};
 use crate::rules::detector::Detector;
 
@@ -25,6 +25,7 @@ pub const RULE: Rule = Rule(&Declaration {
         Check::Failover,
     ],
     proof: Proof::PatternAndRun,
+    properties: &[Property::NeedsUsers],
     ..Declaration::STABLE
 });
 

@@ -5,7 +5,7 @@ use squall_referee::evidence::CauseKind;
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
 use crate::model::Pin;
-use crate::rule::{Declaration, Proof, Rule};
+use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::{Case, POD};
 use crate::rules::detector::Detector;
 
@@ -16,6 +16,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Zone],
     proof: Proof::PatternAndRun,
+    properties: &[Property::NeedsUsers],
     example_of: &[Check::Zone],
     ..Declaration::STABLE
 });

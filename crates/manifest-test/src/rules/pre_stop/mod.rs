@@ -25,6 +25,7 @@ pub const RULE: Rule = Rule(&Declaration {
     checks: &[Check::Rollout, Check::Errors, Check::Undo, Check::Scale, Check::Drain, Check::Failover, Check::NodeDies],
     proof: Proof::PatternAndRun,
     properties: &[
+        Property::NeedsUsers,
         Property::Refutable,
         Property::FixMovesLoss,
         Property::FixNeeds("pre-stop"),
@@ -36,7 +37,7 @@ pub const RULE: Rule = Rule(&Declaration {
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] = &[Detector::Workload(pre_stop)];
+pub const DETECTORS: &[Detector] = &[Detector::Workload(pre_stop), Detector::Unexplained(untested_hook)];
 
 /// The least time that a fix leaves an app to exit. The kubelet never allows less.
 const MIN_EXIT_SECONDS: u64 = 2;
@@ -153,4 +154,16 @@ fn longer_hook(case: &Case<'_>, hook: &PreStop, pointer: &str, seconds: u64) -> 
              shell and a `sleep` program in the image, or a delay in the app."
         )),
     }
+}
+
+/// Notes a hook that Squall cannot run, so that a rollout without failures is not taken for a test of the hook.
+fn untested_hook(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
+    let is_opaque = matches!(PreStop::of(case.workload.container()), PreStop::Opaque { .. });
+    let is_simulated = !case.runs_real_program() && case.workload.measurement.is_none();
+    let is_untested = is_opaque && is_simulated && case.is_server() && !StopTimes::of(case).serves_long_enough();
+    let is_due =
+        case.behavior.observations.contains_key(&Check::Rollout) && findings.iter().all(|one| one.rule != RULE);
+    let message =
+        "its preStop hook did not run; Squall assumes that it keeps the app serving, which --real-images tests";
+    Vec::from_iter((is_untested && is_due).then(|| case.note(RULE, message).caused_by("untested-hook")))
 }

@@ -5,7 +5,7 @@ use squall_referee::evidence::CauseKind;
 
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::{Measured, UnreadyAddresses};
+use crate::model::{Measured, Role, UnreadyAddresses};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
@@ -27,6 +27,7 @@ pub const RULE: Rule = Rule(&Declaration {
     ],
     proof: Proof::PatternAndRun,
     properties: &[
+        Property::NeedsUsers,
         Property::Refutable,
         Property::GuardsBrokenVersions,
         Property::FixMovesLoss,
@@ -48,7 +49,11 @@ fn readiness(case: &Case<'_>) -> Option<Finding> {
     let is_gated = workload.running_containers().any(|container| container.readiness_probe.is_some())
         || workload.container().startup_probe.is_some()
         || !workload.pod().readiness_gates.is_empty();
-    let port = workload.entry.as_ref()?.container_port.filter(|_| case.overlaps_during_rollout() && !is_gated)?;
+    let port = workload
+        .entry
+        .as_ref()?
+        .container_port
+        .filter(|_| (case.overlaps_during_rollout() || case.is_replicated()) && !is_gated)?;
     let symptom = Symptom::Lost(CauseKind::EarlyStart);
     let checks = case.checks_showing(symptom, &START_CHECKS)?;
     let pointer = case.in_container("/readinessProbe");
@@ -58,5 +63,11 @@ fn readiness(case: &Case<'_>) -> Option<Finding> {
     let change = case.set(&pointer, json!({"tcpSocket": {"port": port}, "periodSeconds": READINESS_PERIOD_SECONDS}));
     let measured = workload.measured(&workload.container().name).and_then(Measured::describe_start);
     let basis = measured.map(|start| format!("your image, measured: {start}; a later version may take longer"));
-    Some(Finding { assumption, basis, ..finding }.with_fix(vec![change], symptom, None))
+    let finding = Finding { assumption, basis, ..finding };
+    if workload.role == Role::ReplicatedStore {
+        let text = "Without a readiness probe, a rollout stops the next member before the last one is back. Add a probe \
+                    that passes before the members have found each other, or else a new cluster cannot form:";
+        return Some(finding.with_decision(text, vec![change]));
+    }
+    Some(finding.with_fix(vec![change], symptom, None))
 }

@@ -4,8 +4,8 @@ use squall_lab::scenario::WorkloadKind;
 
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::Pin;
-use crate::rule::{Declaration, Proof, Rule};
+use crate::model::{Fact, Pin, Setting};
+use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::second_pod::second_pod;
@@ -17,6 +17,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Drain, Check::NodeDies, Check::Zone],
     proof: Proof::PatternAndRun,
+    properties: &[Property::NeedsUsers],
     example_of: &[Check::NodeDies],
     overwrites: &["/replicas"],
     ..Declaration::STABLE
@@ -25,13 +26,12 @@ pub const RULE: Rule = Rule(&Declaration {
 pub const DETECTORS: &[Detector] = &[Detector::Workload(replicas)];
 
 /// The downside of a second pod.
-const SECOND_POD_TRADE_OFF: &str =
-    "two pods serve side by side; if the app cannot do that, set `singleton: true` in squall.yaml";
+const SECOND_POD_TRADE_OFF: &str = "two pods serve side by side, and need twice the resources";
 
 /// Reports a workload whose only pod goes down with its node.
 fn replicas(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
-    if !case.is_server()
+    if !(case.is_server() || case.may_keep_local_state())
         || workload.kind == WorkloadKind::DaemonSet
         || workload.replicas != 1
         || workload.has_peers
@@ -48,6 +48,12 @@ fn replicas(case: &Case<'_>) -> Option<Finding> {
     let finding = finding
         .shown_by(symptom)
         .advice_if(workload.autoscaler.as_ref().is_some_and(|autoscaler| autoscaler.scales_to_zero));
+    let role = &workload.profile.role;
+    let doubt = Fact { setting: role.setting.as_ref().and_then(Setting::opposite), ..role.clone() };
+    let finding = match case.may_keep_local_state() {
+        true => finding.resting_on(&doubt, format!("the app keeps no state in its pod, although {}", role.reason)),
+        false => finding,
+    };
     Some(match second_pod(case) {
         Ok(changes) => finding.with_fix(changes, symptom, Some(SECOND_POD_TRADE_OFF)),
         Err(obstacle) => {

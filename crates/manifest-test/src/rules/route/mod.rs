@@ -1,5 +1,6 @@
 //! The rule `route`.
 
+mod dangling;
 mod rollout;
 
 use serde_json::{Value, json};
@@ -22,7 +23,8 @@ pub const RULE: Rule = Rule(&Declaration {
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] = &[Detector::Workload(rollout::http_route), Detector::Workload(route)];
+pub const DETECTORS: &[Detector] =
+    &[Detector::Target(dangling::backends), Detector::Workload(rollout::http_route), Detector::Workload(route)];
 
 /// Reports a route that cannot deliver its requests to one of the workload's Services.
 fn route(case: &Case<'_>) -> Option<Finding> {

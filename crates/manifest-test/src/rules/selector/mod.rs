@@ -17,7 +17,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[],
     proof: Proof::Manifests,
-    supersedes: &["service-change", "no-rollback"],
+    supersedes: &["service-change", "no-rollback", "no-users"],
     properties: &[Property::NeverWorksInFormat1],
     overwrites: &["/selector/app"],
     ..Declaration::STABLE

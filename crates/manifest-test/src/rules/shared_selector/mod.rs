@@ -50,6 +50,13 @@ fn shared_selector(case: &Case<'_>) -> Option<Finding> {
     let finding = case.finding_in(document, RULE, "/spec/selector", message, checks);
     let assumption = Some("those pods do not listen on that port; otherwise declare it in their `ports`");
     let finding = Finding { assumption, ..finding }.caused_by(&service.object.name);
+    let finding = match intruders.iter().all(|workload| may_listen(workload)) && jobs.is_empty() {
+        true => intruders.iter().fold(finding, |finding, workload| {
+            let condition = format!("{} does not listen on port {}", workload.title, entry.port.target_port);
+            finding.resting_on(&workload.profile.has_users, condition)
+        }),
+        false => finding,
+    };
 
     let unwanted: Vec<&Labels> =
         intruders.iter().map(|one| &one.template.metadata.labels).chain(jobs.iter().map(|job| &job.labels)).collect();
@@ -71,6 +78,11 @@ fn shared_selector(case: &Case<'_>) -> Option<Finding> {
         Some((symptom, _)) => finding.with_fix(changes, symptom, None),
         None => finding.with_decision("Narrow the selector to the pods that serve the port:", changes),
     })
+}
+
+/// Whether a workload may listen on a port that it does not declare, because it declares none at all.
+fn may_listen(workload: &Workload) -> bool {
+    workload.running_containers().all(|container| container.ports.is_empty())
 }
 
 /// Returns a lasting label that the pods of all `servers` have, and none of the `unwanted` pods.
@@ -154,10 +166,10 @@ mod tests {
 
     #[test]
     fn only_pods_that_evidently_do_not_serve_the_port_are_intruders() {
-        let fix = "error fix /spec/selector/component";
+        let (fix, guess) = ("error fix /spec/selector/component", "advice fix /spec/selector/component");
         for (name, container, expected) in [
-            ("web-worker", "image: shop/web:1", fix),
-            ("tasks", "image: shop/web:1, args: [celery, -A, shop]", fix),
+            ("web-worker", "image: shop/web:1", guess),
+            ("tasks", "image: shop/web:1, args: [celery, -A, shop]", guess),
             ("cache", "image: redis, ports: [{containerPort: 6379}]", fix),
             ("web-canary", "image: shop/web:2", ""),
             ("web-zone-b", "image: shop/web:1, args: [--workers, '4']", ""),

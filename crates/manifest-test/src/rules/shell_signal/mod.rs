@@ -17,7 +17,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Rollout],
     proof: Proof::Image,
-    properties: &[Property::AboutOpenRequests],
+    properties: &[Property::NeedsUsers, Property::AboutOpenRequests],
     ..Declaration::STABLE
 });
 

@@ -3,6 +3,7 @@
 use crate::finding::Finding;
 use crate::model::{Role, Singleton};
 use crate::rule::{Declaration, Proof, Rule};
+use crate::rules::basis;
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 
@@ -21,6 +22,7 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(singleton)];
 /// Notes why a workload is not offered a second pod.
 fn singleton(case: &Case<'_>) -> Option<Finding> {
     let Role::Singleton(reason) = case.workload.role else { return None };
+    let fact = &case.workload.profile.allows_second_pod;
     let why = match reason {
         Singleton::Stated => "is stated to be a singleton",
         Singleton::DataStore => "is a data store or a StatefulSet",
@@ -29,8 +31,8 @@ fn singleton(case: &Case<'_>) -> Option<Finding> {
         Singleton::NoOverlap => "has a strategy that never runs two pods",
         Singleton::NoLeaderElection => "writes to the Kubernetes API without leader election",
     };
-
     let effect = if case.workload.entry.is_some() { "users see an outage" } else { "its work pauses" };
     let message = format!("it {why}, so no second pod is proposed; {effect} whenever its pod moves");
-    (!case.behavior.observations.is_empty()).then(|| case.note(RULE, message))
+    let is_due = !case.behavior.observations.is_empty() && !case.only_resembles_data_store();
+    is_due.then(|| Finding { basis: basis::of_fact(fact), ..case.note(RULE, message) })
 }

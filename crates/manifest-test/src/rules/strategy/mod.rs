@@ -2,7 +2,7 @@
 
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::Strategy;
+use crate::model::{Amounts, Strategy};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
@@ -14,7 +14,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Rollout, Check::Undo, Check::Scale, Check::Failover],
     proof: Proof::PatternAndRun,
-    properties: &[Property::DependsOnStrategy],
+    properties: &[Property::NeedsUsers, Property::DependsOnStrategy],
     example_of: &[Check::NoImage],
     overwrites: &["/strategy/type", "/maxUnavailable"],
     ..Declaration::STABLE
@@ -48,7 +48,10 @@ fn strategy(case: &Case<'_>) -> Option<Finding> {
     let value = match is_recreate {
         _ if case.has_exclusive_volume() => None,
         true => may_surge.then(|| "RollingUpdate".into()),
-        false if may_surge => Some(serde_json::Value::from(0)),
+        // With several pods, one of them can make room for its replacement.
+        false if may_surge && (workload.replicas == 1 || workload.placement.requests == Amounts::default()) => {
+            Some(serde_json::Value::from(0))
+        }
         false => (workload.replicas > 1).then(|| 1.into()),
     };
     Some(match value {

@@ -20,6 +20,8 @@ pub struct Images {
     pub data_stores: Words,
     /// The repositories that by default keep sessions or a database inside the pod.
     pub local_state: Words,
+    /// The repositories of servers that keep nothing which a second pod would lack.
+    pub stateless: Words,
     /// The repositories that only export metrics.
     pub exporters: Words,
     /// The official images whose default command is a shell, which exits at once without a terminal.

@@ -192,7 +192,11 @@ dataStores:
     bitnami/memcached, bitnami/minio, bitnami/mongodb, bitnami/mysql, bitnami/postgresql, bitnami/rabbitmq,
     bitnami/redis, bitnami/valkey, bitnami/zookeeper, cassandra, clickhouse/clickhouse-server, cockroachdb/cockroach,
     confluentinc/cp-kafka, confluentinc/cp-zookeeper, coreos/etcd, elasticsearch, elasticsearch/elasticsearch, etcd,
+    hashicorp/consul, hashicorp/vault, openbao/openbao,
     influxdb, mariadb, minio/minio, nats, opensearchproject/opensearch, valkey/valkey, zookeeper]
+stateless:
+  source: general knowledge of their default settings
+  items: [bitnami/nginx, envoyproxy/envoy, haproxy, httpd, nginx, nginxinc/nginx-unprivileged]
 localState:
   source: general knowledge of their default settings
   items: [dexidp/dex, gitea/gitea, grafana/grafana, jenkins/jenkins, keycloak/keycloak, prom/prometheus,

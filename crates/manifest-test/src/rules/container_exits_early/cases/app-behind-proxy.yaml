@@ -1,5 +1,5 @@
 # The proxy has a hook, but the app behind it exits at once.
-# expect: error
+# expect: advice
 # flags: --only rollout
 apiVersion: apps/v1
 kind: Deployment

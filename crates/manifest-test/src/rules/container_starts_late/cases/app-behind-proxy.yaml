@@ -1,5 +1,5 @@
 # Only the proxy has a probe, so the pod is ready before the app listens.
-# expect: error
+# expect: advice
 # flags: --only rollout
 apiVersion: apps/v1
 kind: Deployment

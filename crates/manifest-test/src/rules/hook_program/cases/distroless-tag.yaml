@@ -1,5 +1,5 @@
 # The hook needs a shell, and the tag says that the image has none.
-# expect: error
+# expect: advice
 # flags: --only rollout
 apiVersion: apps/v1
 kind: Deployment

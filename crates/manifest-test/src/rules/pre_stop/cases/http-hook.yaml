@@ -1,5 +1,5 @@
-# Squall cannot run an HTTP hook, so it neither judges nor replaces it.
-# expect: none
+# Squall cannot run an HTTP hook, and says so.
+# expect: note
 # flags: --only rollout
 apiVersion: apps/v1
 kind: Deployment

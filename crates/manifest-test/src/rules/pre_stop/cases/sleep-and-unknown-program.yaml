@@ -1,5 +1,5 @@
 # The hook also runs a program that may wait for any time.
-# expect: none
+# expect: note
 # flags: --only rollout
 apiVersion: apps/v1
 kind: Deployment

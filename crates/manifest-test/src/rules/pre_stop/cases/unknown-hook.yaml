@@ -1,5 +1,5 @@
 # Squall cannot run this hook, so it neither judges nor replaces it.
-# expect: none
+# expect: note
 # flags: --only rollout
 apiVersion: apps/v1
 kind: Deployment

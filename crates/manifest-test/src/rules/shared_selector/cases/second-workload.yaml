@@ -1,5 +1,5 @@
 # The Service also selects the pods of another image, which declare no port.
-# expect: error
+# expect: advice
 # flags: --only rollout
 apiVersion: apps/v1
 kind: Deployment

@@ -1,0 +1,181 @@
+//! Finds the harm that a fix would do if a guess were wrong.
+//!
+//! A simulation cannot show that harm, because its apps and its nodes are built from the same guesses. So this module
+//! compares a workload before and after a fix, whichever rule proposed it, and asks what the fixed workload newly
+//! depends on. If that is only guessed, the fix becomes a decision.
+
+use squall_api::core::v1::Container;
+use squall_lab::scenario::WorkloadKind;
+
+use crate::finding::{Finding, Remedy};
+use crate::model::{Amounts, Evidence, Model, Setting, Strategy, Workload, probe_port, probes};
+
+/// Something that a fix needs, and that is not known to be true.
+#[derive(Debug, PartialEq, Eq)]
+struct Hazard {
+    /// Completes the sentence "The change is safe only if ...".
+    condition: String,
+    /// What the user can do to confirm the condition.
+    confirmation: String,
+}
+
+/// Turns the fix of a finding into a decision, if it may do harm. `fixed` is the model with that fix.
+pub fn withhold_if_hazardous(finding: &mut Finding, original: &Model, fixed: &Model) {
+    let (Some(index), Remedy::Fix(fix)) = (finding.workload, &finding.remedy) else { return };
+    let (before, after) = (&original.workloads[index], &fixed.workloads[index]);
+    let hazards = [
+        unconfirmed_port(before, after),
+        more_pods_at_once(before, after),
+        more_room(original, before, after),
+        lost_traffic(finding, original, fixed),
+    ];
+    let sentences = hazards.into_iter().flatten().map(|Hazard { condition, confirmation }| {
+        format!("The change is safe only if {condition}. If so, {confirmation}.")
+    });
+    let sentences: Vec<String> = sentences.collect();
+    if !sentences.is_empty() {
+        let text = format!("{} {}", finding.rule.remedy(), sentences.join(" "));
+        finding.remedy = Remedy::Decision { text, changes: fix.changes.clone() };
+    }
+}
+
+/// A probe on a port where nothing listens keeps every new pod from becoming ready.
+fn unconfirmed_port(before: &Workload, after: &Workload) -> Option<Hazard> {
+    let probed = |workload: &Workload| -> Vec<i32> {
+        let ports = workload.running_containers().flat_map(probes).filter_map(probe_port);
+        ports.filter_map(|port| workload.resolve_port(&port)).collect()
+    };
+    let listens = before.profile.listens.as_ref().filter(|listens| listens.is_guessed())?;
+    let port = before.entry.as_ref()?.container_port?;
+    (probed(after).contains(&port) && !probed(before).contains(&port)).then(|| Hazard {
+        condition: format!("the app listens on port {port}, but {}", listens.reason),
+        confirmation: state(listens.setting.as_ref()),
+    })
+}
+
+/// A second pod splits the data of an app that keeps it locally, and `Recreate` may protect a migration.
+fn more_pods_at_once(before: &Workload, after: &Workload) -> Option<Hazard> {
+    let fact = &before.profile.allows_second_pod;
+    let waits_for_new_pod = |workload: &Workload| workload.limits().is_some_and(|limits| limits.max_unavailable == 0);
+    let is_known = fact.value && !fact.is_guessed();
+    let condition = if before.strategy == Strategy::Recreate && after.strategy != Strategy::Recreate {
+        // Several replicas show only that pods of the same version get along.
+        let is_known = is_known && fact.evidence != Evidence::Declared;
+        (!is_known).then_some("an old and a new version can run at once, which `Recreate` may prevent on purpose")?
+    } else {
+        let overlaps = after.replicas > 1 || (waits_for_new_pod(after) && !waits_for_new_pod(before));
+        (before.has_one_pod() && overlaps && !is_known)
+            .then_some("two pods can run at once, without data or sessions that only one of them has")?
+    };
+    let setting = Setting { app: before.object.name.clone(), container: None, key: "singleton", value: "false".into() };
+    Some(Hazard { condition: condition.to_owned(), confirmation: state(Some(&setting)) })
+}
+
+/// A rollout that waits for an additional pod never starts in a full cluster, and a strict spread constraint needs
+/// room on particular nodes. A cluster that can drain a node has CPU and memory for one more replica, but it need not
+/// have a spare device.
+fn more_room(model: &Model, before: &Workload, after: &Workload) -> Option<Hazard> {
+    let starts_to_surge = after.needs_surge() && !before.needs_surge();
+    let strict_constraints = |workload: &Workload| {
+        let constraints = workload.pod().topology_spread_constraints.iter();
+        constraints.filter(|constraint| constraint.when_unsatisfiable == "DoNotSchedule").count()
+    };
+    let needs_room = starts_to_surge || strict_constraints(after) > strict_constraints(before);
+    let has_more_pods = after.kind != WorkloadKind::DaemonSet && after.replicas > before.replicas;
+    let cluster = &model.cluster;
+    let (needed, confirmation) = match after.running_containers().find_map(device) {
+        _ if cluster.autoscaled => return None,
+        Some(device) if needs_room || has_more_pods => (device, "make the change yourself"),
+        None if needs_room && after.placement.requests != Amounts::default() && !cluster.is_stated() => {
+            ("CPU and memory", "describe your nodes under `cluster` in squall.yaml, and Squall verifies it")
+        }
+        Some(_) | None => return None,
+    };
+    Some(Hazard {
+        condition: format!("the cluster has {needed} for one more pod"),
+        confirmation: confirmation.to_owned(),
+    })
+}
+
+/// Returns the name of an extended resource that a container needs, such as a GPU.
+fn device(container: &Container) -> Option<&str> {
+    container.resources.limits.keys().map(String::as_str).find(|name| name.contains('/'))
+}
+
+/// A Service that stops selecting some pods overloads the others, if those pods did serve it.
+fn lost_traffic(finding: &Finding, original: &Model, fixed: &Model) -> Option<Hazard> {
+    let own = &original.workloads[finding.workload?].services;
+    let selects_fewer = |index: &usize| {
+        let before = &original.services[*index].workloads;
+        fixed.services.get(*index).is_some_and(|after| after.workloads.len() < before.len())
+    };
+    let guess = finding.guesses.first().filter(|_| own.iter().any(selects_fewer))?;
+    Some(Hazard { condition: guess.condition.clone(), confirmation: state(guess.setting.as_ref()) })
+}
+
+fn state(setting: Option<&Setting>) -> String {
+    match setting {
+        Some(setting) => format!("set `{setting}` in squall.yaml, and Squall verifies it"),
+        None => "make the change yourself".to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::change::Change;
+    use crate::finding::Symptom;
+    use crate::fixtures::{target, yaml};
+    use crate::model::Context;
+    use crate::rule::Rule;
+    use crate::target::Location;
+    use crate::verification;
+
+    /// Returns the decision that replaces a fix of the field at `pointer`; empty if the fix stays.
+    fn decision(facts: &str, spec: &str, container: &str, [pointer, value]: [&str; 2]) -> String {
+        let mut deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}});
+        deployment["spec"] = yaml(&format!(
+            "{{{spec} selector: {{matchLabels: {{a: b}}}}, template: {{metadata: {{labels: {{a: b}}, \
+             annotations: {{{facts}}}}}, spec: {{containers: [{{name: web, {container}}}]}}}}}}"
+        ));
+        let service =
+            "{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {a: b}, ports: [{port: 80}]}}";
+        let original = Model::new(target(&format!("{deployment}\n---\n{service}")), &Context::default());
+        let change = Change::Set { document: 0, pointer: pointer.to_owned(), value: yaml(value) };
+        let finding = Finding::new(Rule::ALL[0], String::new(), Location::default(), String::new());
+        let mut finding = Finding { workload: Some(0), ..finding }.with_fix(vec![change], Symptom::AnyLost, None);
+        let fixed = Model::new(verification::apply(&original.target, finding.fix()), &Context::default());
+        withhold_if_hazardous(&mut finding, &original, &fixed);
+        if let Remedy::Decision { text, .. } = finding.remedy { text } else { String::new() }
+    }
+
+    #[test]
+    fn fix_that_needs_a_guess_is_a_decision() {
+        let probe = ["/spec/template/spec/containers/0/readinessProbe", "{tcpSocket: {port: 80}}"];
+        let second = ["/spec/replicas", "2"];
+        let rolling = ["/spec/strategy", "{type: RollingUpdate}"];
+        let (shares, recreate) = ("squall.dev/singleton: 'false'", "replicas: 2, strategy: {type: Recreate},");
+        let (gpu, cpu) =
+            ("image: a, resources: {limits: {example.com/gpu: 1}}", "image: a, resources: {requests: {cpu: 6}}");
+        for (facts, spec, container, change, condition) in [
+            ("", "", "image: a", probe, "listens on port 80"),
+            ("", "", "image: a, ports: [{containerPort: 80}], args: [celery, worker]", probe, "listens on port 80"),
+            ("", "", "image: a, ports: [{containerPort: 80}], args: [--workers, '4']", probe, ""),
+            ("", "", "image: nginx", probe, ""),
+            ("squall.dev/users: 'true'", "", "image: a", probe, ""),
+            ("", "", "image: a", second, "two pods can run at once"),
+            ("", "", "image: nginx", second, ""),
+            (shares, "", cpu, second, ""),
+            (shares, "", gpu, second, "example.com/gpu for one more pod"),
+            ("", recreate, "image: a", rolling, "an old and a new version"),
+            (shares, recreate, "image: a", rolling, ""),
+            (shares, recreate, cpu, rolling, "CPU and memory for one more pod"),
+            (shares, "replicas: 4, strategy: {type: Recreate},", gpu, rolling, ""),
+        ] {
+            let text = decision(facts, spec, container, change);
+            assert!(text.contains(condition) && text.is_empty() == condition.is_empty(), "{spec} {container}: {text}");
+        }
+    }
+}

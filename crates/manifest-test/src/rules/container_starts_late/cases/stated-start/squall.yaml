@@ -1,0 +1,4 @@
+apps:
+  shop:
+    containers:
+      shop: {role: app, startsIn: 5s}

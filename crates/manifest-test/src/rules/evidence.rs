@@ -1,0 +1,43 @@
+//! Decides how much a finding may weigh, from how its facts are known.
+
+use super::case::Case;
+use crate::finding::{Finding, Guess, Severity};
+use crate::rule::Property;
+
+/// Adds what a finding rests on according to the declaration of its rule.
+pub fn add_declared(case: &Case<'_>, mut finding: Finding) -> Finding {
+    let profile = &case.workload.profile;
+    let is_observed = !finding.checks.is_empty();
+    if finding.rule.has(Property::NeedsUsers) && is_observed && profile.has_users.value {
+        let condition = format!("the app serves requests ({})", profile.has_users.reason);
+        finding = finding.resting_on(&profile.has_users, condition);
+        if let Some(setting) = profile.is_data_store.setting.as_ref().filter(|_| case.only_resembles_data_store()) {
+            let reason = &profile.is_data_store.reason;
+            finding.details.push(format!("{reason}; if it is a data store, set `{setting}` in squall.yaml"));
+        }
+    }
+    // A real program that has failed requests leaves nothing to guess.
+    if is_observed && case.runs_real_program() {
+        finding.guesses.clear();
+    }
+    let cluster = &case.model.cluster;
+    let is_described = cluster.is_stated() || !cluster.storage_classes.is_empty();
+    if finding.rule.has(Property::DependsOnCluster) && is_described && finding.assumption.is_none() {
+        finding.basis.get_or_insert_with(|| "the manifests, and the cluster that squall.yaml describes".to_owned());
+    }
+    finding
+}
+
+/// Lowers an error to advice if it rests on a guess, or if its rule is in preview.
+pub fn decide_severity(mut finding: Finding) -> Finding {
+    if finding.severity != Severity::Error {
+        return finding;
+    }
+    let conditions = finding.guesses.iter().map(|Guess { condition, setting }| match setting {
+        Some(setting) => format!("this holds only if {condition}; to confirm that, set `{setting}` in squall.yaml"),
+        None => format!("this holds only if {condition}"),
+    });
+    finding.details.extend(conditions);
+    let is_uncertain = !finding.guesses.is_empty() || finding.rule.is_preview;
+    finding.advice_if(is_uncertain)
+}

@@ -1,0 +1,24 @@
+//! Routes to a Service that the manifests do not define.
+
+use super::RULE;
+use crate::finding::{Finding, Guess};
+use crate::model::{DanglingBackend, Model};
+
+/// Reports a backend that is not in the manifests, if a Service that no route uses has its name with a prefix or a
+/// suffix. Charts put the release name before a Service, and may forget it in the route.
+pub fn backends(model: &Model) -> Vec<Finding> {
+    let findings = model.dangling_backends.iter().filter_map(|DanglingBackend { document, backend, similar }| {
+        let (written, meant) = (&backend.service, &model.services[(*similar)?].object);
+        let route = model.document(*document);
+        let message = format!("the route names the Service {written}, but the manifests define {}", meant.name);
+        let finding = Finding::new(RULE, route.title(), route.location(&backend.pointer), message);
+        let guess = Guess { condition: format!("no Service {written} is defined elsewhere"), setting: None };
+        let text = format!("If the route is meant for {}, name that Service.", meant.name);
+        Some(
+            Finding { guesses: vec![guess], ..finding }
+                .caused_by(format!("{written}/missing"))
+                .with_decision(text, Vec::new()),
+        )
+    });
+    findings.collect()
+}
