@@ -65,7 +65,7 @@ async fn charts_overlays_and_plain_manifests_are_found_and_tested_separately() {
     let _serial = SERIAL.lock().await;
     // With one replica, a drain always exposes the missing PodDisruptionBudget. A second pod of nginx is safe.
     let template = WEB
-        .replace("", "image: nginx")
+        .replace("example.com/web:1", "nginx")
         .replace("replicas: 3", "replicas: 1")
         .replace("{name: web}", "{name: {{ .Release.Name }}-web, namespace: {{ .Release.Namespace }} }");
     let (_directory, ctl) = repository(&[

@@ -1,6 +1,9 @@
 //! The rule `lost-requests`.
 
+mod declaration;
 mod upgrade;
+
+pub use declaration::RULE;
 
 use squall_lab::scenario::{Protocol, WorkloadKind};
 use squall_referee::evidence::CauseKind;
@@ -8,31 +11,11 @@ use squall_referee::evidence::CauseKind;
 use crate::check::Check;
 use crate::finding::{Finding, Severity};
 use crate::observation::{Cause, ClientKind, Observation, describe_cause_kind};
-use crate::rule::{Declaration, Proof, Property, Rule};
+use crate::rule::{Property, Rule};
 use crate::rules::case::{Case, POD};
 use crate::rules::detector::Detector;
 use crate::rules::stop_times::grace_pointer;
 use crate::rules::{kept_connections, network_policy, route};
-
-pub const RULE: Rule = Rule(&Declaration {
-    id: "lost-requests",
-    problem: "Requests fail in an ordinary rollout or drain, and no other rule explains it.",
-    remedy: "See the cause in the HTML report.",
-    page: include_str!("page.md"),
-    checks: &[
-        Check::Upgrade,
-        Check::Rollback,
-        Check::Rollout,
-        Check::Undo,
-        Check::Scale,
-        Check::Drain,
-        Check::Failover,
-        Check::Autoscaler,
-    ],
-    proof: Proof::Run,
-    properties: &[Property::NeedsUsers, Property::Refutable, Property::DependsOnStrategy],
-    ..Declaration::STABLE
-});
 
 pub const DETECTORS: &[Detector] =
     &[Detector::Unexplained(lost_requests), Detector::BothDirections(upgrade::lost_requests)];

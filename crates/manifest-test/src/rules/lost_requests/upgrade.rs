@@ -2,7 +2,7 @@
 
 use squall_referee::evidence::CauseKind;
 
-use super::RULE;
+use super::declaration::RULE;
 use crate::check::Check;
 use crate::finding::{Finding, Severity};
 use crate::model::Workload;

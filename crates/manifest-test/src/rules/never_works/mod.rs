@@ -1,27 +1,17 @@
 //! The rule `never-works`.
 
+mod declaration;
 mod read_only;
+
+pub use declaration::RULE;
 
 pub use read_only::explains_failed_start;
 
 use crate::finding::Finding;
 use crate::observation::StartFailure;
-use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::diagnosis::with_diagnosis;
-
-pub const RULE: Rule = Rule(&Declaration {
-    id: "never-works",
-    problem: "The pods of a workload cannot start.",
-    remedy: "Remove the cause that the diagnosis names.",
-    page: include_str!("page.md"),
-    checks: &[],
-    proof: Proof::Run,
-    supersedes: &["surge-room", "stuck", "lost-requests"],
-    properties: &[Property::NeverWorksInFormat1],
-    ..Declaration::STABLE
-});
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(read_only::read_only_root), Detector::Workload(never_works)];
 

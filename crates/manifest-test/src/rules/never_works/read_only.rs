@@ -2,7 +2,7 @@
 
 use squall_lab::runner::measurement::Failure;
 
-use super::RULE;
+use super::declaration::RULE;
 use crate::finding::Finding;
 use crate::model::Workload;
 use crate::model::knowledge::COMMANDS;

@@ -1,6 +1,6 @@
 //! Routes to a Service that the manifests do not define.
 
-use super::RULE;
+use super::declaration::RULE;
 use crate::finding::{Finding, Guess};
 use crate::model::{DanglingBackend, Model};
 

@@ -1,7 +1,10 @@
 //! The rule `route`.
 
 mod dangling;
+mod declaration;
 mod rollout;
+
+pub use declaration::RULE;
 
 use serde_json::{Value, json};
 use squall_api::duration;
@@ -9,19 +12,8 @@ use squall_api::duration;
 use crate::change::Change;
 use crate::finding::{Finding, Symptom};
 use crate::model::{FaultKind, RouteFault};
-use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
-
-pub const RULE: Rule = Rule(&Declaration {
-    id: "route",
-    problem: "An Ingress or a route cannot deliver its requests to a Service.",
-    remedy: "Point it to a Service and a port that exist.",
-    page: include_str!("page.md"),
-    checks: &[],
-    proof: Proof::Manifests,
-    ..Declaration::STABLE
-});
 
 pub const DETECTORS: &[Detector] =
     &[Detector::Target(dangling::backends), Detector::Workload(rollout::http_route), Detector::Workload(route)];

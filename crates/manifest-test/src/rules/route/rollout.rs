@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::RULE;
+use super::declaration::RULE;
 use crate::change::escape;
 use crate::finding::Finding;
 use crate::model::{GATEWAY_PLUGIN, items, text};

@@ -1,27 +1,16 @@
 //! The rule `service-change`.
 
+mod declaration;
 mod routes;
 mod services;
 
+pub use declaration::RULE;
+
 pub use services::cutoffs;
 
-use crate::check::Check;
 use crate::finding::Finding;
-use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::UpgradeCase;
-
-pub const RULE: Rule = Rule(&Declaration {
-    id: "service-change",
-    problem: "An upgrade changes a Service so that it drops the running pods or its clients.",
-    remedy: "Change the pods in one release, and the Service in the next.",
-    page: include_str!("page.md"),
-    checks: &[Check::Upgrade],
-    proof: Proof::Manifests,
-    supersedes: &["stuck", "lost-requests"],
-    example_of: &[Check::Upgrade],
-    ..Declaration::STABLE
-});
 
 pub const DETECTORS: &[Detector] = &[
     Detector::Upgrade(scaled_to_zero),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::RULE;
+use super::declaration::RULE;
 use crate::finding::Finding;
 use crate::model::{items, text};
 use crate::rules::upgrade_case::{UpgradeCase, describe_changes};

@@ -4,7 +4,7 @@ use squall_api::core::v1::ServicePort;
 use squall_api::labels::Selector;
 use squall_referee::evidence::CauseKind;
 
-use super::RULE;
+use super::declaration::RULE;
 use crate::change::{self, Change};
 use crate::finding::{Finding, Symptom};
 use crate::model::knowledge::NAMES;

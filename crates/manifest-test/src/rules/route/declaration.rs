@@ -1,0 +1,13 @@
+//! The declaration of the rule `route`.
+
+use crate::rule::{Declaration, Proof, Rule};
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "route",
+    problem: "An Ingress or a route cannot deliver its requests to a Service.",
+    remedy: "Point it to a Service and a port that exist.",
+    page: include_str!("page.md"),
+    checks: &[],
+    proof: Proof::Manifests,
+    ..Declaration::STABLE
+});
