@@ -8,11 +8,12 @@
 
 use std::collections::BTreeSet;
 
+use squall_manifest_files::repository::Repository;
+use squall_manifest_model::Model;
+
 use crate::engine::Outcome;
 use crate::finding::{Finding, Status};
-use crate::model::Model;
 use crate::report::visible;
-use crate::repository::Repository;
 use crate::rule::Property;
 
 /// The first line of a baseline, without the format version that follows it.

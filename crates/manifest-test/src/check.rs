@@ -10,8 +10,7 @@ use serde_json::Value;
 use squall_api::labels::{Labels, Selector};
 use squall_api::metav1::v1::LabelSelector;
 use squall_lab::scenario::WorkloadKind;
-
-use crate::model::{Amounts, Hang, Model, NAMESPACE_NAME_LABEL, Role, Strategy, Workload, items};
+use squall_manifest_model::{Amounts, Hang, Model, NAMESPACE_NAME_LABEL, Role, Strategy, Workload, items};
 
 /// Declares [`Check`] with the name, title and description of each variant.
 macro_rules! checks {

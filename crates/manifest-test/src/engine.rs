@@ -10,14 +10,15 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::LocalBoxFuture;
 use squall_lab::runner::Backend;
+use squall_manifest_files::files::FileUses;
+use squall_manifest_files::versions::Base;
+use squall_manifest_model::{Context, Model, Role, Shutdown};
 
 use crate::agreement::{Agreement, RealRun};
 use crate::check::Check;
 use crate::existing;
-use crate::files::FileUses;
 use crate::finding::Finding;
 use crate::hazard;
-use crate::model::{Context, Model, Role, Shutdown};
 use crate::observation::{Behavior, RunResult};
 use crate::plan::{Batch, Setup, Variant};
 use crate::project::Ignore;
@@ -26,7 +27,6 @@ use crate::runner::{Progress, ProgressCallback, Purpose, Runner};
 use crate::schedule::{self, Job, Subject};
 use crate::upgrade::{self, Transition};
 use crate::verification::{self, Results, Stage};
-use crate::versions::Base;
 
 /// The options of a test.
 #[derive(Debug, Clone)]

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use squall_manifest_model::Model;
+
 use crate::check::Check;
 use crate::finding::{Finding, Severity, Status};
-use crate::model::Model;
 use crate::observation::Behavior;
 use crate::rule::Property;
 use crate::rules;

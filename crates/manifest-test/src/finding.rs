@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use schemars::JsonSchema;
 use serde::Serialize;
+use squall_manifest_files::change::Change;
+use squall_manifest_files::target::Location;
+use squall_manifest_model::{Fact, Setting};
 use squall_referee::evidence::CauseKind;
 
-use crate::change::Change;
 use crate::check::Check;
-use crate::model::{Fact, Setting};
 use crate::observation::{ClientKind, Observation};
 use crate::rule::Rule;
-use crate::target::Location;
 
 /// A problem that a rule has found.
 #[derive(Debug, Clone)]

@@ -6,9 +6,9 @@
 
 use squall_api::core::v1::Container;
 use squall_lab::scenario::WorkloadKind;
+use squall_manifest_model::{Amounts, Evidence, Model, Setting, Strategy, Workload, probe_port, probes};
 
 use crate::finding::{Finding, Remedy};
-use crate::model::{Amounts, Evidence, Model, Setting, Strategy, Workload, probe_port, probes};
 
 /// Something that a fix needs, and that is not known to be true.
 #[derive(Debug, PartialEq, Eq)]
@@ -123,14 +123,14 @@ fn state(setting: Option<&Setting>) -> String {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use squall_manifest_files::change::Change;
+    use squall_manifest_files::target::Location;
+    use squall_manifest_model::Context;
 
     use super::*;
-    use crate::change::Change;
     use crate::finding::Symptom;
     use crate::fixtures::{target, yaml};
-    use crate::model::Context;
     use crate::rule::Rule;
-    use crate::target::Location;
     use crate::verification;
 
     /// Returns the decision that replaces a fix of the field at `pointer`; empty if the fix stays.

@@ -5,68 +5,54 @@
 //!
 //! The modules, in the order in which data flows through them:
 //!
-//! 1. [`project`] reads `squall.yaml`, and [`sources`] turns paths into [`target`]s, within the [`boundary`].
-//! 2. [`model`] validates the documents of a target and builds its typed model.
+//! 1. [`project`] reads `squall.yaml`, and [`squall_manifest_files`] turns its paths into targets.
+//! 2. [`squall_manifest_model`] validates the documents of a target and builds its typed model.
 //! 3. `schedule` splits the [`Check`]s into runs, and [`plan`] turns each into a scenario for the crash lab
 //!    (`squall_lab`). `runner` runs the scenario, and `observation` reads the record of the run.
 //! 4. `rules` derives findings and proposes fixes, and `hazard` withholds those that a wrong guess makes harmful.
 //!    `verification` has all checks run again with the fixes applied, and
-//!    `comparison` compares the results. `upgrade` compares the target with another of its [`versions`].
+//!    `comparison` compares the results. `upgrade` compares the target with another of its versions.
 //! 5. [`Baseline`] marks the known findings, and [`report`] writes the result in every format.
 //! 6. [`Edits`] expresses the verified fixes in the user's files.
 //!
 //! On request, [`real_images`] gets the images of the containers, which the model then reads. They are measured before
 //! step 3, and `agreement` compares their real rollout with the simulated one.
 //!
-//! [`test()`] drives steps 3 and 4. Only `sources`, `project`, `real_images`, `runner` and `edit` do any other I/O.
+//! [`test()`] drives steps 3 and 4. Only `project`, `real_images`, `runner` and `edit` do any other I/O.
 //! [`manual`] renders the documentation of each check and rule.
 
 mod agreement;
 mod baseline;
-pub mod boundary;
-mod change;
 mod check;
 mod comparison;
 mod edit;
 mod engine;
-mod escape;
 mod existing;
-pub mod files;
 mod finding;
 #[cfg(test)]
 mod fixtures;
 mod hazard;
-mod inline_yaml;
 pub mod manual;
-pub mod model;
 mod observation;
 pub mod plan;
-mod pod_template;
 pub mod project;
-mod quoted_input;
 pub mod real_images;
 mod redaction;
 pub mod report;
-mod repository;
 mod rule;
 mod rules;
 mod runner;
 mod schedule;
 #[cfg(test)]
 mod schemas;
-pub mod sources;
-pub mod target;
 mod timeline;
 mod upgrade;
 mod verification;
-pub mod versions;
 
 pub use baseline::Baseline;
 pub use check::Check;
 pub use edit::Edits;
 pub use engine::{Options, Outcome, test};
-pub use escape::shell_word;
-pub use repository::Repository;
 pub use rule::{Declaration, Proof, Property, Rule};
 pub use runner::{Progress, journal};
 pub use upgrade::attach as attach_upgrade;

@@ -10,17 +10,17 @@ use serde::{Deserialize, Deserializer, de};
 use serde_json::Value;
 use squall_api::manifest;
 use squall_api::pod_security::Standard;
+use squall_manifest_files::boundary::{Boundary, PROJECT_FILE};
+use squall_manifest_files::deploy_tool::DeployTool;
+use squall_manifest_files::inline_yaml::to_inline_yaml;
+use squall_manifest_files::repository::Repository;
+use squall_manifest_files::sources::{self, HelmOptions, OldTree, Request};
+use squall_manifest_files::target::{Input, Target};
+use squall_manifest_model::{ClusterShape, Facts, Model, replace_cluster_block};
 
-use crate::boundary::{Boundary, PROJECT_FILE};
 use crate::finding::{Finding, Status};
-use crate::inline_yaml::to_inline_yaml;
-use crate::model::{ClusterShape, Facts, Model, replace_cluster_block};
 use crate::real_images::RealImages;
-use crate::repository::Repository;
 use crate::rule::Rule;
-use crate::sources::{self, HelmOptions, OldTree, Request};
-use crate::target::{Input, Target};
-use crate::versions::DeployTool;
 
 /// The name of the project file.
 pub const FILE_NAME: &str = PROJECT_FILE;

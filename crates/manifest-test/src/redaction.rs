@@ -8,9 +8,8 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::Value;
 use squall_lab::runner::Record;
 use squall_lab::runner::measurement::Measurements;
-
-use crate::model::{Model, images};
-use crate::quoted_input::REDACTED;
+use squall_manifest_files::quoted_input::REDACTED;
+use squall_manifest_model::{Model, images};
 
 /// The least length of a value that is redacted. Shorter values, such as `true` or a port, occur in any text.
 const MIN_VALUE_LEN: usize = 6;
@@ -94,9 +93,10 @@ fn forms_of_values(secret: &Value) -> impl Iterator<Item = String> {
 
 #[cfg(test)]
 mod tests {
+    use squall_manifest_files::deploy_tool::DeployTool;
+
     use super::*;
     use crate::fixtures::{DATABASE, edited, upgraded};
-    use crate::versions::DeployTool;
 
     #[test]
     fn values_of_both_versions_are_redacted_in_both_encodings() {

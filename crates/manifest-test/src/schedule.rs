@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 
 use squall_lab::runner::Backend;
 use squall_lab::scenario::WorkloadKind;
+use squall_manifest_model::{Model, Workload};
 
 use crate::check::Check;
-use crate::model::{Model, Workload};
 use crate::plan::{Batch, Setup, batches};
 
 /// The number of seeds for a check whose result depends on where the pods run.

@@ -7,16 +7,17 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::change::{self, Change};
+use squall_manifest_files::change::{self, Change};
+use squall_manifest_files::target::Target;
+use squall_manifest_files::versions::OtherVersion;
+use squall_manifest_model::Model;
+
 use crate::check::Check;
 use crate::comparison;
 use crate::finding::{Finding, Fix, Remedy, Verification};
-use crate::model::Model;
 use crate::observation::Behavior;
 use crate::plan::Variant;
 use crate::rule::Property;
-use crate::target::Target;
-use crate::versions::OtherVersion;
 
 /// Fixes that are applied to the same copy of the manifests. All numbers are indexes of findings.
 #[derive(Debug, PartialEq, Eq)]

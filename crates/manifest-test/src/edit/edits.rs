@@ -6,18 +6,18 @@ use std::time::SystemTime;
 
 use anyhow::Result;
 use futures_util::future::LocalBoxFuture;
+use squall_manifest_files::repository::Repository;
+use squall_manifest_files::rewrite::{self, FileChanges, Files, Rewrite, real_path, rewrites};
+use squall_manifest_files::target::Input;
+use squall_objects::escape::visible;
 
-use super::files::{self, FileChanges, Files, Rewrite, real_path, rewrites};
 use super::patch::git_diff;
 use super::selection::Selection;
 use super::translator::{Step, verified_fixes};
 use crate::baseline::baseline_line;
 use crate::engine::Outcome;
-use crate::escape::visible;
 use crate::redaction::SecretValues;
 use crate::report::{EditReport, FindingReport, Report};
-use crate::repository::Repository;
-use crate::target::Input;
 
 /// The kinds that hold secret data, the values of a chart, or patches for any object.
 const KINDS_WITH_PASSWORDS: [&str; 5] = ["Application", "Component", "HelmRelease", "Kustomization", "Secret"];
@@ -95,7 +95,7 @@ impl Edits {
     /// Makes all edits. Returns the paths of the changed files from the root of the project.
     pub fn write(&self) -> Result<Vec<String>> {
         let rewrites = rewrites(&self.changes)?;
-        files::write(&rewrites)?;
+        rewrite::write(&rewrites)?;
         Ok(rewrites.iter().map(|rewrite| visible(&rewrite.file.name)).collect())
     }
 

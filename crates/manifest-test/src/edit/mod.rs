@@ -2,8 +2,7 @@
 //!
 //! `plain` edits manifests in place, `overlay` adds patches to a kustomization, and `chart` looks for Helm values. Each
 //! of them is a `Translator`. `rendering` checks that the edited input renders the verified objects. `selection`
-//! decides which fixes are safe to apply together, `yaml` changes the text of a file, and `files` writes it.
-//! `patch` prints the change for `git apply`.
+//! decides which fixes are safe to apply together, and `patch` prints the change for `git apply`.
 
 mod selection;
 mod translator;
@@ -13,11 +12,9 @@ mod overlay;
 mod plain;
 
 mod edits;
-mod files;
 mod merge;
 mod patch;
 mod rendering;
-mod yaml;
 
 #[cfg(test)]
 mod tests;

@@ -7,20 +7,20 @@ use anyhow::{Result, ensure};
 use futures_util::future::LocalBoxFuture;
 use serde_json::{Value, json};
 use squall_api::Kind;
+use squall_manifest_files::change::{self, Change};
+use squall_manifest_files::rewrite::{FileChanges, Files, real_path, rewrites};
+use squall_manifest_files::sources::OverlayFiles;
+use squall_manifest_files::target::{Document, Input, Target};
+use squall_manifest_files::yaml::to_block_yaml;
+use squall_manifest_model::{items, text};
 use squall_objects::difference::{Difference, differences};
 use squall_objects::pointer::segments;
 
-use super::files::{FileChanges, Files, real_path, rewrites};
 use super::merge::merge;
 use super::plain::ensure_no_placeholder_is_lost;
 use super::rendering::Original;
 use super::translator::{Step, Translator, VerifiedFix};
-use super::yaml::to_block_yaml;
-use crate::change::{self, Change};
-use crate::model::{items, text};
 use crate::report::patch;
-use crate::sources::OverlayFiles;
-use crate::target::{Document, Input, Target};
 
 /// The [`Translator`] of a kustomization.
 pub struct Overlay<'a> {

@@ -10,9 +10,9 @@ use flate2::Compression;
 use flate2::write::ZlibEncoder;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use similar::{Algorithm, DiffTag, capture_diff_slices};
+use squall_manifest_files::rewrite::Rewrite;
+use squall_objects::escape::visible;
 
-use super::files::Rewrite;
-use crate::escape::visible;
 use crate::redaction::SecretValues;
 
 /// The digits of git's base85.
@@ -132,8 +132,9 @@ mod tests {
     use std::process::Command;
     use std::time::SystemTime;
 
+    use squall_manifest_files::rewrite::Files;
+
     use super::*;
-    use crate::edit::files::Files;
     use crate::fixtures::model;
 
     /// Returns the patch for an edit, after checking that it is safe to print and that git makes the edit.

@@ -5,13 +5,13 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use futures_util::future::{self, LocalBoxFuture};
+use squall_manifest_files::change::Change;
+use squall_manifest_files::rewrite::{FileChanges, Files, real_path};
+use squall_manifest_files::target::{Document, Input, Target};
+use squall_manifest_model::Model;
 
-use super::files::{FileChanges, Files, real_path};
 use super::translator::{Step, Translator, VerifiedFix};
-use crate::change::Change;
-use crate::model::Model;
 use crate::report::patch;
-use crate::target::{Document, Input, Target};
 
 /// The [`Translator`] of plain manifests.
 pub struct Plain<'a> {

@@ -4,11 +4,10 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde_json::{Value, json};
+use squall_manifest_files::change::{self, Change};
+use squall_manifest_model::text;
 use squall_objects::difference::differences;
 use squall_objects::pointer::{is_within, segments};
-
-use crate::change::{self, Change};
-use crate::model::text;
 
 /// The labels that change with each release, and that a budget therefore must not select.
 const VERSION_LABELS: [&str; 4] = ["app.kubernetes.io/version", "chart", "helm.sh/chart", "version"];

@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Result, ensure};
+use squall_manifest_files::rewrite::{FileChanges, Files, rewrites};
+use squall_manifest_files::target::Input;
+use squall_manifest_model::Model;
 
 use super::chart::Chart;
-use super::files::{FileChanges, Files, rewrites};
 use super::overlay::Overlay;
 use super::plain::Plain;
 use super::translator::{Translator, VerifiedFix};
-use crate::model::Model;
 use crate::rule::Property;
-use crate::target::Input;
 
 /// The number of fixes that are confirmed one by one after they failed together. Each takes a run of Helm or kustomize.
 const MAX_RETRIES: usize = 40;

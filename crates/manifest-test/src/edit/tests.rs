@@ -7,17 +7,17 @@ use std::time::SystemTime;
 
 use expect_test::expect;
 use serde_json::json;
+use squall_manifest_files::change::Change;
+use squall_manifest_files::rewrite::{self, Files, Rewrite, rewrites};
+use squall_manifest_files::target::Location;
+use squall_manifest_model::Model;
 
-use super::files::{self, Files, Rewrite, rewrites};
 use super::overlay::Overlay;
 use super::selection::Selection;
 use super::translator::{Translator, VerifiedFix};
-use crate::change::Change;
 use crate::finding::Finding;
 use crate::fixtures::{GOOD, model, target};
-use crate::model::Model;
 use crate::rule::Rule;
-use crate::target::Location;
 
 const HOOK: &str = "/spec/template/spec/containers/0/lifecycle/preStop/sleep/seconds";
 
@@ -78,7 +78,7 @@ async fn file_keeps_its_mode_and_its_link() {
     let project = Project::new();
     replace_by_link(&project, "real.yaml");
     fs::set_permissions(&project.file, Permissions::from_mode(0o640)).unwrap();
-    files::write(&project.plan().await.0).unwrap();
+    rewrite::write(&project.plan().await.0).unwrap();
     let expected = GOOD.replace("replicas: 3", "replicas: 4") + "---\nkind: New\n";
     assert_eq!(fs::read_to_string(&project.file).unwrap(), expected);
     assert_eq!(project.file.metadata().unwrap().permissions().mode() & 0o777, 0o640);
@@ -147,7 +147,7 @@ async fn file_that_changes_before_it_is_written_is_kept() {
     let project = Project::new();
     let (rewrites, _) = project.plan().await;
     fs::write(&project.file, "# newer").unwrap();
-    assert!(format!("{:#}", files::write(&rewrites).unwrap_err()).contains("has changed"));
+    assert!(format!("{:#}", rewrite::write(&rewrites).unwrap_err()).contains("has changed"));
     assert_eq!(fs::read_to_string(&project.file).unwrap(), "# newer");
 }
 
@@ -171,7 +171,7 @@ fn custom_kind_gets_a_json_patch_and_the_replicas_field_is_edited() {
     fs::write(project.root.join("kustomization.yaml"), "namePrefix: a-\nreplicas:\n- {name: web, count: 3}\n").unwrap();
     let rollout = json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "metadata": {"name": "a-web"}});
     super::merge::merge(&mut project.model.target.documents[0].json, &rollout);
-    project.model.target.boundary = crate::boundary::Boundary::default().with([&project.root]);
+    project.model.target.boundary = squall_manifest_files::boundary::Boundary::default().with([&project.root]);
     let (finding, changes) = (finding(Rule::named("pre-stop")), [set(HOOK, 9), set("/spec/replicas", 4)]);
     let fixes = [fix(&finding, &changes)];
     let changes = Overlay::new(&project.model.target, &project.root, &fixes).changes(&[0], &mut project.files());

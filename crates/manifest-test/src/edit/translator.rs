@@ -2,13 +2,13 @@
 
 use anyhow::Result;
 use futures_util::future::LocalBoxFuture;
+use squall_manifest_files::change::Change;
+use squall_manifest_files::rewrite::{FileChanges, Files};
+use squall_manifest_files::target::Target;
 
-use super::files::{FileChanges, Files};
-use crate::change::Change;
 use crate::engine::TargetOutcome;
 use crate::finding::Finding;
 use crate::report::Expressions;
-use crate::target::Target;
 
 /// A verified fix.
 #[derive(Debug)]

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use squall_lab::runner::Backend;
+use squall_manifest_model::{Model, Workload};
 use squall_referee::evidence::CauseKind;
 
 use super::{Options, TargetOutcome, find};
 use crate::agreement::{Agreement, RealRun, failed_requests, may_be_noise};
 use crate::check::Check;
 use crate::finding::{Comparison, Finding, Remedy, Severity, Status, Symptom};
-use crate::model::{Model, Workload};
 use crate::observation::{Behavior, Observation, StartFailure};
 use crate::plan::{Batch, Setup, tested_replicas};
 use crate::runner::{Progress, Purpose, Runner};

@@ -7,16 +7,16 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use expect_test::expect_file;
+use squall_manifest_files::deploy_tool::DeployTool;
+use squall_manifest_model::{Context, Model};
 use squall_referee::evidence::{Blocker, CauseKind, Obstacle};
 
 use super::*;
 use crate::fixtures::{target, upgraded, with_image, worst_behaviors};
-use crate::model::{Context, Model};
 use crate::observation::fixtures::{behavior, losing};
 use crate::observation::{Behavior, Observation, StartFailure};
 use crate::rules;
 use crate::upgrade::Transition;
-use crate::versions::DeployTool;
 
 const GENERATED: &str = "<!-- Generated from crates/manifest-test/src. \
     To update: UPDATE_EXPECT=1 cargo test -p squall-manifest-test -->\n\n";

@@ -10,15 +10,14 @@ mod reader;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+pub use reader::read;
 use schemars::JsonSchema;
 use serde::Serialize;
 use squall_lab::scenario::Protocol;
+use squall_manifest_model::{Shutdown, Workload};
 use squall_referee::evidence::{Blocker, CauseKind, Obstacle};
 
-pub use reader::read;
-
 use crate::check::Check;
-use crate::model::{Shutdown, Workload};
 pub use crate::plan::ClientKind;
 use crate::plan::has_impossible_request;
 

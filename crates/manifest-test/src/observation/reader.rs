@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use squall_lab::runner::{ProgramLog, Record};
 use squall_lab::scenario::{ALL_NODES, Protocol, Step};
+use squall_manifest_model::{Model, Workload};
 use squall_referee::evidence::{ArmRecord, CauseKind, CpuSample, FailedRequest, FailureMode};
 use squall_referee::history::Subject;
 use squall_referee::verdict::Outcome;
 
 use super::{Behavior, Cause, ClientObservation, Evidence, Observation, RunResult, StartFailure};
 use crate::check::Check;
-use crate::model::{Model, Workload};
 use crate::plan::{ClientArm, Plan, Window, WorkloadArm, skipped_toleration};
 use crate::timeline::{PodState, Timeline};
 

@@ -9,11 +9,11 @@ use serde_json::{Value, json};
 use squall_edge::{ProfileName, Settings};
 use squall_lab::argo::{self, PROMOTE_AFTER};
 use squall_lab::scenario::{ArgoRolloutCondition, ArgoState, Condition, Load, Protocol, Step};
+use squall_manifest_model::{CanaryStep, GATEWAY_PLUGIN, Gate, Method, Model, Rollout, Workload};
 
 use super::size::{self, tested_replicas};
 use super::step::{apply_objects, ctl, pause};
 use super::{Batch, WORKLOAD_ANNOTATION, images, network, timing};
-use crate::model::{CanaryStep, GATEWAY_PLUGIN, Gate, Method, Model, Rollout, Workload};
 
 /// The name of the kind in commands.
 pub const RESOURCE: &str = "rollouts.argoproj.io";

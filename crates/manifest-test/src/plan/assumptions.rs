@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 
 use squall_lab::scenario::WorkloadKind;
+use squall_manifest_model::{
+    ContainerRole, DanglingBackend, Dialect, Edge, Measured, Member, Model, PreStop, Role, Shutdown, Workload,
+};
 use squall_objects::ObjectId;
 
 use super::argo;
 use super::references::{AUTOMATIC, References, collect_references};
 use super::size::tested_replicas;
 use super::timing::{self, MAX_DELAY_SECONDS};
-use crate::model::{
-    ContainerRole, DanglingBackend, Dialect, Edge, Measured, Member, Model, PreStop, Role, Shutdown, Workload,
-};
 
 /// The behaviors with which a container accepts connections after its stop signal.
 const KEEPS_SERVING: [Shutdown; 3] = [Shutdown::Delay, Shutdown::Drain, Shutdown::Ignore];

@@ -9,13 +9,13 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use squall_edge::{Settings, Targets};
 use squall_lab::scenario::{Arm, Await, Condition, Connections, Load, Port, Protocol, StartLoad, Status, Step};
+use squall_manifest_model::{Edge, MAX_GRPC_STATUS, Model, Role, Shutdown, Workload};
 
 use super::size::tested_replicas;
 use super::step::{DEPLOYED, arm, barrier, barrier_after, pause, rolled_out, started, wait};
 use super::timing::{self, MAX_DELAY};
 use super::{Batch, RATE, REDUCED_RATE, argo, images};
 use crate::check::Check;
-use crate::model::{Edge, MAX_GRPC_STATUS, Model, Role, Shutdown, Workload};
 
 /// How long a Service may take to respond once its pods are ready.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(30);

@@ -7,12 +7,12 @@ use std::time::Duration;
 use serde_json::{Map, Value, json};
 use squall_api::duration;
 use squall_edge::Settings;
+use squall_manifest_model::{
+    ContainerRole, KnownShutdown, Member, Mesh, Model, Program, STOP_SIGNALS, SelectedImage, Shutdown, Workload, images,
+};
 
 use super::{Batch, timing};
 use crate::check::Check;
-use crate::model::{
-    ContainerRole, KnownShutdown, Member, Mesh, Model, Program, STOP_SIGNALS, SelectedImage, Shutdown, Workload, images,
-};
 
 /// The image of the long-running containers that play no part in a request.
 pub const SIDECAR: &str = "squall.test/other/sidecar:current";

@@ -7,10 +7,10 @@ use squall_api::core::v1::{Container, Probe};
 use squall_lab::runner::Backend;
 use squall_lab::runner::measurement::{Endpoint, Subject};
 use squall_lab::scenario::{Protocol, Status, Step, WorkloadKind};
+use squall_manifest_model::{ContainerRole, Member, Model, Workload, WorkloadSpec, probes, stop_timeout};
 
 use super::{Batch, Plan, Setup, WORKLOAD_ANNOTATION, clients};
 use crate::check::Check;
-use crate::model::{ContainerRole, Member, Model, Workload, WorkloadSpec, probes, stop_timeout};
 use crate::redaction::SecretValues;
 
 /// How long a container may take to start, beyond the time that the user states or that its probes wait.

@@ -42,22 +42,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use serde_json::{Map, Value};
-use squall_lab::runner::Backend;
-use squall_lab::scenario::{Arm, ClusterConfig, Images, Scenario};
-
 pub use argo::shortens_pauses;
 pub use assumptions::{assumptions, limits_for_real_containers};
 pub use clients::{ClientArm, ClientKind};
 pub use measurement::MeasurementPlan;
 pub use placement::has_impossible_request;
 pub use pods::WORKLOAD_ANNOTATION;
+use serde_json::{Map, Value};
 pub use size::tested_replicas;
+use squall_lab::runner::Backend;
+use squall_lab::scenario::{Arm, ClusterConfig, Images, Scenario};
+use squall_manifest_model::{Model, Shutdown, Workload};
 pub use steps::BROKEN_VERSION_SECONDS;
 pub use timing::skipped_toleration;
 
 use crate::check::Check;
-use crate::model::{Model, Shutdown, Workload};
 use crate::upgrade::Transition;
 
 /// The maximum number of observed workloads on one cluster. Their dependencies do not count.

@@ -8,10 +8,10 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
+use squall_manifest_model::{Model, Service, Workload};
 
 use super::{Batch, images};
 use crate::check::Check;
-use crate::model::{Model, Service, Workload};
 
 /// The only port on which the stand-in of a Job listens.
 pub const JOB_PORT: i32 = 28_999;
@@ -69,9 +69,10 @@ fn job_stand_ins(model: &Model, batch: &Batch) -> Vec<Value> {
 
 #[cfg(test)]
 mod tests {
+    use squall_manifest_model::text;
+
     use super::*;
     use crate::fixtures::{edited, model};
-    use crate::model::text;
 
     /// Returns the objects of a check, after asserting that a cluster accepts them.
     fn deployed(manifests: &str, check: Check) -> Vec<Value> {

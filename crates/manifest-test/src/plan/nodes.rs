@@ -5,12 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use squall_api::quantity::Milli;
 use squall_lab::scenario::WorkloadKind;
+use squall_manifest_model::{
+    Amount, Amounts, HOSTNAME_LABEL, Model, TestNode, Workload, ZONE_LABEL, is_zone_label, node_name,
+};
 
 use super::placement::room_resource;
 use super::size::tested_replicas;
 use super::{Batch, Setup, Variant};
 use crate::check::Check;
-use crate::model::{Amount, Amounts, HOSTNAME_LABEL, Model, TestNode, Workload, ZONE_LABEL, is_zone_label, node_name};
 
 /// The Node annotation from which Squall's scheduler takes the node's allocatable resources.
 const ALLOCATABLE_ANNOTATION: &str = "squall.dev/allocatable";

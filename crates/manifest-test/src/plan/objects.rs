@@ -8,6 +8,7 @@ use squall_api::manifest;
 use squall_api::pod_security::LABEL_PREFIX;
 use squall_lab::runner::Backend;
 use squall_lab::scenario::WorkloadKind;
+use squall_manifest_model::{Budget, HOSTNAME_LABEL, Model, Object, Workload, items, node_name, text};
 use squall_objects::ObjectId;
 
 use super::references::{AUTOMATIC, References, collect_references, stub, with_keys_if_empty};
@@ -15,7 +16,6 @@ use super::secrets::NeededSecrets;
 use super::size::{self, tested_replicas};
 use super::{Batch, argo, network, placement, pods, timing};
 use crate::check::Check;
-use crate::model::{Budget, HOSTNAME_LABEL, Model, Object, Workload, items, node_name, text};
 
 /// The file with the cluster-scoped objects.
 pub const CLUSTER_FILE: &str = "cluster.yaml";

@@ -16,13 +16,13 @@ use squall_api::core::v1::{
 };
 use squall_api::quantity::{self, Milli, Quantity};
 use squall_lab::scenario::WorkloadKind;
+use squall_manifest_model::{
+    Disk, Exclusion, HOSTNAME_LABEL, Hang, Model, Pin, VolumeKind, Workload, ZONE_LABEL, node_name, without_node_names,
+};
 
 use super::Batch;
 use super::references::claim_spec;
 use crate::check::Check;
-use crate::model::{
-    Disk, Exclusion, HOSTNAME_LABEL, Hang, Model, Pin, VolumeKind, Workload, ZONE_LABEL, node_name, without_node_names,
-};
 
 /// Resource requests that exceed the largest cloud machines: 500 CPUs (often a typo for `500m`) and 32 TiB of memory.
 const IMPOSSIBLE_REQUESTS: [(&str, Milli); 2] = [("cpu", Milli(500_000)), ("memory", Milli((32 << 40) * 1_000))];

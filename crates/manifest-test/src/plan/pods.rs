@@ -13,12 +13,12 @@ use squall_api::core::v1::{
 };
 use squall_api::intstr::IntOrString;
 use squall_api::kinds::pod_spec::is_sidecar;
+use squall_manifest_model::{
+    ContainerRole, Member, Mesh, Model, PreStop, Program, Shutdown, Workload, exits_at_once, probe_port, probes,
+};
 
 use super::{images, placement, timing};
 use crate::check::Check;
-use crate::model::{
-    ContainerRole, Member, Mesh, Model, PreStop, Program, Shutdown, Workload, exits_at_once, probe_port, probes,
-};
 
 /// The pod annotation that holds the title of the pod's workload.
 pub const WORKLOAD_ANNOTATION: &str = "squall.test/workload";

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::Value;
+use squall_manifest_model::{Model, Object, Program, images};
 use squall_objects::ObjectId;
 
 use super::objects::PROGRAM_KINDS;
 use super::references::PLACEHOLDER;
-use crate::model::{Model, Object, Program, images};
 
 /// The only annotation of a Secret that a cluster reads. Deploy tools keep a copy of the whole object in others.
 const ACCOUNT_ANNOTATION: &str = "kubernetes.io/service-account.name";
@@ -102,12 +102,12 @@ fn names_secret(value: &Value, name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use squall_api::manifest;
+    use squall_manifest_files::deploy_tool::DeployTool;
 
     use super::*;
     use crate::check::Check;
     use crate::fixtures::{edited, model, upgraded};
     use crate::plan::{Plan, Setup, batches};
-    use crate::versions::DeployTool;
 
     const IMAGE: &str = "image: shop/web:1";
 

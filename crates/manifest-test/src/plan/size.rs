@@ -4,8 +4,7 @@
 use std::cmp::Ordering;
 
 use squall_lab::scenario::WorkloadKind;
-
-use crate::model::{ClusterShape, Domains, MAX_REPLICAS, Rollout, Workload};
+use squall_manifest_model::{ClusterShape, Domains, MAX_REPLICAS, Rollout, Workload};
 
 /// The number of pods that the `scale` and `autoscaler` checks add.
 pub const ADDED_REPLICAS: i32 = 2;

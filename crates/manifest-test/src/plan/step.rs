@@ -8,10 +8,10 @@ use squall_lab::scenario::{
     Apply, ArgoRolloutCondition, ArgoState, Arm, Await, Barrier, Condition, Ctl, Exit, FaultStep, Healing, Objects,
     Rollout, Step, Trigger,
 };
+use squall_manifest_model::Workload;
 
 use super::{argo, timing};
 use crate::check::Check;
-use crate::model::Workload;
 
 /// The barrier after which all objects have been applied.
 pub const DEPLOYED: &str = "all is deployed";

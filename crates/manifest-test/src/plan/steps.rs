@@ -12,6 +12,7 @@ use squall_lab::runner::Backend;
 use squall_lab::scenario::{
     ALL_NODES, Arm, Await, Condition, Count, Drain, FaultStep, Healing, Step, Trigger, WorkloadKind,
 };
+use squall_manifest_model::{Hang, Model, Strategy, Workload, node_name};
 
 use super::objects::{CLUSTER_FILE, ClusterManifests, WEBHOOKS_FILE, namespace_file, workload_file};
 use super::size::{self, ADDED_REPLICAS, tested_replicas};
@@ -21,7 +22,6 @@ use super::step::{
 };
 use super::{Batch, Setup, Window, WorkloadArm, argo, clients, images, nodes, timing};
 use crate::check::Check;
-use crate::model::{Hang, Model, Strategy, Workload, node_name};
 
 /// How long a version that never works stays deployed, in seconds.
 pub const BROKEN_VERSION_SECONDS: u64 = 20;

@@ -4,10 +4,10 @@ use std::path::Path;
 
 use serde_json::Value;
 use squall_api::manifest;
+use squall_manifest_model::Context;
 
 use super::*;
 use crate::fixtures::{DATABASE, GOOD, edited, model, target, yaml};
-use crate::model::Context;
 
 /// Returns the objects that a drain deploys in the namespace `default`, after checking that they are valid.
 fn deployed(edits: &[[&str; 2]]) -> Vec<Value> {

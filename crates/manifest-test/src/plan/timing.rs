@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use squall_api::core::v1::{Container, Probe};
 use squall_lab::runner::Backend;
+use squall_manifest_model::{PreStop, Shutdown, Workload};
 
 use super::argo;
 use super::size::{ADDED_REPLICAS, tested_replicas};
-use crate::model::{PreStop, Shutdown, Workload};
 
 /// The longest hook, grace period, readiness delay, readiness period and `minReadySeconds` of a simulated pod, in
 /// seconds. Every simulated second costs CPU, so an absurd value must not be waited for.

@@ -7,6 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use squall_lab::scenario::{Arm, Condition, Step};
+use squall_manifest_files::deploy_tool::Stage;
+use squall_manifest_model::{Strategy, Workload};
 use squall_objects::ObjectId;
 
 use super::objects::{ClusterManifests, append};
@@ -17,8 +19,7 @@ use super::steps::{AFTERMATH_SECONDS, Script, finish};
 use super::upgrade_objects::{Adapted, Versions, hook_pod, keeps_address};
 use super::{Batch, Parts, Setup, Window, WorkloadArm, clients, timing};
 use crate::check::Check;
-use crate::model::{Strategy, Workload};
-use crate::upgrade::{Fate, Stage, Transition};
+use crate::upgrade::{Fate, Transition};
 
 /// How long a hook is assumed to run, in seconds.
 const HOOK_SECONDS: u64 = 10;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
 use squall_api::labels::Selector;
+use squall_manifest_model::{Model, Shutdown, Workload, items, text};
 use squall_objects::ObjectId;
 
 use super::objects::{adapted_workload, supporting_objects};
@@ -11,7 +12,6 @@ use super::references::AUTOMATIC;
 use super::secrets::NeededSecrets;
 use super::{Batch, images, network, placement};
 use crate::check::Check;
-use crate::model::{Model, Shutdown, Workload, items, text};
 use crate::upgrade::{Item, Release, Transition};
 
 /// What the name of a simulated image of the old version ends with.

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context as _, ensure};
 use squall_image::{Image, ProgressCallback, PullPolicy, Selection, Store};
+use squall_manifest_model::{ImageSet, Model, Program, SIMULATED_PROGRAM, SelectedImage, images};
 
 use super::{ImageSource, RealImages};
-use crate::model::{ImageSet, Model, Program, SIMULATED_PROGRAM, SelectedImage, images};
 
 /// Shows the user how far an image or a source has been read.
 pub trait ProgressView {

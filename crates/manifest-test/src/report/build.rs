@@ -3,6 +3,10 @@
 use std::collections::BTreeSet;
 
 use squall_lab::runner::Backend;
+use squall_manifest_files::change::Change;
+use squall_manifest_files::repository::Repository;
+use squall_manifest_files::target::{Skipped, TargetKind};
+use squall_manifest_model::Model;
 
 use super::change::{change_report, untested_changes, untested_upgrades};
 use super::containers::{container_reports, failed_jobs, real_run_reports};
@@ -14,16 +18,12 @@ use super::{
     TargetReport, files, patch, summary, visible,
 };
 use crate::baseline::baseline_line;
-use crate::change::Change;
 use crate::check::Check;
 use crate::engine::{Outcome, TargetOutcome};
 use crate::finding::{Comparison, Finding, Fix, Remedy, Severity, Status, Symptom};
-use crate::model::Model;
 use crate::observation::Behavior;
 use crate::plan;
-use crate::repository::Repository;
 use crate::rule::Property;
-use crate::target::{Skipped, TargetKind};
 
 /// The number of successful comparisons that the description of a verification lists.
 const MAX_COMPARISONS: usize = 2;

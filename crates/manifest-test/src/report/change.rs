@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use squall_manifest_files::target::{Document, Skipped};
+use squall_manifest_model::{Model, Strategy};
 use squall_objects::ObjectId;
 
 use super::files::{first_few, is_tested};
@@ -9,8 +11,6 @@ use super::skipped::{is_followed, skipped_report, unfinished};
 use super::{ChangeReport, visible};
 use crate::check::Check;
 use crate::engine::{Outcome, TargetOutcome};
-use crate::model::{Model, Strategy};
-use crate::target::{Document, Skipped};
 use crate::upgrade::{Fate, Item, Transition};
 
 /// Returns the change that a test is about, if it is about one.

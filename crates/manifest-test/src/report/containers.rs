@@ -3,13 +3,13 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 use squall_api::core::v1::Container;
+use squall_manifest_model::{Inspection, Model, Workload};
 
 use super::review::with_target;
 use super::{Report, summary, visible};
 use crate::agreement::{Agreement, RealRun, failed_requests};
 use crate::check::Check;
 use crate::engine::TargetOutcome;
-use crate::model::{Inspection, Model, Workload};
 use crate::observation::{ClientKind, Observation};
 use crate::plan::limits_for_real_containers;
 use crate::rules::explains_failed_start;

@@ -7,11 +7,11 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
+use squall_manifest_files::change::{Change, unescape};
+use squall_manifest_files::target::Document;
+use squall_manifest_model::Model;
 
-use crate::change::{Change, unescape};
 use crate::finding::Finding;
-use crate::model::Model;
-use crate::target::Document;
 
 /// The original expression of each substituted value in a document, keyed by field name and value.
 #[derive(Debug, Default)]

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use squall_manifest_files::files::{FileUse, has_target};
+use squall_manifest_files::sources::shorten;
+
 use super::{FileReport, FileStatus, visible};
 use crate::engine::{Outcome, TargetOutcome};
-use crate::files::{FileUse, has_target};
-use crate::sources::shorten;
 
 /// The number of items that a sentence names.
 const MAX_NAMED: usize = 3;

@@ -1,11 +1,11 @@
 //! The manifests with the verified fixes applied.
 
 use squall_api::manifest;
+use squall_manifest_files::change;
+use squall_manifest_files::target::{Document, Input, TargetKind};
 
 use super::expressions::Expressions;
-use crate::change;
 use crate::engine::{Outcome, TargetOutcome};
-use crate::target::{Document, Input, TargetKind};
 
 /// Returns one YAML file with every object that was read and every object that a fix adds. Only verified fixes are
 /// applied, not the changes that need the user's decision. Charts are rendered, and `${NAME}` placeholders stay as the

@@ -25,11 +25,6 @@ mod tests;
 mod text;
 mod workload;
 
-use schemars::JsonSchema;
-use serde::Serialize;
-use squall_lab::runner::Backend;
-
-pub use crate::escape::visible;
 pub use containers::{ContainerMode, ContainerReport, RealRunReport};
 pub(crate) use expressions::Expressions;
 pub use fixed::fixed_manifests;
@@ -38,6 +33,10 @@ pub use junit::junit;
 pub use markdown::markdown;
 pub use row::{ClientRow, Row};
 pub use sarif::sarif;
+use schemars::JsonSchema;
+use serde::Serialize;
+use squall_lab::runner::Backend;
+pub use squall_objects::escape::visible;
 pub use text::text;
 
 use crate::check::Check;

@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
-
-use crate::change::{self, Change, unescape};
-use crate::escape::visible;
-use crate::inline_yaml::{quote_if_needed, to_inline_yaml};
-use crate::model::items;
-use crate::target::{Document, Target};
+use squall_manifest_files::change::{self, Change, unescape};
+use squall_manifest_files::inline_yaml::{quote_if_needed, to_inline_yaml};
+use squall_manifest_files::target::{Document, Target};
+use squall_manifest_model::items;
+use squall_objects::escape::visible;
 
 /// The fields that identify an item of a list in a strategic merge patch, in order of precedence.
 const MERGE_KEYS: [&str; 2] = ["port", "name"];

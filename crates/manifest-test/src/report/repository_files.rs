@@ -6,9 +6,9 @@
 use std::path::{Path, PathBuf};
 
 use ignore::WalkBuilder;
+use squall_manifest_files::repository::Repository;
 
 use crate::project;
-use crate::repository::Repository;
 
 /// The files that define what their directory contains.
 const DEFINITIONS: [&str; 5] =

@@ -3,13 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
+use squall_manifest_files::repository::Repository;
 
 use super::repository_files::{RepositoryFiles, Source};
 use super::text::explanation;
 use super::{FindingReport, FindingStatus, Report, Verdict};
 use crate::finding::Severity;
 use crate::manual;
-use crate::repository::Repository;
 use crate::rule::Rule;
 
 /// The SARIF rule ID for workloads that were not tested.

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use squall_manifest_files::target::{Document, Skipped};
+
 use super::workload::fatal_finding;
 use super::{SkippedReport, visible};
 use crate::engine::TargetOutcome;
 use crate::observation::StartFailure;
-use crate::target::{Document, Skipped};
 
 /// The kinds that affect API requests on a real cluster, but have no effect on the test cluster.
 const UNENFORCED_KINDS: [&str; 3] = ["APIService", "MutatingAdmissionPolicy", "ValidatingAdmissionPolicy"];

@@ -1,5 +1,7 @@
 //! Tests of the output formats and the baseline.
 
+use squall_manifest_files::repository::Repository;
+use squall_manifest_model::{Context, Model};
 use squall_referee::evidence::CauseKind;
 
 use super::*;
@@ -7,10 +9,8 @@ use crate::baseline::Baseline;
 use crate::engine::{Outcome, TargetOutcome};
 use crate::finding::{Comparison, Remedy};
 use crate::fixtures::{GOOD, edited, target};
-use crate::model::{Context, Model};
 use crate::observation::fixtures::{behavior, client_losing, losing};
 use crate::observation::{Behavior, ClientKind, Observation};
-use crate::repository::Repository;
 use crate::rules;
 
 const NO_HOOK: [&str; 2] = ["lifecycle: {preStop: {sleep: {seconds: 5}}}", "tty: false"];

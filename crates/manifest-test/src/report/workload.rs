@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use squall_lab::scenario::WorkloadKind;
+use squall_manifest_model::{Method, Model, Workload};
 
 use super::{ClientRow, Row, WorkloadReport, summary, visible};
 use crate::check::Check;
 use crate::engine::TargetOutcome;
 use crate::finding::{Finding, Severity, Status};
-use crate::model::{Method, Model, Workload};
 use crate::observation::{Cause, ClientKind, ClientObservation, Observation, describe_cause_kind};
 
 /// Returns the finding that says that a workload does not work at all, if there is one.

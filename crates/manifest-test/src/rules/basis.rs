@@ -1,11 +1,12 @@
 //! Says for which apps a finding about shutdown holds: for the user's program, for a known image, for any app, or only
 //! for an app with certain behaviors.
 
+use squall_manifest_model::{Evidence, Fact, Setting, Shutdown};
+
 use super::case::Case;
 use super::stop_times::whole_seconds;
 use crate::check::Check;
 use crate::finding::Symptom;
-use crate::model::{Evidence, Fact, Setting, Shutdown};
 use crate::observation::Observation;
 
 /// Returns the basis of a finding whose symptom depends on how the app shuts down.

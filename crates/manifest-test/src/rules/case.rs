@@ -1,12 +1,12 @@
 //! The input of the rules about one workload, and the parts that their findings share.
 
 use serde_json::Value;
+use squall_manifest_files::change::Change;
+use squall_manifest_model::{Entry, Field, Model, Role, Singleton, Workload};
 use squall_referee::evidence::CauseKind;
 
-use crate::change::Change;
 use crate::check::Check;
 use crate::finding::{Finding, Severity, Symptom};
-use crate::model::{Entry, Field, Model, Role, Singleton, Workload};
 use crate::observation::Behavior;
 use crate::rule::Rule;
 

@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use serde_json::json;
+use squall_manifest_files::change::Change;
+use squall_manifest_model::{ContainerRole, Member, Position, PreStop, Shutdown};
 use squall_referee::evidence::CauseKind;
 
 use super::case::{Case, POD};
-use crate::change::Change;
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::{ContainerRole, Member, Position, PreStop, Shutdown};
 
 /// The minor version of Kubernetes from which the `sleep` action is on by default.
 pub const SLEEP_ACTION_SINCE: u32 = 30;

@@ -1,10 +1,10 @@
 //! Tests which container each rule names, and what its fix does to the pod.
 
 use serde_json::Value;
+use squall_manifest_model::{Context, Model};
 
 use crate::finding::{Finding, Remedy, Severity};
 use crate::fixtures::{edited, model, target, worst_behaviors, yaml};
-use crate::model::{Context, Model};
 use crate::rule::Rule;
 use crate::{rules, verification};
 

@@ -1,11 +1,12 @@
 //! Tests of how workloads of custom kinds are read, judged and fixed.
 
+use squall_manifest_files::change::Change;
+use squall_manifest_model::{Context, Model};
+
 use super::find;
-use crate::change::Change;
 use crate::check::Check;
 use crate::finding::{Finding, Severity};
 use crate::fixtures::{edited, model, target, worst_behaviors};
-use crate::model::{Context, Model};
 use crate::observation::Observation;
 use crate::observation::fixtures::behavior;
 use crate::rule::Rule;

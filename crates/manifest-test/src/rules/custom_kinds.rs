@@ -1,11 +1,12 @@
 //! Limits the findings about a workload of a custom kind to what is known about that kind. The rules see only its
 //! built-in stand-in.
 
+use squall_manifest_files::change::Change;
+use squall_manifest_model::{Custom, Dialect, Method};
+
 use super::case::Case;
 use super::{budget, min_ready, replicas, strategy};
-use crate::change::Change;
 use crate::finding::{Finding, Remedy, Severity};
-use crate::model::{Custom, Dialect, Method};
 use crate::rule::{Property, Rule};
 
 /// Withdraws a remedy that the kind may not support, and lowers an error that its controller may prevent to advice.

@@ -1,5 +1,7 @@
 //! Runs the detectors of some rules, and removes the findings that others supersede.
 
+use squall_manifest_model::Model;
+
 use super::case::Case;
 use super::custom_kinds;
 use super::detector::Detector;
@@ -8,7 +10,6 @@ use super::stop_times::align_grace_periods;
 use super::upgrade_case::UpgradeCase;
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::Model;
 use crate::observation::Behavior;
 use crate::upgrade::Transition;
 

@@ -1,9 +1,10 @@
 //! The ways in which a rule can look for its problem.
 
+use squall_manifest_model::{Model, Workload};
+
 use super::case::Case;
 use super::upgrade_case::UpgradeCase;
 use crate::finding::Finding;
-use crate::model::{Model, Workload};
 
 /// A pure function that derives findings, by the input that it needs.
 #[derive(Clone, Copy)]

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use squall_edge::ProfileName;
+use squall_manifest_files::target::Target;
+use squall_manifest_model::{Context, Model};
+
 use super::*;
 use crate::finding::Remedy;
 use crate::fixtures::{edited, model, target, worst_behaviors};
-use crate::model::{Context, Model};
-use crate::target::Target;
 use crate::verification;
-use squall_edge::ProfileName;
 
 const ALB: [&str; 2] = [
     "{name: shop}, spec: {ingressClassName: traefik",

@@ -4,10 +4,10 @@
 //! user can judge.
 
 use squall_api::core::v1::Container;
+use squall_manifest_model::Defect;
 
 use super::case::{Case, POD};
 use crate::finding::Finding;
-use crate::model::Defect;
 use crate::rule::Rule;
 
 /// Returns the basis of a finding that the image of a container shows without running.

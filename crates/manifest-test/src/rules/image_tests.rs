@@ -1,12 +1,13 @@
 //! Tests what the rules conclude from the configuration and the files of an image.
 
 use squall_lab::runner::measurement::{ContainerTrace, Failure};
+use squall_manifest_files::change;
+use squall_manifest_model::{Measured, Model, Shutdown};
 
 use crate::finding::{Finding, Remedy};
 use crate::fixtures::{edited, model, with_image, worst_behaviors, yaml};
-use crate::model::{Measured, Model, Shutdown};
 use crate::rule::Rule;
-use crate::{change, rules, verification};
+use crate::{rules, verification};
 
 const RULES: [Rule; 6] = [
     super::missing_program::RULE,

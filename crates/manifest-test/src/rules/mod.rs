@@ -39,15 +39,14 @@ mod upgrade_tests;
 
 use std::borrow::Cow;
 
+pub use never_works::explains_failed_start;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, de};
-
-pub use never_works::explains_failed_start;
+use squall_manifest_model::Model;
 
 use self::detection::Detection;
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::Model;
 use crate::observation::Behavior;
 use crate::rule::Rule;
 use crate::upgrade::Transition;

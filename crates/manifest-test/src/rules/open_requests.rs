@@ -1,12 +1,12 @@
 //! What the rules about kept connections, long requests and streams share.
 
 use squall_edge::Targets;
+use squall_manifest_model::{KnownShutdown, Shutdown};
 use squall_referee::evidence::CauseKind;
 
 use super::basis;
 use super::case::Case;
 use crate::finding::Symptom;
-use crate::model::{KnownShutdown, Shutdown};
 use crate::observation::{ClientKind, Observation};
 
 /// Returns the number of requests on kept connections that the exit of a pod cut. An edge that sends to the Service

@@ -1,7 +1,8 @@
 //! Turns the problems that the validation of a target has found into findings.
 
+use squall_manifest_model::{Model, ProblemKind};
+
 use crate::finding::Finding;
-use crate::model::{Model, ProblemKind};
 use crate::rule::Rule;
 
 /// Returns a finding for each problem of the kind `error`, and advice for each of the kind `advice`.

@@ -7,13 +7,13 @@ use proptest::prelude::*;
 use proptest::sample::Index;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use serde_json::Value;
+use squall_manifest_files::change::escape;
+use squall_manifest_model::{Context, Role, Singleton};
 use squall_referee::evidence::Obstacle;
 
 use super::*;
-use crate::change::escape;
 use crate::finding::Remedy;
 use crate::fixtures::{target, worst_behaviors};
-use crate::model::{Context, Role, Singleton};
 use crate::verification;
 
 /// The manifests, with a `@` for each choice.

@@ -1,8 +1,9 @@
 //! Decides whether a workload can get a second pod.
 
+use squall_manifest_files::change::Change;
+use squall_manifest_model::Pin;
+
 use super::case::Case;
-use crate::change::Change;
-use crate::model::Pin;
 
 /// Returns the changes that give a workload a second pod. If a second pod may not be safe, the error gives the reason.
 pub fn second_pod(case: &Case<'_>) -> Result<Vec<Change>, &'static str> {

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use squall_manifest_files::change::Change;
+use squall_manifest_model::{Edge, NodeChecks, PreStop, Shutdown};
 use squall_referee::evidence::CauseKind;
 
 use super::case::{Case, POD};
-use crate::change::Change;
 use crate::check::Check;
 use crate::finding::{Finding, Remedy, Symptom};
-use crate::model::{Edge, NodeChecks, PreStop, Shutdown};
 use crate::observation::ClientKind;
 
 pub const EARLY_END: Symptom = Symptom::Lost(CauseKind::EarlyEnd);

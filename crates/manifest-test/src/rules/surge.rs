@@ -2,13 +2,13 @@
 
 use serde_json::json;
 use squall_lab::scenario::WorkloadKind;
+use squall_manifest_files::change::Change;
+use squall_manifest_model::{Exclusion, Hang, Pin, Workload};
 use squall_referee::evidence::{Blocker, Obstacle};
 
 use super::case::Case;
-use crate::change::Change;
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::{Exclusion, Hang, Pin, Workload};
 use crate::rule::Rule;
 
 const MAX_UNAVAILABLE: &str = "/spec/strategy/rollingUpdate/maxUnavailable";

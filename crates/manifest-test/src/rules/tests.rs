@@ -1,13 +1,14 @@
 //! Tests the variants of mistakes that no case covers. The observations are invented, so prefer a case in the `cases`
 //! directory of the rule.
 
+use serde_json::Value;
+use squall_manifest_model::Context;
+
 use super::*;
 use crate::finding::{Remedy, Severity};
 use crate::fixtures::{edited, model, target, worst_behaviors, yaml};
-use crate::model::Context;
 use crate::rule::Property;
 use crate::verification;
-use serde_json::Value;
 
 const HOOK: &str = "{sleep: {seconds: 5}}";
 const ONE_POD: [&str; 2] = ["replicas: 3", "replicas: 1"];

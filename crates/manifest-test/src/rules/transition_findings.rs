@@ -1,9 +1,10 @@
 //! Changes between two versions that several rules report, each for the objects that it is about.
 
+use squall_manifest_model::Workload;
+
 use super::upgrade_case::{UpgradeCase, changed_line, describe_changes};
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::Workload;
 use crate::rule::Rule;
 use crate::upgrade::difference::changed_fields;
 use crate::upgrade::{Item, needs};

@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use serde_json::Value;
 use squall_api::manifest;
+use squall_manifest_files::inline_yaml::to_inline_yaml;
+use squall_manifest_files::target::TargetKind;
+use squall_manifest_model::{Strategy, Workload, items};
 
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::inline_yaml::to_inline_yaml;
-use crate::model::{Strategy, Workload, items};
 use crate::observation::{Behavior, Observation};
 use crate::rule::Rule;
-use crate::target::TargetKind;
 use crate::upgrade::difference::field_path;
 use crate::upgrade::release::{Item, Key};
 use crate::upgrade::transition::{Fate, Transition};

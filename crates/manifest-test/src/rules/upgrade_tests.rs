@@ -1,5 +1,7 @@
 //! Tests the variants of changes that the `cases` directories of the rules do not cover, without a simulation.
 
+use squall_manifest_files::deploy_tool::DeployTool::{self, Argocd, Helm, Kubectl, KubectlPrune};
+
 use crate::check::Check;
 use crate::existing;
 use crate::finding::{Finding, Severity, Status};
@@ -7,7 +9,6 @@ use crate::fixtures::{DATABASE, GOOD, edited, model, upgraded};
 use crate::observation::Behavior;
 use crate::rule::Rule;
 use crate::upgrade::Transition;
-use crate::versions::DeployTool::{self, Argocd, Helm, Kubectl, KubectlPrune};
 
 fn findings(old: &str, new: &str, tool: DeployTool) -> Vec<Finding> {
     let model = upgraded(old, new, tool);

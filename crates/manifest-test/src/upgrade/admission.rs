@@ -4,10 +4,10 @@ use serde_json::{Value, json};
 use squall_api::Kind;
 use squall_api::decode::{self, FieldValidation};
 use squall_api::field::{Errors, FieldError};
+use squall_manifest_model::{items, text};
 
 use super::difference::{changed_fields, overlay};
 use super::release::Item;
-use crate::model::{items, text};
 
 /// Stands for the address that a cluster has assigned to a Service. It is from a range for documentation.
 const ASSIGNED_ADDRESS: &str = "192.0.2.1";

@@ -1,7 +1,6 @@
 //! Compares two versions of a target. Everything here is pure.
 //!
 //! - `release` indexes the objects of one version, and `needs` lists what their pods refer to.
-//! - `tool` knows when a deploy tool applies and deletes an object.
 //! - `transition` is the step from one version to the other, and `difference` finds the changed fields.
 //! - `admission` decides which updates a cluster rejects.
 //! - `scope` pairs the workloads, and chooses those to test.
@@ -11,10 +10,8 @@ pub mod difference;
 pub mod needs;
 pub mod release;
 mod scope;
-pub mod tool;
 pub mod transition;
 
 pub use release::{Item, Release};
 pub use scope::{attach, attach_like};
-pub use tool::Stage;
 pub use transition::{Fate, Transition};

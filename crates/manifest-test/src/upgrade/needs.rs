@@ -3,9 +3,8 @@
 use serde::Deserialize;
 use serde_json::Value;
 use squall_api::core::v1::PodSpec;
+use squall_manifest_model::{Workload, items};
 use squall_objects::{ObjectId, PodReference, Usage, pod_references};
-
-use crate::model::{Workload, items};
 
 /// A reference from a pod to a ConfigMap, a Secret, a claim or a ServiceAccount.
 #[derive(Debug, Clone)]

@@ -1,16 +1,16 @@
 //! The objects of one version of a target, by their identity in a cluster.
 
 use std::collections::{BTreeMap, HashMap};
+use std::ops::Deref;
 
 use serde_json::Value;
 use squall_api::labels::Labels;
-use squall_api::manifest;
+use squall_manifest_files::target::Document;
+use squall_manifest_model::{Model, Object, Service, Workload};
 use squall_objects::ObjectId;
 pub use squall_objects::ObjectId as Key;
 
 use super::needs::{self, Need};
-use crate::model::{Model, Object, Service, Workload};
-use crate::target::Document;
 
 /// An object of a [`Release`].
 #[derive(Debug, Clone)]
@@ -33,20 +33,18 @@ pub struct Release<'a> {
     definitions: BTreeMap<ObjectId, Vec<usize>>,
 }
 
+impl Deref for Item<'_> {
+    type Target = Document;
+
+    fn deref(&self) -> &Document {
+        self.document
+    }
+}
+
 impl<'a> Item<'a> {
     /// Returns the object, with Kubernetes' defaults if its kind is built in.
     pub fn json(&self) -> &'a Value {
         self.object.map_or(&self.document.json, |object| &object.json)
-    }
-
-    /// Returns the value of an annotation; empty if it is absent.
-    pub fn annotation(&self, name: &str) -> &'a str {
-        self.document.json["metadata"]["annotations"][name].as_str().unwrap_or_default().trim()
-    }
-
-    /// Whether an annotation is a comma-separated list that contains `value`.
-    pub fn lists(&self, annotation: &str, value: &str) -> bool {
-        self.annotation(annotation).split(',').any(|item| item.trim().eq_ignore_ascii_case(value))
     }
 
     /// Returns the JSON pointer of the pod template, if the object had one.
@@ -66,11 +64,6 @@ impl<'a> Item<'a> {
     /// Returns the labels of the pods; `None` if the object runs no pods.
     pub fn pod_labels(&self) -> Option<Labels> {
         Some(serde_json::from_value(self.template()?["metadata"]["labels"].clone()).unwrap_or_default())
-    }
-
-    /// Whether the object was read from a cluster, and so has fields that no manifest set.
-    pub fn is_from_cluster(&self) -> bool {
-        !manifest::meta(&self.document.json, "uid").is_empty()
     }
 
     /// Whether the object runs a pod once.

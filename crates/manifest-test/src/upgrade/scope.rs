@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::Value;
+use squall_manifest_files::target::Target;
+use squall_manifest_files::versions::OtherVersion;
+use squall_manifest_model::{Context, Model, Upgrade, Workload, repository_name};
 use squall_objects::ObjectId;
 
 use super::needs;
 use super::release::{Item, Release};
 use super::transition::Transition;
-use crate::model::{Context, Model, Upgrade, Workload, repository_name};
-use crate::target::Target;
-use crate::versions::OtherVersion;
 
 /// The kinds that affect only the workloads that refer to them, or that they select.
 const LOCAL_KINDS: [&str; 10] = [
@@ -185,4 +185,25 @@ fn changes_structure(transition: &Transition<'_>, old: &Workload, new: &Workload
     *key != transition.old.of(old).key
         || transition.rejections.contains_key(key)
         || services(transition.old.model, old) != services(transition.new.model, new)
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_manifest_files::deploy_tool::DeployTool;
+    use squall_manifest_model::Evidence;
+
+    use crate::fixtures::{GOOD, upgraded};
+
+    #[test]
+    fn old_version_confirms_guesses_about_the_same_program() {
+        let unprobed = |image: &str| {
+            let lines = GOOD.lines().filter(|line| !line.contains("Probe") && !line.contains("containerPort"));
+            lines.collect::<Vec<_>>().join("\n").replace("replicas: 3", "replicas: 1").replace("shop/web:1", image)
+        };
+        for (image, expected) in [("shop/web:2", Evidence::OldVersion), ("shop/other:1", Evidence::Guessed)] {
+            let model = upgraded(GOOD, &unprobed(image), DeployTool::default());
+            let profile = &model.workloads[0].profile;
+            assert_eq!([profile.allows_second_pod.evidence, profile.listens.as_ref().unwrap().evidence], [expected; 2]);
+        }
+    }
 }

@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use squall_manifest_files::deploy_tool::DeployTool;
+use squall_manifest_files::deploy_tool::Stage;
+use squall_manifest_files::versions::OtherVersion;
+use squall_manifest_model::{Model, Workload};
 use squall_objects::ObjectId;
 
 use super::admission::{self, Rejection};
 use super::difference::overlay;
 use super::release::{Item, Release};
-use super::tool::Stage;
-use crate::model::{Model, Workload};
-use crate::versions::{DeployTool, OtherVersion};
 
 /// An upgrade, or a rollback.
 #[derive(Debug)]

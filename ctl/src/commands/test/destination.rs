@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use squall_manifest_test::boundary::Boundary;
+use squall_manifest_files::boundary::Boundary;
 
 /// Who may read a new file. An existing file keeps its mode.
 #[derive(Debug, Clone, Copy)]

@@ -7,14 +7,15 @@ use std::path::Path;
 
 use anyhow::{Context, anyhow};
 use squall_cluster::own_name;
-use squall_manifest_test::boundary::Boundary;
-use squall_manifest_test::model::Model;
+use squall_manifest_files::boundary::Boundary;
+use squall_manifest_files::sources::{Request, Role, discover};
+use squall_manifest_files::target::Skipped;
+use squall_manifest_model::Model;
 use squall_manifest_test::plan::{self, Batch, Plan, Setup};
 use squall_manifest_test::project::{self, FILE_NAME};
 use squall_manifest_test::report::visible;
-use squall_manifest_test::sources::{Request, Role, discover};
-use squall_manifest_test::target::Skipped;
-use squall_manifest_test::{ASSUMPTIONS, Check, Rule, manual, shell_word};
+use squall_manifest_test::{ASSUMPTIONS, Check, Rule, manual};
+use squall_objects::escape::shell_word;
 
 use super::usage_error;
 use crate::failure::Failure;

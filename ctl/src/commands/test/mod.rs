@@ -14,24 +14,26 @@ mod real_images;
 
 use std::path::{Path, PathBuf};
 
+use kept_runs::RunDirectory;
+use outputs::Outputs;
+use real_images::Shortfalls;
 use squall_cluster::own_name;
 use squall_lab::runner::Backend;
-use squall_manifest_test::boundary::NamedPaths;
-use squall_manifest_test::files::FileUses;
-use squall_manifest_test::model::{ANY_NAMESPACE, Context, Model, ProgramPolicy};
+use squall_manifest_files::boundary::NamedPaths;
+use squall_manifest_files::files::FileUses;
+use squall_manifest_files::repository::Repository;
+use squall_manifest_files::sources::{self, HelmOptions, Request};
+use squall_manifest_files::target::Skipped;
+use squall_manifest_model::{ANY_NAMESPACE, Context, Model, ProgramPolicy};
 use squall_manifest_test::project::{self, Project};
 use squall_manifest_test::report::{FindingReport, Report, Verdict, visible};
-use squall_manifest_test::sources::{self, HelmOptions, Request};
-use squall_manifest_test::target::Skipped;
-use squall_manifest_test::{Check, Edits, Options, Progress, Repository, shell_word};
+use squall_manifest_test::{Check, Edits, Options, Progress};
+use squall_objects::escape::shell_word;
 
 use crate::cli::{FailOn, Global, TestArgs, TestBackend};
 use crate::failure::{EXIT_USAGE, Failure};
 use crate::interruption::Interruption;
 use crate::output::{line, line_error};
-use kept_runs::RunDirectory;
-use outputs::Outputs;
-use real_images::Shortfalls;
 
 /// The maximum number of workloads across all targets. A target is a set of objects that are deployed together, such as
 /// a chart.

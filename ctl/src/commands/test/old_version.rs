@@ -3,12 +3,12 @@
 use anyhow::Context as _;
 use squall_api::{Kind, Object};
 use squall_client::{Error, Reason, ResourceRef};
-use squall_manifest_test::Repository;
+use squall_manifest_files::repository::Repository;
+use squall_manifest_files::sources::running::{self, Collection, Listings};
+use squall_manifest_files::sources::{self, Discovery, OldTree, OldVersion, Request, Role};
+use squall_manifest_files::target::{Location, Skipped};
 use squall_manifest_test::project::{FILE_NAME, Project};
 use squall_manifest_test::report::visible;
-use squall_manifest_test::sources::running::{self, Collection, Listings};
-use squall_manifest_test::sources::{self, Discovery, OldTree, OldVersion, Request, Role};
-use squall_manifest_test::target::{Location, Skipped};
 
 use super::usage_error;
 use crate::cli::{Global, OldVersionArgs};

@@ -4,9 +4,10 @@ use std::fs;
 use std::path::Path;
 use std::time::SystemTime;
 
-use squall_manifest_test::boundary::Boundary;
+use squall_manifest_files::boundary::Boundary;
+use squall_manifest_files::repository::Repository;
 use squall_manifest_test::report::{self, Report};
-use squall_manifest_test::{Baseline, Outcome, Repository};
+use squall_manifest_test::{Baseline, Outcome};
 
 use super::destination::{self, Readers};
 use super::{INCONCLUSIVE, usage_error};

@@ -7,8 +7,8 @@ use serde_json::Value;
 use squall_api::core::v1::{Node, Pod};
 use squall_api::{Kind, Object};
 use squall_client::{Api, Client, Error, Reason, ResourceRef};
-use squall_manifest_test::boundary::Boundary;
-use squall_manifest_test::model::ClusterShape;
+use squall_manifest_files::boundary::Boundary;
+use squall_manifest_model::ClusterShape;
 use squall_manifest_test::project::{self, FILE_NAME};
 use squall_manifest_test::report::visible;
 

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use squall_cluster::ProcessImages;
 use squall_image::{ProgressCallback, Selection};
 use squall_lab::host::{SandboxFeature, probe, probe_namespaces};
-use squall_manifest_test::model::Model;
+use squall_manifest_files::versions::Base;
+use squall_manifest_model::Model;
 use squall_manifest_test::project::Project;
 use squall_manifest_test::real_images::{
     ImageRequest, ImageSource, LoadedImages, ProgressView, RealImages, UsedImages,
 };
 use squall_manifest_test::report::visible;
-use squall_manifest_test::versions::Base;
 
 use super::{INCONCLUSIVE, usage_error};
 use crate::cli::{TestArgs, TestBackend};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use squall_cluster::own_name;
-use squall_manifest_test::shell_word;
+use squall_objects::escape::shell_word;
 use squall_platform::is_simulated;
 use squall_platform::time::Instant;
 use squall_remedy::{Attempt, CommandLine, Report, skip_verification, verify};

@@ -1,14 +1,14 @@
 //! Proposes values that may produce a change of a rendered object.
 
 use serde_json::{Map, Value, json};
+use squall_manifest_files::change::{self, Change};
+use squall_manifest_files::target::Document;
+use squall_manifest_files::yaml::to_block_yaml;
+use squall_manifest_model::text;
 
 use super::catalog::Catalog;
 use super::ranking::{Clues, Guess, key_of, stems, words};
-use crate::change::{self, Change};
 use crate::edit::rendering::{default_of, is_empty};
-use crate::edit::yaml::to_block_yaml;
-use crate::model::text;
-use crate::target::Document;
 
 /// The number of values that are tried for one change.
 const MAX_GUESSES: usize = 5;

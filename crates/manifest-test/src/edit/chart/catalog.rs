@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
+use squall_manifest_files::change::escape;
+use squall_manifest_files::sources::ChartParts;
+use squall_manifest_model::{items, text};
 
-use crate::change::escape;
 use crate::edit::merge::merge;
-use crate::model::{items, text};
-use crate::sources::ChartParts;
 
 /// The maximum number of schema nodes that are visited. References can form cycles.
 const MAX_SCHEMA_NODES: usize = 20_000;

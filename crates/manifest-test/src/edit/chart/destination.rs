@@ -4,13 +4,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
+use squall_manifest_files::change::{Change, escape};
+use squall_manifest_files::rewrite::{FileChanges, Files};
+use squall_manifest_files::target::{ChartInput, Document};
+use squall_manifest_files::yaml::YamlText;
+use squall_manifest_model::items;
 use squall_objects::difference::differences;
-
-use crate::change::{Change, escape};
-use crate::edit::files::{FileChanges, Files};
-use crate::edit::yaml::YamlText;
-use crate::model::items;
-use crate::target::{ChartInput, Document};
 
 /// Where new values go.
 pub enum Destination<'a> {

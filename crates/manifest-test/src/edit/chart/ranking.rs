@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use squall_manifest_files::change::escape;
 use squall_objects::pointer::is_within;
 
 use super::catalog::{Catalog, Template};
-use crate::change::escape;
 use crate::edit::rendering::is_empty;
 
 /// The points for a value that the object's template names, and for one whose parent it names.

@@ -5,17 +5,17 @@ use std::rc::Rc;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use serde_json::{Value, json};
+use squall_manifest_files::change::{self, Change};
+use squall_manifest_files::inline_yaml::to_inline_yaml;
+use squall_manifest_files::sources::{ChartParts, ChartRenderer};
+use squall_manifest_files::target::{ChartInput, Document, Target};
 
 use super::candidates::{Candidate, EVICTION_POLICY, Goal, candidates};
 use super::catalog::Catalog;
 use super::settings::{self, Setting};
-use crate::change::{self, Change};
 use crate::edit::merge::{merge, merge_patch};
 use crate::edit::rendering::{Original, Rendering};
 use crate::edit::translator::VerifiedFix;
-use crate::inline_yaml::to_inline_yaml;
-use crate::sources::{ChartParts, ChartRenderer};
-use crate::target::{ChartInput, Document, Target};
 
 /// The maximum number of Helm runs in the search for the values of one chart.
 const MAX_RUNS: usize = 200;

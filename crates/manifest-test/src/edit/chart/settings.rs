@@ -1,8 +1,7 @@
 //! The assignments of `--set`, which override every values file.
 
 use serde_json::Value;
-
-use crate::change::{Change, escape};
+use squall_manifest_files::change::{Change, escape};
 
 /// One `KEY=VALUE`.
 #[derive(Debug, PartialEq, Eq)]

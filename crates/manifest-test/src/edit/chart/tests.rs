@@ -3,16 +3,16 @@
 use std::time::SystemTime;
 
 use serde_json::{Value, json};
+use squall_manifest_files::change::{self, Change};
+use squall_manifest_files::rewrite::{Files, rewrites};
+use squall_manifest_files::sources::ChartParts;
+use squall_manifest_files::target::{ChartInput, Document};
 
 use super::candidates::{Goal, candidates};
 use super::catalog::Catalog;
 use super::destination::Destination;
-use crate::change::{self, Change};
-use crate::edit::files::{Files, rewrites};
 use crate::edit::merge::merge_patch;
 use crate::fixtures::yaml;
-use crate::sources::ChartParts;
-use crate::target::{ChartInput, Document};
 
 const TEMPLATE: &str = "templates/a.yaml";
 const WORKLOAD: &str = "{kind: Deployment, metadata: {name: test-web}, spec: {replicas: 1, strategy: {type: Recreate},

@@ -4,19 +4,19 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, bail, ensure};
 use futures_util::future::LocalBoxFuture;
+use squall_manifest_files::change::Change;
+use squall_manifest_files::rewrite::{FileChanges, Files, real_path};
+use squall_manifest_files::target::{ChartInput, Input, Target};
+use squall_manifest_files::yaml::to_block_yaml;
+use squall_manifest_model::Model;
 
 use super::candidates::EVICTION_POLICY;
 use super::destination::Destination;
 use super::search::{Search, Solution};
-use crate::change::Change;
-use crate::edit::files::{FileChanges, Files, real_path};
 use crate::edit::plain::Plain;
 use crate::edit::translator::{Step, Translator, VerifiedFix};
-use crate::edit::yaml::to_block_yaml;
-use crate::model::Model;
 use crate::report::patch;
 use crate::rule::Property;
-use crate::target::{ChartInput, Input, Target};
 
 /// The [`Translator`] of a chart.
 pub struct Chart<'a> {

@@ -2,11 +2,11 @@
 
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::SurgeConflict;
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::{Case, POD};
 use crate::rules::detector::Detector;
 use crate::rules::surge::Conflict;
+use squall_manifest_model::SurgeConflict;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "anti-affinity",

@@ -1,12 +1,12 @@
 //! The rule `autoscaled`.
 
 use crate::check::Check;
-use crate::escape::shell_word;
 use crate::finding::{Finding, Symptom};
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::UpgradeCase;
+use squall_objects::escape::shell_word;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "autoscaled",

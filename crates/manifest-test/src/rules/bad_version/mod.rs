@@ -7,11 +7,11 @@ use squall_referee::evidence::CauseKind;
 
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::{Exposure, Gate, Method, Rollout, items};
 use crate::plan::BROKEN_VERSION_SECONDS;
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
+use squall_manifest_model::{Exposure, Gate, Method, Rollout, items};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "bad-version",

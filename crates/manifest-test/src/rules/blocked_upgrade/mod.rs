@@ -4,14 +4,14 @@ use serde_json::Value;
 
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::knowledge::{COMMANDS, ProxyKind, proxies};
-use crate::model::{items, repository_name, text};
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::UpgradeCase;
 use crate::upgrade::needs::{self, Need};
 use crate::upgrade::release::{Item, Key};
-use crate::upgrade::tool::Stage;
+use squall_manifest_files::deploy_tool::Stage;
+use squall_manifest_model::knowledge::{COMMANDS, ProxyKind, proxies};
+use squall_manifest_model::{items, repository_name, text};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "blocked-upgrade",

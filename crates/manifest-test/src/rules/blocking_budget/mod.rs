@@ -3,12 +3,12 @@
 use serde_json::Value;
 use squall_lab::scenario::WorkloadKind;
 
-use crate::change::Change;
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
+use squall_manifest_files::change::Change;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "blocking-budget",

@@ -4,15 +4,15 @@ use serde_json::{Value, json};
 use squall_api::manifest;
 use squall_lab::scenario::WorkloadKind;
 
-use crate::change::Change;
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::{Pin, Role};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::second_pod::second_pod;
-use crate::target::TargetKind;
+use squall_manifest_files::change::Change;
+use squall_manifest_files::target::TargetKind;
+use squall_manifest_model::{Pin, Role};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "budget",

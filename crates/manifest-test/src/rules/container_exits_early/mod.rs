@@ -6,14 +6,8 @@ use serde_json::{Value, json};
 use squall_api::manifest;
 use squall_referee::evidence::CauseKind;
 
-use crate::change::{Change, escape};
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::inline_yaml::to_inline_yaml;
-use crate::model::{
-    CONSUL_GRACE, CONSUL_LIFECYCLE, ContainerRole, ISTIO_CONFIG, KUMA_DRAIN, LINKERD_WAIT, Member, Mesh, MeshKind,
-    Position, PreStop, Shutdown,
-};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::{Case, POD};
 use crate::rules::container_edits::{self, Deadline, Evidence, NATIVE_SIDECARS_SINCE};
@@ -21,6 +15,12 @@ use crate::rules::detector::Detector;
 use crate::rules::pre_stop;
 use crate::rules::probes::STARTUP_SECONDS;
 use crate::rules::stop_times::{ENDPOINT_PROPAGATION_SECONDS, MARGINAL_HOOK};
+use squall_manifest_files::change::{Change, escape};
+use squall_manifest_files::inline_yaml::to_inline_yaml;
+use squall_manifest_model::{
+    CONSUL_GRACE, CONSUL_LIFECYCLE, ContainerRole, ISTIO_CONFIG, KUMA_DRAIN, LINKERD_WAIT, Member, Mesh, MeshKind,
+    Position, PreStop, Shutdown,
+};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "container-exits-early",

@@ -5,12 +5,12 @@ use squall_referee::evidence::CauseKind;
 
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::{ContainerRole, Member, MeshKind};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::container_edits;
 use crate::rules::detector::Detector;
 use crate::rules::probes::{READINESS_PERIOD_SECONDS, START_CHECKS, STARTUP_SECONDS};
+use squall_manifest_model::{ContainerRole, Member, MeshKind};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "container-starts-late",

@@ -4,10 +4,10 @@ use squall_lab::scenario::WorkloadKind;
 
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::Role;
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::{Case, POD};
 use crate::rules::detector::Detector;
+use squall_manifest_model::Role;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "dead-node",

@@ -1,10 +1,10 @@
 //! The rule `duplicate`.
 
 use crate::finding::Finding;
-use crate::model::{Model, ProblemKind};
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::problems;
+use squall_manifest_model::{Model, ProblemKind};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "duplicate",

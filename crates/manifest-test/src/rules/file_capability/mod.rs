@@ -3,11 +3,11 @@
 use serde_json::json;
 
 use crate::finding::Finding;
-use crate::model::Defect;
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::image_defects;
+use squall_manifest_model::Defect;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "file-capability",

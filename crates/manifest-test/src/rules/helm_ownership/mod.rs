@@ -1,15 +1,15 @@
 //! The rule `helm-ownership`.
 
 use crate::check::Check;
-use crate::escape::shell_word;
 use crate::finding::Finding;
-use crate::model::{items, text};
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::UpgradeCase;
-use crate::target::TargetKind;
 use crate::upgrade::release::Item;
-use crate::versions::DeployTool;
+use squall_manifest_files::deploy_tool::DeployTool;
+use squall_manifest_files::target::TargetKind;
+use squall_manifest_model::{items, text};
+use squall_objects::escape::shell_word;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "helm-ownership",

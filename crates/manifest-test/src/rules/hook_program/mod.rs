@@ -5,15 +5,15 @@ use std::time::Duration;
 use serde_json::json;
 use squall_referee::evidence::CauseKind;
 
-use crate::change::Change;
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::{Member, MissingProgram, PreStop};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::container_edits::{self, SLEEP_ACTION_SINCE};
 use crate::rules::detector::Detector;
 use crate::rules::image_defects;
+use squall_manifest_files::change::Change;
+use squall_manifest_model::{Member, MissingProgram, PreStop};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "hook-program",

@@ -5,7 +5,6 @@ use squall_referee::evidence::CauseKind;
 
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::{ContainerRole, Member, Shutdown};
 use crate::observation::{ClientKind, Observation};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
@@ -13,6 +12,7 @@ use crate::rules::detector::Detector;
 use crate::rules::open_requests::{condition, cut_requests, known_shutdowns};
 use crate::rules::stop_times::has_strict_users;
 use crate::rules::{basis, container_edits};
+use squall_manifest_model::{ContainerRole, Member, Shutdown};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "kept-connections",

@@ -6,7 +6,6 @@ use squall_referee::evidence::CauseKind;
 
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::Shutdown;
 use crate::observation::ClientKind;
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::basis;
@@ -14,6 +13,7 @@ use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::open_requests::{condition, known_shutdowns};
 use crate::rules::stop_times::{StopTimes, grace_pointer, has_strict_users, set_grace, whole_seconds};
+use squall_manifest_model::Shutdown;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "long-requests",

@@ -2,15 +2,15 @@
 
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::Workload;
-use crate::model::text;
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::transition_findings;
 use crate::rules::upgrade_case::{UpgradeCase, claims};
 use crate::upgrade::release::{Item, Key};
 use crate::upgrade::transition::Fate;
-use crate::versions::DeployTool;
+use squall_manifest_files::deploy_tool::DeployTool;
+use squall_manifest_model::Workload;
+use squall_manifest_model::text;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "lost-data",

@@ -5,10 +5,10 @@ use squall_referee::evidence::CauseKind;
 use super::declaration::RULE;
 use crate::check::Check;
 use crate::finding::{Finding, Severity};
-use crate::model::Workload;
 use crate::observation::describe_cause_kind;
 use crate::rules::transition_findings;
 use crate::rules::upgrade_case::{UpgradeCase, stops_first};
+use squall_manifest_model::Workload;
 
 /// Reports the first cause of lost requests that an ordinary rollout of the workload does not have.
 pub fn lost_requests(case: &UpgradeCase<'_>, index: usize, old: &Workload, new: &Workload) -> Option<Finding> {

@@ -3,12 +3,12 @@
 use serde_json::{Value, json};
 use squall_edge::ProfileName;
 
-use crate::change::Change;
 use crate::finding::Finding;
-use crate::model::{BlockReason, Edge, NAMESPACE_NAME_LABEL, items};
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
+use squall_manifest_files::change::Change;
+use squall_manifest_model::{BlockReason, Edge, NAMESPACE_NAME_LABEL, items};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "network-policy",

@@ -4,9 +4,9 @@ use squall_lab::runner::measurement::Failure;
 
 use super::declaration::RULE;
 use crate::finding::Finding;
-use crate::model::Workload;
-use crate::model::knowledge::COMMANDS;
 use crate::rules::case::{Case, POD};
+use squall_manifest_model::Workload;
+use squall_manifest_model::knowledge::COMMANDS;
 
 /// The number of lines at the end of a log that say why a program has exited, including Squall's note of the exit.
 const LAST_WORDS: usize = 4;

@@ -8,7 +8,7 @@ use crate::rules::upgrade_case::{UpgradeCase, changed_line, describe_changes, st
 use crate::rules::{immutable_field, service_change};
 use crate::upgrade::difference::changed_fields;
 use crate::upgrade::release::Key;
-use crate::versions::DeployTool;
+use squall_manifest_files::deploy_tool::DeployTool;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "no-rollback",

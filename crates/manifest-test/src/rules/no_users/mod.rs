@@ -3,11 +3,11 @@
 use squall_lab::scenario::WorkloadKind;
 
 use crate::finding::Finding;
-use crate::model::Role;
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::basis;
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
+use squall_manifest_model::Role;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "no-users",

@@ -2,13 +2,13 @@
 
 use squall_referee::evidence::CauseKind;
 
-use crate::change::Change;
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::UnreadyAddresses;
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::{Case, is_first_server};
 use crate::rules::detector::Detector;
+use squall_manifest_files::change::Change;
+use squall_manifest_model::UnreadyAddresses;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "not-ready-addresses",

@@ -4,10 +4,10 @@ use squall_referee::evidence::CauseKind;
 
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::Pin;
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::{Case, POD};
 use crate::rules::detector::Detector;
+use squall_manifest_model::Pin;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "one-zone",

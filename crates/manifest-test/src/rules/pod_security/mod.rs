@@ -5,10 +5,10 @@ use squall_api::core::v1::PodTemplateSpec;
 use squall_api::pod_security::{Level, Standard, template_path};
 
 use crate::finding::Finding;
-use crate::model::{Dialect, Field, Model, NamespacePolicy, Object};
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::POD;
 use crate::rules::detector::Detector;
+use squall_manifest_model::{Dialect, Field, Model, NamespacePolicy, Object};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "pod-security",
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
     use crate::finding::Severity;
     use crate::fixtures::{GOOD, target};
-    use crate::model::Context;
+    use squall_manifest_model::Context;
 
     fn namespace(label: &str) -> String {
         let metadata = format!("name: default, labels: {{pod-security.kubernetes.io/{label}}}");

@@ -5,13 +5,13 @@ use squall_network_policy::{Direction, Peer, PodView, Policy, blocks_egress, blo
 
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::{Model, NAMESPACE_NAME_LABEL, Workload};
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::{UpgradeCase, changed_line, describe_changes, stops_first};
 use crate::upgrade::difference::changed_fields;
 use crate::upgrade::release::{Item, Key};
 use crate::upgrade::transition::Fate;
+use squall_manifest_model::{Model, NAMESPACE_NAME_LABEL, Workload};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "policy-change",

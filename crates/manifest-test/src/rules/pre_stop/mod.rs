@@ -4,10 +4,8 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::change::Change;
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::{NodeChecks, PreStop};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::basis;
 use crate::rules::case::Case;
@@ -16,6 +14,8 @@ use crate::rules::stop_times::{
     DEFAULT_GRACE_SECONDS, EARLY_END, EARLY_END_AT_EDGE, ENDPOINT_PROPAGATION_SECONDS, MARGINAL_HOOK, StopTimes,
     describe_edge, grace_pointer, has_strict_users, misrouted, set_grace, slow_edge, whole_seconds,
 };
+use squall_manifest_files::change::Change;
+use squall_manifest_model::{NodeChecks, PreStop};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "pre-stop",

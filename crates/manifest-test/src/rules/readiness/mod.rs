@@ -5,11 +5,11 @@ use squall_referee::evidence::CauseKind;
 
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::{Measured, Role, UnreadyAddresses};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::probes::{READINESS_PERIOD_SECONDS, START_CHECKS};
+use squall_manifest_model::{Measured, Role, UnreadyAddresses};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "readiness",

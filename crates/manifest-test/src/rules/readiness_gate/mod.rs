@@ -3,16 +3,16 @@
 use squall_edge::{ProfileName, Targets};
 use squall_referee::evidence::CauseKind;
 
-use crate::change::{Change, escape};
 use crate::check::Check;
-use crate::escape::shell_word;
 use crate::finding::{Finding, Symptom};
-use crate::model::{AUTO_MODE_GATE_LABEL, GATE_LABEL, Strategy};
 use crate::observation::ClientKind;
 use crate::plan::shortens_pauses;
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
+use squall_manifest_files::change::{Change, escape};
+use squall_manifest_model::{AUTO_MODE_GATE_LABEL, GATE_LABEL, Strategy};
+use squall_objects::escape::shell_word;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "readiness-gate",

@@ -1,11 +1,11 @@
 //! The rule `refused`.
 
 use crate::finding::Finding;
-use crate::model::{Model, ProblemKind, ROLLOUT_HASH_LABEL};
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::problems;
+use squall_manifest_model::{Model, ProblemKind, ROLLOUT_HASH_LABEL};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "refused",

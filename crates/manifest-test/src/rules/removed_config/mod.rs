@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::text;
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::transition_findings;
 use crate::rules::upgrade_case::{UpgradeCase, changes_after, stops_first};
 use crate::upgrade::needs::{self, Need};
 use crate::upgrade::release::{Item, Key};
-use crate::upgrade::tool::Phase;
 use crate::upgrade::transition::Transition;
+use squall_manifest_files::deploy_tool::Phase;
+use squall_manifest_model::text;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "removed-config",

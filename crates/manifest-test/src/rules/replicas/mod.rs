@@ -4,11 +4,11 @@ use squall_lab::scenario::WorkloadKind;
 
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::{Fact, Pin, Setting};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::second_pod::second_pod;
+use squall_manifest_model::{Fact, Pin, Setting};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "replicas",

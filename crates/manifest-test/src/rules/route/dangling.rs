@@ -2,7 +2,7 @@
 
 use super::declaration::RULE;
 use crate::finding::{Finding, Guess};
-use crate::model::{DanglingBackend, Model};
+use squall_manifest_model::{DanglingBackend, Model};
 
 /// Reports a backend that is not in the manifests, if a Service that no route uses has its name with a prefix or a
 /// suffix. Charts put the release name before a Service, and may forget it in the route.

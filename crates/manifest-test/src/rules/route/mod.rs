@@ -9,11 +9,11 @@ pub use declaration::RULE;
 use serde_json::{Value, json};
 use squall_api::duration;
 
-use crate::change::Change;
 use crate::finding::{Finding, Symptom};
-use crate::model::{FaultKind, RouteFault};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
+use squall_manifest_files::change::Change;
+use squall_manifest_model::{FaultKind, RouteFault};
 
 pub const DETECTORS: &[Detector] =
     &[Detector::Target(dangling::backends), Detector::Workload(rollout::http_route), Detector::Workload(route)];

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::declaration::RULE;
-use crate::change::escape;
 use crate::finding::Finding;
-use crate::model::{GATEWAY_PLUGIN, items, text};
 use crate::rules::case::Case;
+use squall_manifest_files::change::escape;
+use squall_manifest_model::{GATEWAY_PLUGIN, items, text};
 
 /// Reports an HTTPRoute in which the Gateway API plugin cannot set the weights.
 pub fn http_route(case: &Case<'_>) -> Option<Finding> {

@@ -1,11 +1,11 @@
 //! The rule `run-as-non-root`.
 
 use crate::finding::Finding;
-use crate::model::Defect;
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::image_defects;
+use squall_manifest_model::Defect;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "run-as-non-root",

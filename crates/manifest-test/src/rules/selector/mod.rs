@@ -3,12 +3,12 @@
 use squall_api::core::v1::ServicePort;
 use squall_api::labels::Labels;
 
-use crate::change::{Change, escape};
 use crate::finding::{Finding, Symptom};
-use crate::model::{Service, Workload, name_stem};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
+use squall_manifest_files::change::{Change, escape};
+use squall_manifest_model::{Service, Workload, name_stem};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "selector",

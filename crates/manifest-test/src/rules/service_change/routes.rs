@@ -6,9 +6,9 @@ use serde_json::Value;
 
 use super::declaration::RULE;
 use crate::finding::Finding;
-use crate::model::{items, text};
 use crate::rules::upgrade_case::{UpgradeCase, describe_changes};
 use crate::upgrade::release::{Item, Key};
+use squall_manifest_model::{items, text};
 
 const SIDE_BY_SIDE: &str = "If users still arrive there, serve the old and the new address side by side until DNS and \
                             the clients have moved.";

@@ -5,14 +5,14 @@ use squall_api::labels::Selector;
 use squall_referee::evidence::CauseKind;
 
 use super::declaration::RULE;
-use crate::change::{self, Change};
 use crate::finding::{Finding, Symptom};
-use crate::model::knowledge::NAMES;
-use crate::model::{Service, Workload, is_operational_port};
 use crate::rules::upgrade_case::{UpgradeCase, changed_line, describe_changes, stops_first};
 use crate::upgrade::difference::changed_fields;
 use crate::upgrade::release::Item;
 use crate::upgrade::transition::Transition;
+use squall_manifest_files::change::{self, Change};
+use squall_manifest_model::knowledge::NAMES;
+use squall_manifest_model::{Service, Workload, is_operational_port};
 
 /// A Service that reaches none of the running pods once it is updated.
 pub struct Cutoff<'a> {

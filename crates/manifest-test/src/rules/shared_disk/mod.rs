@@ -6,12 +6,12 @@ use squall_referee::evidence::Blocker;
 
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::knowledge::INFRASTRUCTURE;
-use crate::model::{Disk, Hang, VolumeKind, Workload};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::surge::stall;
+use squall_manifest_model::knowledge::INFRASTRUCTURE;
+use squall_manifest_model::{Disk, Hang, VolumeKind, Workload};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "shared-disk",

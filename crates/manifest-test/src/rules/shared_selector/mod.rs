@@ -3,14 +3,14 @@
 use squall_api::labels::Labels;
 use squall_referee::evidence::CauseKind;
 
-use crate::change::{Change, escape};
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::knowledge::NAMES;
-use crate::model::{Service, Workload, items};
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::{Case, is_first_server};
 use crate::rules::detector::Detector;
+use squall_manifest_files::change::{Change, escape};
+use squall_manifest_model::knowledge::NAMES;
+use squall_manifest_model::{Service, Workload, items};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "shared-selector",
@@ -126,12 +126,12 @@ fn selects_custom_pods(case: &Case<'_>, service: &Service, (key, value): (&str, 
 
 #[cfg(test)]
 mod tests {
-    use crate::change::Change;
     use crate::finding::Remedy;
     use crate::fixtures::{edited, model, worst_behaviors};
-    use crate::model::Role;
     use crate::rule::Rule;
     use crate::rules;
+    use squall_manifest_files::change::Change;
+    use squall_manifest_model::Role;
 
     const COMPONENT: [&str; 2] = ["version: v1", "version: v1, component: web"];
     const UNREADY: [&str; 2] = ["spec: {selector: {app", "spec: {publishNotReadyAddresses: true, selector: {app"];

@@ -1,14 +1,14 @@
 //! The rule `shell-signal`.
 
-use crate::change::Change;
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::{ContainerRole, FirstProcess, Member};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::image_defects;
 use crate::rules::{container_edits, open_requests};
+use squall_manifest_files::change::Change;
+use squall_manifest_model::{ContainerRole, FirstProcess, Member};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "shell-signal",

@@ -1,11 +1,11 @@
 //! The rule `singleton`.
 
 use crate::finding::Finding;
-use crate::model::{Role, Singleton};
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::basis;
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
+use squall_manifest_model::{Role, Singleton};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "singleton",

@@ -5,10 +5,10 @@ use squall_lab::scenario::WorkloadKind;
 
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::{HOSTNAME_LABEL, ZONE_LABEL};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::{Case, POD};
 use crate::rules::detector::Detector;
+use squall_manifest_model::{HOSTNAME_LABEL, ZONE_LABEL};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "spread",

@@ -2,15 +2,15 @@
 
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::Workload;
-use crate::model::knowledge::{COMMANDS, INFRASTRUCTURE};
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::{UpgradeCase, changes_after};
-use crate::target::TargetKind;
 use crate::upgrade::needs::{self, Need};
 use crate::upgrade::release::Item;
 use crate::upgrade::transition::Transition;
+use squall_manifest_files::target::TargetKind;
+use squall_manifest_model::Workload;
+use squall_manifest_model::knowledge::{COMMANDS, INFRASTRUCTURE};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "stale-config",

@@ -2,10 +2,10 @@
 
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::{Amounts, Strategy};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
+use squall_manifest_model::{Amounts, Strategy};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "strategy",

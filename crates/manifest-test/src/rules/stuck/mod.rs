@@ -4,13 +4,13 @@ use squall_referee::evidence::Blocker;
 
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::model::Workload;
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::diagnosis::with_diagnosis;
 use crate::rules::transition_findings;
 use crate::rules::upgrade_case::UpgradeCase;
+use squall_manifest_model::Workload;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "stuck",

@@ -4,11 +4,11 @@ use squall_lab::scenario::WorkloadKind;
 
 use crate::check::Check;
 use crate::finding::{Finding, Severity};
-use crate::model::Hang;
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::surge::{remove_old_pod_first, stuck_checks};
+use squall_manifest_model::Hang;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "surge-room",

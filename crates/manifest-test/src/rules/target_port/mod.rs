@@ -2,13 +2,13 @@
 
 use squall_api::core::v1::{ContainerPort, ServicePort};
 
-use crate::change::Change;
 use crate::finding::{Finding, Symptom};
-use crate::model::knowledge::PORTS;
-use crate::model::{Workload, is_operational_port, probe_port, probes};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
+use squall_manifest_files::change::Change;
+use squall_manifest_model::knowledge::PORTS;
+use squall_manifest_model::{Workload, is_operational_port, probe_port, probes};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "target-port",

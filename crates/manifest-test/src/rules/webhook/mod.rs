@@ -2,10 +2,10 @@
 
 use crate::check::{Check, intercepts};
 use crate::finding::{Finding, Symptom};
-use crate::model::text;
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
+use squall_manifest_model::text;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "webhook",

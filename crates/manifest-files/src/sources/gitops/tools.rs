@@ -1,0 +1,135 @@
+//! Infers the tool that deploys plain manifests and overlays.
+
+use std::collections::{HashMap, HashSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::argo;
+use super::scope::Roots;
+use crate::deploy_tool::DeployTool;
+use crate::sources::request::Request;
+use crate::sources::{paths, workload};
+use crate::target::{Document, Input, Skipped, Target, TargetKind};
+
+/// The annotations that only Argo CD reads.
+const ARGO_ANNOTATIONS: [&str; 3] =
+    ["argocd.argoproj.io/sync-options", "argocd.argoproj.io/sync-wave", "argocd.argoproj.io/hook"];
+/// The fields with which a Flux `Kustomization` changes the manifests that it applies.
+const FLUX_MODIFIERS: [&str; 8] =
+    ["patches", "images", "components", "postBuild", "namePrefix", "nameSuffix", "commonMetadata", "targetNamespace"];
+
+/// A directory that Flux or Argo CD applies.
+struct SyncedDirectory {
+    /// An absolute path, or a relative one in an artifact that is built from some directory of the repository.
+    path: PathBuf,
+    tool: DeployTool,
+    /// Whether the files are applied as they are in the work tree.
+    is_verbatim: bool,
+}
+
+/// An `Application` or a Flux `Kustomization` whose result is not tested.
+pub struct UntestedSync {
+    /// The object.
+    pub object: Value,
+    /// How it is reported.
+    pub skipped: Skipped,
+}
+
+/// Sets the tool of each target that is not a chart. `others` has the absolute paths of further targets.
+///
+/// Takes each `Application` and Flux `Kustomization` out of its target, and returns those that do more than apply
+/// other targets.
+pub fn infer_tools(
+    targets: &mut [Target],
+    requests: &HashMap<String, Arc<Request>>,
+    others: &[PathBuf],
+) -> Vec<UntestedSync> {
+    let mut untested = Vec::new();
+    let directories: Vec<PathBuf> = targets.iter().map(directory_of).collect();
+    let covered: HashSet<&Path> = directories.iter().chain(others).flat_map(|path| spellings(path)).collect();
+    let mut tools = HashMap::new();
+    for target in targets.iter_mut() {
+        let Some(request) = requests.get(&target.name) else { continue };
+        let mut taken = HashSet::new();
+        for (index, document) in target.documents.iter().enumerate().filter(|(_, document)| is_sync(document)) {
+            taken.insert(index);
+            let synced = synced_directories(document, request);
+            if let Some(reason) = reason_to_skip(&synced, &covered) {
+                let skipped =
+                    Skipped { what: document.title(), location: document.location(""), reason: reason.to_owned() };
+                untested.push(UntestedSync { object: document.json.clone(), skipped });
+            }
+            tools.extend(synced.into_iter().map(|directory| (directory.path, directory.tool)));
+        }
+        target.delegate(&taken);
+    }
+    for (target, directory) in targets.iter_mut().zip(&directories) {
+        if !matches!(target.kind, TargetKind::Chart { .. }) {
+            let synced_by = spellings(directory).find_map(|path| tools.get(path).copied());
+            let annotated = || target.documents.iter().any(has_argo_annotation).then_some(DeployTool::Argocd);
+            target.tool = synced_by.or_else(annotated).unwrap_or_default();
+        }
+    }
+    untested
+}
+
+/// Returns whether an object makes Flux or Argo CD apply a directory.
+pub fn is_sync(document: &Document) -> bool {
+    argo::is_application(document)
+        || document.kind() == "Kustomization" && document.group() == "kustomize.toolkit.fluxcd.io"
+}
+
+fn reason_to_skip(synced: &[SyncedDirectory], covered: &HashSet<&Path>) -> Option<&'static str> {
+    if synced.is_empty() {
+        Some("its source is not in this repository")
+    } else if synced.iter().any(|directory| !covered.contains(directory.path.as_path())) {
+        Some("no target was found at its path; name that path, or pass its manifests to `squall test -`")
+    } else if synced.iter().any(|directory| !directory.is_verbatim) {
+        Some("its manifests are tested as they are in the work tree, without its own patches and settings")
+    } else {
+        None
+    }
+}
+
+/// Returns the paths with which a [`SyncedDirectory`] may cover a directory: its ancestors, and then its suffixes.
+fn spellings(directory: &Path) -> impl Iterator<Item = &Path> {
+    let suffixes = directory.ancestors().skip(1).filter_map(|ancestor| directory.strip_prefix(ancestor).ok());
+    directory.ancestors().chain(suffixes)
+}
+
+fn directory_of(target: &Target) -> PathBuf {
+    let main = workload::main_document(target);
+    let directory = match &target.input {
+        Input::Overlay(directory) => Some(directory.as_path()),
+        Input::Chart(chart) => Some(chart.path.as_path()),
+        Input::Files => main.and_then(|document| Path::new(&document.file).parent()),
+    };
+    paths::absolute(directory.unwrap_or(Path::new(&target.name)))
+}
+
+fn has_argo_annotation(document: &Document) -> bool {
+    ARGO_ANNOTATIONS.iter().any(|key| document.json["metadata"]["annotations"].get(key).is_some())
+}
+
+fn synced_directories(document: &Document, request: &Request) -> Vec<SyncedDirectory> {
+    let resolve = |path: &str| Roots::of(request).directory(path).map(|path| paths::absolute(&path));
+    if argo::is_application(document) {
+        let directories = argo::sources(document).iter().filter_map(|source| {
+            let is_pinned = source["targetRevision"].as_str().is_some_and(argo::is_pinned);
+            let is_verbatim = !is_pinned && source.get("kustomize").is_none();
+            Some(SyncedDirectory { path: resolve(source["path"].as_str()?)?, tool: argo::tool(document), is_verbatim })
+        });
+        return directories.collect();
+    }
+    let spec = &document.json["spec"];
+    let written = document.text("/spec/path");
+    let path = match document.text("/spec/sourceRef/kind") {
+        "GitRepository" => resolve(written),
+        _ => Some(paths::normalize(Path::new(written.trim_start_matches('/')))),
+    };
+    let tool = if spec["prune"] == true { DeployTool::KubectlPrune } else { DeployTool::Kubectl };
+    let is_verbatim = FLUX_MODIFIERS.iter().all(|field| spec.get(field).is_none());
+    Vec::from_iter(path.map(|path| SyncedDirectory { path, tool, is_verbatim }))
+}

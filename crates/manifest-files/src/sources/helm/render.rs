@@ -1,0 +1,164 @@
+//! Turns a chart into a target.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use super::copy::{CHART_FILE, ChartCopy};
+use super::origin::Origins;
+use super::{command, failure, hooks, next, output, release, schema};
+use crate::deploy_tool::DeployTool;
+use crate::sources::contents::Contents;
+use crate::sources::entry::Entry;
+use crate::sources::rendered::Rendered;
+use crate::sources::request::{Request, Role};
+use crate::sources::tool::Outcome;
+use crate::sources::workspace::Workspace;
+use crate::sources::{background, paths};
+use crate::target::{ChartInput, Input, Location, ReadError, Skipped, Target, TargetKind};
+use crate::versions::OtherVersion;
+
+/// Returns whether a directory is a chart.
+pub fn is_chart(directory: &Path) -> bool {
+    directory.join(CHART_FILE).is_file()
+}
+
+/// Returns whether a file is a packaged chart.
+pub fn is_archive(file: &Path) -> bool {
+    let name = file.to_string_lossy();
+    name.ends_with(".tgz") || name.ends_with(".tar.gz")
+}
+
+/// Renders a chart.
+pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Workspace) -> anyhow::Result<Rendered> {
+    let name = paths::display(&chart.path);
+    let definition = if chart.path.is_dir() { chart.path.join(CHART_FILE) } else { chart.path.clone() };
+    let location = paths::first_line(&definition);
+    let skipped = |reason: String| Skipped { what: format!("chart {name}"), location: location.clone(), reason };
+    let mut target = Target {
+        name: name.clone(),
+        kind: TargetKind::Chart { release: command::release(&request.helm).to_owned() },
+        namespace: request.default_namespace().to_owned(),
+        tool: request.tool.unwrap_or(DeployTool::Helm),
+        boundary: request.boundary.clone(),
+        ..Target::default()
+    };
+    let broken = |mut target: Target, location: Location, cause: &str| {
+        target.errors.push(ReadError { location, message: format!("helm cannot render {name}:\n{cause}") });
+        Rendered::Target(Box::new(target))
+    };
+    let (path, boundary, directory) = (chart.path.clone(), request.boundary.clone(), workspace.directory()?);
+    let copy = match background::run(move || ChartCopy::make(&path, &boundary, &directory)).await? {
+        Ok(copy) if copy.is_library && !chart.is_named => return Ok(Rendered::Nothing),
+        Ok(copy) if copy.is_library => return Ok(Rendered::Skipped(skipped(failure::LIBRARY.to_owned()))),
+        Ok(copy) => copy,
+        Err(error) if is_dangling_link(&error) => return Ok(broken(target, location, &format!("{error:#}"))),
+        Err(error) => return Ok(Rendered::Skipped(skipped(format!("{error:#}")))),
+    };
+    let mut request = request.clone();
+    match schema::obstacle(&copy.unpacked, &request.boundary) {
+        Err(problem) => return Ok(broken(target, location, &problem)),
+        Ok(None) => {}
+        Ok(Some(obstacle)) => {
+            request.helm.skips_schema = true;
+            target.assumptions.push(format!("the values are not validated against the chart's schema: {obstacle}"));
+        }
+    }
+    // Only Helm itself tells a chart that it is being upgraded.
+    let tells_apart = |contents: &Contents| contents.mentions(".IsUpgrade") || contents.mentions(".IsInstall");
+    let is_told = target.tool == DeployTool::Helm && copy.unpacked.as_ref().is_ok_and(tells_apart);
+    let upgrade = is_told.then(|| as_upgrade(&request));
+    let Renderings { outcome, marked, is_upgrade } = Renderings::make(&copy.path, &request, upgrade, role).await?;
+    request.helm.is_upgrade = is_upgrade;
+    target.input = Input::Chart(Box::new(ChartInput {
+        path: chart.path.clone(),
+        copy: copy.path.clone(),
+        options: request.helm.clone(),
+        manifest_files: copy.manifest_files(&chart.path),
+        release_object: None,
+    }));
+    let mut origins = Origins::new(chart.path.clone(), definition, request.boundary.clone());
+    Ok(match outcome {
+        Outcome::Succeeded(output) => {
+            let read = move || {
+                origins.read(&output, &mut target);
+                if let Some(marked) = marked {
+                    release::add_expressions(&mut target.documents, &marked);
+                }
+                hooks::arrange(&mut target.documents);
+                target
+            };
+            let mut target = background::run(read).await?;
+            if role == Role::Only {
+                match async { next::render(&target, copy.unpacked?, &request, workspace).await }.await {
+                    Ok(next) => target.other_version = Some(OtherVersion::Next(Arc::new(next))),
+                    Err(error) => target
+                        .assumptions
+                        .push(format!("the upgrade to the next chart version is not tested: {error:#}")),
+                }
+            }
+            Rendered::Target(Box::new(target))
+        }
+        Outcome::Failed(output) => {
+            let output = output.replace(&*copy.path.to_string_lossy(), &name);
+            // A chart that requires values works as intended, so this is an error only if the user named the chart.
+            let lacks_values = !chart.is_named && failure::needs_values(&output, &request.helm);
+            let hint = || format!("it needs values; give them in squall.yaml or with --values. {output}");
+            match lacks_values.then(hint).or_else(|| failure::reason_to_skip(&output, &name, &request.helm)) {
+                Some(reason) => Rendered::Skipped(skipped(reason)),
+                None => broken(target, failure::position(&output).map_or(location, |it| origins.locate(&it)), &output),
+            }
+        }
+        Outcome::NotInstalled => {
+            Rendered::NotInstalled(skipped("it needs helm, which is not installed here; install Helm".to_owned()))
+        }
+        Outcome::Aborted(reason) => Rendered::Skipped(skipped(reason)),
+    })
+}
+
+/// Returns whether a chart cannot be read because a file is missing, on which Helm fails too.
+fn is_dangling_link(error: &anyhow::Error) -> bool {
+    error.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::NotFound)
+}
+
+/// The output of Helm for one chart.
+struct Renderings {
+    outcome: Outcome,
+    /// The output with the release name [`release::MARKER`].
+    marked: Option<String>,
+    /// Whether the chart was rendered as an upgrade.
+    is_upgrade: bool,
+}
+
+impl Renderings {
+    /// Renders a chart as an installation, or as `upgrade` if that gives other objects, such as a migration hook.
+    /// Many charts refuse an upgrade without the current passwords, so a failure of `upgrade` is no error.
+    async fn make(chart: &Path, request: &Request, upgrade: Option<Request>, role: Role) -> anyhow::Result<Self> {
+        let name = command::release(&request.helm);
+        let gets_fixes = role != Role::Old;
+        let (outcome, marked, upgraded) = tokio::join!(
+            command::template(chart, name, request).run(),
+            try_template(chart, release::MARKER, gets_fixes.then_some(request)),
+            try_template(chart, name, upgrade.as_ref()),
+        );
+        if let (Outcome::Succeeded(installed), Some(upgraded)) = (&outcome, upgraded) {
+            let installed = installed.clone();
+            let choose = move || output::has_other_objects(&installed, &upgraded).then_some(upgraded);
+            if let Some(upgraded) = background::run(choose).await? {
+                let marked = try_template(chart, release::MARKER, upgrade.as_ref().filter(|_| gets_fixes)).await;
+                return Ok(Self { outcome: Outcome::Succeeded(upgraded), marked, is_upgrade: true });
+            }
+        }
+        Ok(Self { outcome, marked, is_upgrade: false })
+    }
+}
+
+async fn try_template(chart: &Path, release: &str, request: Option<&Request>) -> Option<String> {
+    command::template(chart, release, request?).output().await.ok()
+}
+
+fn as_upgrade(request: &Request) -> Request {
+    let mut upgrade = request.clone();
+    upgrade.helm.is_upgrade = true;
+    upgrade
+}

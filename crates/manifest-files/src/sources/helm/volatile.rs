@@ -1,0 +1,176 @@
+//! Keeps random and time-dependent values from looking like a change.
+//!
+//! A value is *volatile* if it differs between two renderings of one chart, such as a generated password. On a real
+//! cluster, charts usually keep such a value with `lookup`. The other version therefore gets the same value.
+
+use std::collections::{HashMap, VecDeque};
+
+use anyhow::Context;
+use serde_json::Value;
+use squall_objects::ObjectId;
+
+use super::output;
+use crate::deploy_tool::DeployTool;
+use crate::sources::identity::have_same_objects;
+use crate::sources::request::Request;
+use crate::target::{Document, Input, Target};
+
+/// The number of a release's revision in a template. It is always 1 in `helm template`.
+pub const REVISION: &str = ".Release.Revision";
+/// The labels and annotations of a workload's pods.
+const POD_METADATA: &str = "/spec/template/metadata";
+
+/// Gives `other` the volatile values of `target`, if `target` is a chart.
+///
+/// `other` must have been rendered after `target`. A timestamp that differs between them then also differs in the
+/// rendering that this function makes.
+pub async fn stabilize(target: &Target, other: &mut Target) -> anyhow::Result<()> {
+    let Input::Chart(chart) = &target.input else { return Ok(()) };
+    if other.documents.is_empty() || have_same_objects(target, other) {
+        return Ok(());
+    }
+    let request = Request::repeating(target, chart.options.clone());
+    let documents = output::documents(&chart.copy, &request).await.context("rendering the chart again")?;
+    copy_volatile(target, &Target { documents, namespace: target.namespace.clone(), ..Target::default() }, other);
+    Ok(())
+}
+
+/// Gives the Jobs that are named after the first revision of a Helm release the number of another revision.
+pub fn renumber_jobs(target: &mut Target, revision: u32) {
+    for job in target.documents.iter_mut().filter(|it| it.kind() == "Job" && target.tool == DeployTool::Helm) {
+        if let Some(stem) = job.name().strip_suffix("-1") {
+            job.json["metadata"]["name"] = format!("{stem}-{revision}").into();
+        }
+    }
+}
+
+fn copy_volatile(target: &Target, repeated: &Target, other: &mut Target) {
+    let original = other.documents.clone();
+    let in_other = counterparts(target, other);
+    let mut has_new_configuration = false;
+    for ((document, again), index) in target.documents.iter().zip(counterparts(target, repeated)).zip(in_other) {
+        let (Some(again), Some(index)) = (again, index) else { continue };
+        let other = &mut other.documents[index].json;
+        copy_fields(&document.json, &repeated.documents[again].json, other);
+        let differs = |field: &&str| other.get(field).is_some_and(|data| *data != document.json[field]);
+        has_new_configuration |= ["data", "stringData"].iter().any(differs);
+    }
+    if have_same_objects(target, other) {
+        return;
+    }
+    for (document, original) in other.documents.iter_mut().zip(original) {
+        if document.name() != original.name() {
+            // A random name makes each release create a new object, instead of changing an immutable one.
+            *document = original;
+        } else if has_new_configuration
+            && let Some(metadata) = document.json.pointer_mut(POD_METADATA)
+            && let Some(original) = original.json.pointer(POD_METADATA)
+        {
+            // A checksum may cover both a random value and the real change. It then does restart the pods.
+            metadata.clone_from(original);
+        }
+    }
+}
+
+/// Returns, for each document of `target`, its index in `other`. Documents without a namesake are matched in order
+/// within their kind, because their names may be random.
+fn counterparts(target: &Target, other: &Target) -> Vec<Option<usize>> {
+    let mut by_id: HashMap<ObjectId, VecDeque<usize>> = HashMap::new();
+    for (index, id) in other.ids().enumerate() {
+        by_id.entry(id).or_default().push_back(index);
+    }
+    let namesakes: Vec<Option<usize>> = target.ids().map(|id| by_id.get_mut(&id)?.pop_front()).collect();
+    let mut remaining: Vec<usize> = by_id.into_values().flatten().collect();
+    remaining.sort_unstable();
+    let mut by_kind: HashMap<&str, VecDeque<usize>> = HashMap::new();
+    for index in remaining {
+        by_kind.entry(other.documents[index].kind()).or_default().push_back(index);
+    }
+    let mut next_of_kind = |document: &Document| by_kind.get_mut(document.kind())?.pop_front();
+    namesakes.into_iter().zip(&target.documents).map(|(index, it)| index.or_else(|| next_of_kind(it))).collect()
+}
+
+/// Copies the values in which `first` and `again` differ from `first` to `other`, where `other` has them.
+fn copy_fields(first: &Value, again: &Value, other: &mut Value) {
+    match (first, other) {
+        _ if first == again => {}
+        (Value::Object(fields), Value::Object(others)) => {
+            for (name, other) in others {
+                if let Some(field) = fields.get(name) {
+                    copy_fields(field, &again[name], other);
+                }
+            }
+        }
+        (Value::Array(items), Value::Array(others)) => {
+            let name = |item: &Value| item["name"].as_str().map(str::to_owned);
+            let named: HashMap<String, usize> =
+                others.iter().enumerate().filter_map(|(index, item)| Some((name(item)?, index))).collect();
+            for (index, item) in items.iter().enumerate() {
+                let stable_name = name(item).filter(|_| item["name"] == again[index]["name"]);
+                let position = stable_name.map_or(Some(index), |name| named.get(&name).copied());
+                if let Some(other) = position.and_then(|position| others.get_mut(position)) {
+                    copy_fields(item, &again[index], other);
+                }
+            }
+        }
+        (Value::String(text), Value::String(other))
+            if differs_in_stable_line(text, again.as_str().unwrap_or_default(), other) => {}
+        (_, other) => other.clone_from(first),
+    }
+}
+
+/// Returns whether a configuration file with a volatile line also has a real change.
+fn differs_in_stable_line(first: &str, again: &str, other: &str) -> bool {
+    // Generated keys vary in length, and share lines by chance.
+    if first.contains("-----BEGIN ") {
+        return false;
+    }
+    let mut lines = first.lines().zip(again.lines()).zip(other.lines());
+    first.lines().count() != other.lines().count()
+        || lines.any(
+            |((first, again), other)| {
+                if first == again { first != other } else { differs_in_stable_word([first, again, other]) }
+            },
+        )
+}
+
+fn differs_in_stable_word(lines: [&str; 3]) -> bool {
+    let [first, again, other] = lines.map(|line| line.split_whitespace().collect::<Vec<_>>());
+    first.iter().zip(&again).zip(&other).any(|((first, again), other)| first == again && first != other)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sources::tests::target;
+
+    #[test]
+    fn volatile_values_are_copied_and_real_changes_stay() {
+        let secret = "{kind: Secret, data: {password: RANDOM, user: VERSION}}";
+        let pods = "{kind: Deployment, spec: {template: {metadata: {annotations: {checksum: ROLLS}}}}}";
+        let file = r#"{kind: ConfigMap, data: {file: "key=ROLLS\nlevel=VERSION"}}"#;
+        let job = "{kind: Job, metadata: {name: migrate-ROLLS}, spec: {image: VERSION}}";
+        let image = "{kind: Deployment, spec: {image: VERSION, template: {metadata: {annotations: {sum: RANDOM}}}}}";
+        let command = "{kind: Pod, spec: {command: serve --port=VERSION --id=ROLLS}}";
+        // RANDOM is always copied. ROLLS is copied only if VERSION did not change.
+        for chart in [vec![secret, pods], vec![file], vec![job], vec![image], vec![command]] {
+            let render = |random: &str, rolls: &str, version: &str| {
+                let text = chart.join("\n---\n").replace("RANDOM", random).replace("ROLLS", rolls);
+                target("web", &text.replace("VERSION", version))
+            };
+            for (version, expected) in [("new", render("a", "a", "new")), ("old", render("a", "c", "old"))] {
+                let mut other = render("c", "c", version);
+                copy_volatile(&render("a", "a", "new"), &render("b", "b", "new"), &mut other);
+                assert!(have_same_objects(&other, &expected), "{chart:?} {version}: {other:#?}");
+            }
+        }
+    }
+
+    #[test]
+    fn list_items_are_matched_by_name() {
+        let env = |items: &str| crate::sources::tests::yaml(&format!("env: [{items}]"));
+        let mut other = env("{name: LEVEL, value: info}, {name: KEY, value: c}");
+        copy_fields(&env("{name: KEY, value: a}"), &env("{name: KEY, value: b}"), &mut other);
+        assert_eq!(other, env("{name: LEVEL, value: info}, {name: KEY, value: a}"));
+    }
+}

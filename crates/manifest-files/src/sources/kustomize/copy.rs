@@ -1,0 +1,175 @@
+//! Builds a kustomization in a temporary copy that has only what the [`Boundary`] permits.
+//!
+//! kustomize reads files only below a kustomization's directory, and other directories only if a kustomization lists
+//! them. The copy has each kustomization as Squall parsed it, so kustomize lists nothing that Squall has not checked.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+use squall_api::manifest;
+use squall_objects::escape::shell_word;
+
+use super::file::{FILE_NAMES, Kustomization};
+use crate::boundary::{self, Boundary, Outside};
+use crate::sources::tool::{Invocation, Network, Outcome, Tool};
+use crate::sources::workspace::Workspace;
+use crate::sources::{background, paths};
+
+/// The commands that build a kustomization, in the order in which they are tried.
+const BUILDERS: [(Tool, &str); 2] = [(Tool::Kustomize, "build"), (Tool::Kubectl, "kustomize")];
+/// The size up to which a file is copied although no kustomization lists it.
+const MAX_UNLISTED_BYTES: u64 = 4 << 20;
+/// The number of files and directories that are searched for the inputs of plugins.
+const MAX_UNLISTED_ENTRIES: usize = 20_000;
+/// A git setting that makes every `file://` URL fail, also one that a remote base names.
+const NO_LOCAL_REPOSITORIES: &str = "'url.refused://.insteadOf=file://'";
+
+/// Everything that a kustomization is built from. All paths are canonical.
+#[derive(Debug, Clone, Default)]
+pub struct Inputs {
+    directory: PathBuf,
+    boundary: Boundary,
+    /// The content of each kustomization file.
+    kustomizations: BTreeMap<PathBuf, Value>,
+    directories: BTreeSet<PathBuf>,
+    /// All files, including the kustomization files.
+    pub files: BTreeSet<PathBuf>,
+    /// Where each symbolic link leads.
+    pub links: BTreeMap<PathBuf, PathBuf>,
+    remotes: Vec<String>,
+    refused: Vec<Outside>,
+}
+
+impl Inputs {
+    /// Collects the inputs of the kustomization in `directory`, which includes all of `included`.
+    pub fn new(directory: &Path, included: &[&Kustomization], boundary: &Boundary) -> Self {
+        let mut inputs = Self { directory: directory.to_owned(), boundary: boundary.clone(), ..Self::default() };
+        inputs.directories.insert(directory.to_owned());
+        for kustomization in included {
+            if let Ok(file) = boundary.check(&kustomization.file) {
+                inputs.files.insert(file.clone());
+                inputs.kustomizations.insert(file, kustomization.json.clone());
+            }
+            inputs.directories.extend(kustomization.directories.iter().map(|child| child.real.clone()));
+            inputs.files.extend(kustomization.inputs.iter().cloned());
+            inputs.links.extend(kustomization.links.clone());
+            inputs.remotes.extend(kustomization.remotes.iter().cloned());
+            inputs.refused.extend(kustomization.refused.iter().cloned());
+            if kustomization.has_plugins {
+                inputs.add_files_below(&boundary::resolve(&kustomization.file.with_file_name(".")));
+            }
+        }
+        inputs
+    }
+
+    fn add_files_below(&mut self, directory: &Path) {
+        let boundary = self.boundary.clone();
+        let mut walk = ignore::WalkBuilder::new(directory);
+        walk.standard_filters(false).sort_by_file_name(Ord::cmp);
+        walk.filter_entry(move |entry| entry.file_name() != "node_modules" && boundary.permits(entry.path()));
+        for entry in walk.build().flatten().take(MAX_UNLISTED_ENTRIES) {
+            let real = boundary::resolve(entry.path());
+            if real.metadata().is_ok_and(|file| file.is_file() && file.len() <= MAX_UNLISTED_BYTES) {
+                self.links.extend(entry.path_is_symlink().then(|| (entry.path().to_owned(), real.clone())));
+                self.files.insert(real);
+            }
+        }
+    }
+
+    /// Returns why kustomize must not run.
+    fn obstacle(&self) -> Option<String> {
+        let outside = |path: &Path| Outside { path: paths::shorten(path) }.to_string();
+        let of_remote = |remote: &String| match local_repository(remote) {
+            _ if self.boundary.is_offline => {
+                Some(format!("the remote resource {remote} is not fetched, because --offline is set"))
+            }
+            // kustomize passes the revision to git, which would take it for an option.
+            _ if remote.contains("=-") || remote.to_lowercase().contains("=%2d") => {
+                Some(format!("the revision of the remote resource {} starts with a dash", shell_word(remote)))
+            }
+            Some(path) if remote.contains('%') || !self.boundary.permits(&path) => Some(outside(&path)),
+            _ => None,
+        };
+        self.refused.first().map(|it| outside(&it.path)).or_else(|| self.remotes.iter().find_map(of_remote))
+    }
+
+    /// Builds the kustomization as if some files, given by canonical paths, had other texts.
+    pub async fn build(&self, texts: BTreeMap<PathBuf, String>) -> anyhow::Result<Outcome> {
+        if let Some(obstacle) = self.obstacle() {
+            return Ok(Outcome::Aborted(obstacle));
+        }
+        let workspace = Workspace::default();
+        let root = workspace.directory()?;
+        let (inputs, destination) = (self.clone(), root.clone());
+        if let Err(error) = background::run(move || inputs.copy_to(&destination, &texts)).await? {
+            return Ok(Outcome::Aborted(format!("its files cannot be copied: {error:#}")));
+        }
+        for (tool, subcommand) in BUILDERS {
+            let mut command = Invocation::new(tool, Network::unless_offline(self.boundary.is_offline))
+                .arg(subcommand)
+                .arg(below(&root, &self.directory))
+                // kustomize leaves its clones behind if it is killed.
+                .env("TMPDIR", workspace.directory()?);
+            if !self.remotes.iter().any(|remote| local_repository(remote).is_some()) {
+                command = command.env("GIT_CONFIG_PARAMETERS", NO_LOCAL_REPOSITORIES);
+            }
+            match command.run().await {
+                Outcome::NotInstalled => {}
+                // Without the temporary path, the message is the same in each run.
+                Outcome::Failed(message) => return Ok(Outcome::Failed(message.replace(&*root.to_string_lossy(), ""))),
+                outcome => return Ok(outcome),
+            }
+        }
+        Ok(Outcome::NotInstalled)
+    }
+
+    fn copy_to(&self, root: &Path, texts: &BTreeMap<PathBuf, String>) -> anyhow::Result<()> {
+        for directory in &self.directories {
+            fs::create_dir_all(below(root, directory))?;
+        }
+        for source in self.files.iter().chain(texts.keys()) {
+            let destination = below(root, source);
+            fs::create_dir_all(destination.parent().unwrap_or(root))?;
+            match (self.kustomizations.get(source), texts.get(source)) {
+                (Some(_), Some(text)) => {
+                    let edited = manifest::documents(text).map_err(anyhow::Error::msg)?;
+                    fs::write(destination, manifest::to_yaml(edited.first().unwrap_or(&Value::Null)))?;
+                }
+                (Some(json), None) => fs::write(destination, manifest::to_yaml(json))?,
+                (None, _) if self.is_unchecked_kustomization(source) => {}
+                (None, Some(text)) => fs::write(destination, text)?,
+                (None, None) => drop(fs::copy(source, destination)?),
+            }
+        }
+        for (link, real) in &self.links {
+            let is_unchecked = self.is_unchecked_kustomization(link) && !self.kustomizations.contains_key(real);
+            let link = below(root, link);
+            if link.symlink_metadata().is_err() && !is_unchecked {
+                fs::create_dir_all(link.parent().unwrap_or(root))?;
+                symlink(below(root, real), link)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether kustomize would take an ordinary input for the kustomization of an included directory.
+    fn is_unchecked_kustomization(&self, file: &Path) -> bool {
+        let is_included = |directory: &Path| self.directories.contains(&boundary::resolve(directory));
+        FILE_NAMES.iter().any(|name| file.ends_with(name)) && file.parent().is_some_and(is_included)
+    }
+}
+
+/// Returns the path of the repository in a `file://` URL.
+fn local_repository(remote: &str) -> Option<PathBuf> {
+    let (scheme, rest) = remote.split_once("://")?;
+    let path = rest.split('?').next()?.split("//").next()?;
+    scheme.to_lowercase().ends_with("file").then(|| Path::new("/").join(path))
+}
+
+/// Returns the place of an absolute path in a copy of the file system.
+fn below(root: &Path, path: &Path) -> PathBuf {
+    root.join(path.iter().filter(|part| *part != "/" && *part != "..").collect::<PathBuf>())
+}

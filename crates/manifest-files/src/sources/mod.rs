@@ -1,0 +1,53 @@
+//! Finds the manifests at the paths that the user names, and divides them into targets: sets of objects that are
+//! deployed together.
+//!
+//! The `walk` module lists charts, kustomizations and other files. `helm` renders the charts, `kustomize` builds the
+//! kustomizations, and `plain` reads and groups the other files. `gitops` finds the charts that Flux and Argo CD
+//! install, `surroundings` the objects that apply to other targets, and `old` the version that a change replaces. `tool`
+//! starts every program. Nothing here validates an object or changes a user's file.
+
+mod request;
+
+mod discovery;
+mod inventory;
+mod job;
+mod old;
+mod surroundings;
+mod walk;
+
+mod gitops;
+mod helm;
+mod kustomize;
+mod plain;
+
+mod appearance;
+mod background;
+mod contents;
+mod download;
+mod entry;
+mod git;
+mod identity;
+mod ignores;
+mod paths;
+mod placeholders;
+mod references;
+mod rendered;
+mod separators;
+mod template;
+mod tool;
+mod workload;
+mod workspace;
+
+#[cfg(test)]
+pub(crate) mod tests;
+
+pub use discovery::{boundary, discover};
+pub use helm::check_values_source;
+pub use helm::{ChartParts, ChartRenderer};
+pub use kustomize::OverlayFiles;
+pub use old::{OldTree, OldVersion, compare, running};
+pub use paths::shorten;
+pub use placeholders::parse_with_placeholders;
+pub use request::{Discovery, HelmOptions, Request, Role};
+pub use walk::check_source;
+pub use workspace::Workspace;

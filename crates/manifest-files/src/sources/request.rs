@@ -1,0 +1,95 @@
+//! The input and the result of [`discover`](super::discover).
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use super::ignores::Exclusions;
+use super::paths;
+use super::workspace::Workspace;
+use crate::boundary::Boundary;
+use crate::deploy_tool::DeployTool;
+use crate::files::FileUses;
+pub use crate::target::HelmOptions;
+use crate::target::{DEFAULT_NAMESPACE, Skipped, Target};
+use crate::versions::Base;
+
+/// Where to look for manifests, and how to render them.
+#[derive(Debug, Clone, Default)]
+pub struct Request {
+    /// Files, directories and packaged charts. `-` is standard input.
+    pub paths: Vec<PathBuf>,
+    /// The namespace for Helm releases, and for objects that do not specify one.
+    pub namespace: Option<String>,
+    /// The options for every chart.
+    pub helm: HelmOptions,
+    /// The values of `${VAR}` placeholders.
+    pub variables: BTreeMap<String, String>,
+    /// What to leave out of directories, as patterns in the syntax of `.gitignore`.
+    pub exclude: Vec<String>,
+    /// What `exclude` is relative to, if that is not the working directory of the process.
+    pub working_directory: Option<PathBuf>,
+    /// The paths whose targets another request finds.
+    pub left_out: Vec<PathBuf>,
+    /// The absolute paths of the other version of a change, which are not searched.
+    pub other_version: Vec<PathBuf>,
+    /// A word that is added to the names of the targets.
+    pub label: Option<String>,
+    /// The deploy tool; `None` to infer it.
+    pub tool: Option<DeployTool>,
+    /// The files and servers that the input may reach.
+    pub boundary: Boundary,
+    /// Whether `.gitignore` files are disregarded, because git tracks every file below the paths.
+    pub is_tracked: bool,
+    /// Whether the targets are tested even if a change leaves their objects the same, because the request is new.
+    pub is_new: bool,
+}
+
+/// The part that a version of the manifests has in a test. It decides how often a chart is rendered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Role {
+    /// There is no other version, so each chart gets a made-up next one.
+    Only,
+    /// The version that is tested, and that fixes apply to.
+    New,
+    /// The version that is replaced.
+    Old,
+}
+
+/// What was found.
+#[derive(Debug, Default)]
+pub struct Discovery {
+    /// The targets that can be tested, sorted by name.
+    pub targets: Vec<Target>,
+    /// The files, charts and overlays that may contain workloads but cannot be tested.
+    pub skipped: Vec<Skipped>,
+    /// What became of each file that looks like a manifest; in a test of a change, of each changed file.
+    pub files: FileUses,
+    /// What the targets were compared with, if the test is about a change.
+    pub base: Option<Base>,
+    /// The temporary files that the targets refer to. It must be kept until the test ends.
+    pub workspace: Workspace,
+}
+
+impl Request {
+    /// Returns the request that renders the chart of a target again, with the given options.
+    pub(super) fn repeating(target: &Target, helm: HelmOptions) -> Self {
+        Self { namespace: Some(target.namespace.clone()), helm, boundary: target.boundary.clone(), ..Self::default() }
+    }
+
+    /// Returns whether the request asks for a file, which is given by its absolute path.
+    pub(super) fn covers(&self, file: &Path) -> bool {
+        let is_searched = |root: &PathBuf| {
+            let Ok(exclusions) = Exclusions::new(&self.exclude, self.working_directory.clone(), root) else {
+                return true;
+            };
+            file.starts_with(root) && !file.ancestors().take_while(|it| it != root).any(|it| exclusions.matches(it))
+        };
+        self.paths.iter().chain(&self.helm.values).map(|path| paths::absolute(path)).any(|root| is_searched(&root))
+    }
+
+    /// Returns the namespace for objects that do not specify one.
+    #[must_use]
+    pub fn default_namespace(&self) -> &str {
+        self.namespace.as_deref().filter(|name| !name.is_empty()).unwrap_or(DEFAULT_NAMESPACE)
+    }
+}

@@ -1,0 +1,166 @@
+//! The model of a target, and the order in which it is built.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
+
+use squall_lab::runner::measurement::FailedJob;
+use squall_manifest_files::target::Target;
+use squall_manifest_files::versions::OtherVersion;
+
+use super::cluster::placement;
+use super::cluster::shape::ClusterShape;
+use super::collection;
+use super::context::Context;
+use super::custom_validation;
+use super::edge::Edge;
+use super::edge_choice;
+use super::image_inspection::ImageSet;
+use super::links::{self, Budget, Service, Webhook};
+use super::manifests::Manifests;
+use super::pod_security::{self, NamespacePolicy};
+use super::profile::app::App;
+use super::profile::apps;
+use super::profile::container_analysis::Analyzer;
+use super::profile::old_version;
+use super::programs;
+use super::route_references::{self, DanglingBackend};
+use super::validation;
+use super::workload::Workload;
+
+/// The typed model of a target. It dereferences to its [`Manifests`].
+#[derive(Debug, Clone, Default)]
+pub struct Model {
+    /// The validated documents.
+    pub manifests: Manifests,
+    /// The workloads that are tested.
+    pub workloads: Vec<Workload>,
+    /// The Services that select their pods by label.
+    pub services: Vec<Service>,
+    /// The backends of routes whose Services are not in the target.
+    pub dangling_backends: Vec<DanglingBackend>,
+    /// The PodDisruptionBudgets.
+    pub budgets: Vec<Budget>,
+    /// The admission webhooks.
+    pub webhooks: Vec<Webhook>,
+    /// The namespaces that have a ResourceQuota.
+    pub quota_namespaces: BTreeSet<String>,
+    /// The Pod Security policies, by namespace.
+    pub pod_security: BTreeMap<String, NamespacePolicy>,
+    /// The real images; `None` unless the user has asked for some.
+    pub images: Option<Arc<ImageSet>>,
+    /// The Jobs with real images that failed while the workloads were measured.
+    pub failed_jobs: Vec<FailedJob>,
+    /// The minor version of the user's Kubernetes cluster; `None` to assume a current version.
+    pub kubernetes_minor: Option<u32>,
+    /// The nodes and the storage of the user's cluster.
+    pub cluster: ClusterShape,
+    /// The upgrade from or to another version of the target.
+    pub upgrade: Option<Upgrade>,
+}
+
+/// The other version of a target, and what to test because of it. Workloads are identified by their titles.
+#[derive(Debug, Clone, Default)]
+pub struct Upgrade {
+    /// The model of the other version.
+    pub other: Arc<Model>,
+    /// For the index of each new workload, the index of the old workload that it updates or replaces.
+    pub predecessors: BTreeMap<usize, usize>,
+    /// The workloads that the change cannot affect. No check applies to them.
+    pub unaffected: BTreeSet<String>,
+    /// The workloads to which the check `upgrade` applies.
+    pub upgraded: BTreeSet<String>,
+    /// Whether a cluster accepts both the upgrade and its rollback.
+    pub can_roll_back: bool,
+}
+
+impl Deref for Model {
+    type Target = Manifests;
+
+    fn deref(&self) -> &Manifests {
+        &self.manifests
+    }
+}
+
+impl DerefMut for Model {
+    fn deref_mut(&mut self) -> &mut Manifests {
+        &mut self.manifests
+    }
+}
+
+impl Model {
+    /// Builds the model of a target. Each step takes the results of earlier steps as its arguments.
+    #[must_use]
+    pub fn new(target: Target, context: &Context) -> Self {
+        let mut manifests = validation::classify(target, context.kubernetes_minor);
+        custom_validation::check(&mut manifests);
+        let specs = collection::collect(&mut manifests, &context.facts);
+        let specs = programs::check(&mut manifests, specs, &context.programs);
+        let mut cluster = context.cluster.clone();
+        let placed = placement::place(&mut manifests, &mut cluster, specs);
+        let links = links::connect(&manifests, placed);
+        let references = route_references::references(&manifests, &links);
+        let apps = apps::infer(&manifests, &links, &references);
+        let edges = edge_choice::choose(&manifests, &links.services, &apps, &references, &context.edge);
+        Self {
+            workloads: analyze(&manifests, &links.services, context.kubernetes_minor, apps, edges),
+            pod_security: pod_security::policies(&manifests, &links.workloads, context),
+            dangling_backends: route_references::dangling(&manifests, &links, &references),
+            services: links.services,
+            budgets: links.budgets,
+            webhooks: links::webhooks(&manifests),
+            quota_namespaces: manifests.objects_of("ResourceQuota").map(|quota| quota.namespace.clone()).collect(),
+            images: None,
+            failed_jobs: Vec::new(),
+            kubernetes_minor: context.kubernetes_minor,
+            cluster,
+            upgrade: None,
+            manifests,
+        }
+    }
+
+    /// Builds the workloads anew from apps that have other images or measurements. `app` gets the index of each.
+    pub(super) fn reanalyze(&mut self, app: impl Fn(&Self, usize, &Workload) -> App) {
+        let workloads = self.workloads.iter().enumerate();
+        let (apps, edges) = workloads.map(|(index, one)| (app(self, index, one), one.edge.clone())).unzip();
+        self.workloads = analyze(&self.manifests, &self.services, self.kubernetes_minor, apps, edges);
+        self.confirm_with_old_version();
+    }
+
+    /// Confirms the guesses about each workload that its old version bears out.
+    pub fn confirm_with_old_version(&mut self) {
+        let is_upgraded = self.old_version().is_some();
+        let Some(upgrade) = self.upgrade.as_ref().filter(|_| is_upgraded) else { return };
+        for (new, old) in &upgrade.predecessors {
+            if let Some((new, old)) = self.workloads.get_mut(*new).zip(upgrade.other.workloads.get(*old)) {
+                new.profile = old_version::confirmed(new, &new.profile, old, &old.profile);
+            }
+        }
+    }
+
+    /// Returns the model of the version that this one replaces.
+    #[must_use]
+    pub fn old_version(&self) -> Option<&Self> {
+        let is_next = matches!(self.target.other_version, Some(OtherVersion::Next(_)));
+        self.upgrade.as_ref().filter(|_| !is_next).map(|upgrade| &*upgrade.other)
+    }
+
+    /// Like [`Self::old_version`], for changing it.
+    pub fn old_version_mut(&mut self) -> Option<&mut Self> {
+        self.old_version()?;
+        self.upgrade.as_mut().map(|upgrade| Arc::make_mut(&mut upgrade.other))
+    }
+}
+
+fn analyze(
+    manifests: &Manifests,
+    services: &[Service],
+    kubernetes_minor: Option<u32>,
+    apps: Vec<App>,
+    edges: Vec<Option<Edge>>,
+) -> Vec<Workload> {
+    let mut analyzer = Analyzer::new(manifests, services, kubernetes_minor);
+    let analyses: Vec<_> = apps.iter().map(|app| analyzer.analyze(app)).collect();
+    let parts = apps.into_iter().zip(edges).zip(analyses);
+    parts.map(|((app, edge), (chain, containers))| Workload::new(app, edge, chain, containers)).collect()
+}

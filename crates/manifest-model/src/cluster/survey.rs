@@ -1,0 +1,137 @@
+//! Derives the shape of a real cluster from its nodes, pods and storage classes.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use serde_json::Value;
+use squall_api::core::v1::{Node, Pod};
+use squall_api::kinds::is_pod_terminal;
+use squall_api::kinds::pod_spec::pod_requests;
+use squall_api::manifest;
+use squall_api::quantity::{self, Milli};
+
+use super::shape::{
+    Amount, Amounts, ClusterShape, HOSTNAME_LABEL, NodeGroup, NodeTaint, StorageClassShape, VolumeKind, ZONE_LABEL,
+};
+use super::volumes::{is_default_class, text};
+use crate::profile::knowledge::INFRASTRUCTURE;
+
+/// The prefixes of the taints that describe a passing state of a node.
+const TRANSIENT_TAINTS: [&str; 6] = [
+    "node.kubernetes.io/",
+    "node.cloudprovider.kubernetes.io/",
+    "ToBeDeletedByClusterAutoscaler",
+    "DeletionCandidateOfClusterAutoscaler",
+    "karpenter.sh/disrupt",
+    "karpenter.sh/unregistered",
+];
+/// A label that has more values than this, and another one on each node, identifies nodes. It would prevent grouping.
+const MAX_DISTINCT_VALUES: usize = 8;
+/// Equal nodes form one group for each such fraction of their capacity that is free.
+const FREE_LEVELS: i128 = 4;
+/// One mebibyte, to which memory is rounded up.
+const MEBIBYTE: i128 = (1 << 20) * 1_000;
+
+impl ClusterShape {
+    /// Returns the shape of a cluster. Without `pods`, the free capacity is unknown.
+    #[must_use]
+    pub fn survey(nodes: &[Node], pods: Option<&[Pod]>, classes: &[Value]) -> Self {
+        let requested = pods.map(requests_by_node);
+        let identifying = identifying_labels(nodes);
+        let mut groups: BTreeMap<_, NodeGroup> = BTreeMap::new();
+        for node in nodes {
+            let used = requested.as_ref().map(|all| all.get(node.metadata.name.as_str()).copied().unwrap_or_default());
+            let one = group_of(node, used, &identifying);
+            let key = (one.zone.clone(), one.labels.clone(), one.taints.clone(), one.allocatable, free_level(&one));
+            // A surge pod needs only one node with room, so a group is as free as its freest node.
+            let merge = |group: &mut NodeGroup| {
+                group.count += 1;
+                group.free =
+                    Amounts { cpu: group.free.cpu.max(one.free.cpu), memory: group.free.memory.max(one.free.memory) };
+            };
+            groups.entry(key).and_modify(merge).or_insert_with(|| one.clone());
+        }
+        // If several classes are marked as the default, Kubernetes uses the newest.
+        let defaults = classes.iter().filter(|class| is_default_class(class));
+        let default = defaults.max_by_key(|class| manifest::meta(class, "creationTimestamp"));
+        let class = |class: &Value| {
+            let volumes = VolumeKind::suggested_by(text(class, "/provisioner"));
+            (manifest::meta(class, "name").to_owned(), StorageClassShape { volumes, default: default == Some(class) })
+        };
+        Self {
+            nodes: groups.into_values().collect(),
+            autoscaled: has_autoscaler(nodes, pods.unwrap_or_default()),
+            storage_classes: classes.iter().map(class).collect(),
+            ..Self::default()
+        }
+    }
+}
+
+/// Returns the CPU and the memory that pods request on each node.
+fn requests_by_node(pods: &[Pod]) -> HashMap<&str, [Milli; 2]> {
+    let mut totals: HashMap<&str, [Milli; 2]> = HashMap::new();
+    for pod in pods.iter().filter(|pod| !is_pod_terminal(pod) && pod.metadata.deletion_timestamp.is_none()) {
+        let requests = pod_requests(&pod.spec, &[]);
+        for (total, resource) in totals.entry(&pod.spec.node_name).or_default().iter_mut().zip(["cpu", "memory"]) {
+            *total = total.plus(requests.get(resource).copied().unwrap_or_default());
+        }
+    }
+    totals
+}
+
+fn identifying_labels(nodes: &[Node]) -> BTreeSet<&str> {
+    let mut values: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (key, value) in nodes.iter().flat_map(|node| &node.metadata.labels) {
+        values.entry(key).or_default().push(value);
+    }
+    values.retain(|_, all| all.len() > MAX_DISTINCT_VALUES && all.iter().collect::<BTreeSet<_>>().len() == all.len());
+    values.into_keys().chain([HOSTNAME_LABEL]).collect()
+}
+
+/// Returns the group that consists of one node.
+fn group_of(node: &Node, used: Option<[Milli; 2]>, identifying: &BTreeSet<&str>) -> NodeGroup {
+    let mut labels = node.metadata.labels.clone();
+    let zone = labels.remove(ZONE_LABEL).unwrap_or_default();
+    labels.retain(|key, _| !identifying.contains(key.as_str()));
+    let lasting =
+        node.spec.taints.iter().filter(|taint| !TRANSIENT_TAINTS.iter().any(|key| taint.key.starts_with(key)));
+    let taints = lasting.map(|taint| NodeTaint {
+        key: taint.key.clone(),
+        value: taint.value.clone(),
+        effect: taint.effect.clone(),
+    });
+    let [cpu, memory] =
+        ["cpu", "memory"].map(|resource| node.status.allocatable.get(resource).and_then(quantity::parse));
+    let amounts = |[used_cpu, used_memory]: [Milli; 2]| Amounts {
+        cpu: cpu.map(|all| Amount(all.minus(used_cpu).max(Milli(0)))),
+        memory: memory.map(|all| {
+            let rest = all.minus(used_memory).0.max(0);
+            Amount(Milli(rest.saturating_add(MEBIBYTE - 1) / MEBIBYTE * MEBIBYTE))
+        }),
+    };
+    NodeGroup {
+        count: 1,
+        zone: Some(zone),
+        labels,
+        taints: taints.collect(),
+        allocatable: amounts(Default::default()),
+        free: used.map(amounts).unwrap_or_default(),
+    }
+}
+
+/// Returns how many of the [`FREE_LEVELS`] of the scarcer resource are free.
+fn free_level(group: &NodeGroup) -> Option<i128> {
+    let pairs = group.free.by_name().into_iter().zip(group.allocatable.by_name());
+    let levels = pairs.filter_map(|((_, free), (_, all))| free?.0.saturating_mul(FREE_LEVELS).checked_div(all?.0));
+    levels.min().map(|level| level.min(FREE_LEVELS - 1))
+}
+
+/// Whether Karpenter or the Cluster Autoscaler is visible. One that runs in a managed control plane usually is not.
+fn has_autoscaler(nodes: &[Node], pods: &[Pod]) -> bool {
+    let mut keys = nodes.iter().flat_map(|node| {
+        let taints = node.spec.taints.iter().map(|taint| &taint.key);
+        node.metadata.labels.keys().chain(node.metadata.annotations.keys()).chain(taints)
+    });
+    let mut containers = pods.iter().flat_map(|pod| &pod.spec.containers);
+    keys.any(|key| INFRASTRUCTURE.node_autoscalers.occurs_in(key))
+        || containers.any(|container| container.image.contains("/cluster-autoscaler"))
+}

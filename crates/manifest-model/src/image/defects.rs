@@ -1,0 +1,148 @@
+//! Finds the mismatches between a container and its image that keep the container from working.
+
+use std::collections::BTreeSet;
+
+use squall_api::core::v1::{Container, PodSpec};
+
+use super::files::{Files, Lookup};
+use super::first_process::{FirstProcess, inline_script};
+use crate::profile::knowledge::COMMANDS;
+
+/// The commands and keywords of shells, which need no file.
+const BUILTINS: &str = ". : alias builtin case cd command declare echo eval exec exit export false for function hash \
+                        if kill let local printf pwd read set shopt source test time trap true type ulimit umask unset \
+                        until wait while";
+/// The names of Linux capabilities, in the order of their numbers.
+const CAPABILITIES: &str = "CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID SETPCAP LINUX_IMMUTABLE \
+                            NET_BIND_SERVICE NET_BROADCAST NET_ADMIN NET_RAW IPC_LOCK IPC_OWNER SYS_MODULE SYS_RAWIO \
+                            SYS_CHROOT SYS_PTRACE SYS_PACCT SYS_ADMIN SYS_BOOT SYS_NICE SYS_RESOURCE SYS_TIME \
+                            SYS_TTY_CONFIG MKNOD LEASE AUDIT_WRITE AUDIT_CONTROL SETFCAP MAC_OVERRIDE MAC_ADMIN SYSLOG \
+                            WAKE_ALARM BLOCK_SUSPEND AUDIT_READ PERFMON BPF CHECKPOINT_RESTORE";
+
+/// A reason why a container cannot work with its image.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Defect {
+    /// The command or a probe runs a program that the container does not have.
+    MissingProgram {
+        /// `command`, or the name of the probe's field.
+        field: &'static str,
+        /// The program.
+        program: String,
+    },
+    /// The container must not run as root, but its image does.
+    RootUser,
+    /// The container must not run as root, and the kubelet cannot verify that for the name of the image's user.
+    NamedUser {
+        /// The name.
+        name: String,
+        /// The number of the user in the image.
+        uid: Option<u32>,
+    },
+    /// The container drops capabilities that the file of its program demands.
+    FileCapabilities {
+        /// The path of the program.
+        program: String,
+        /// The names of the capabilities.
+        dropped: Vec<&'static str>,
+    },
+}
+
+/// Finds the missing programs of the hooks and the probes, which run after the container has started.
+pub struct LaterCommands<'a> {
+    files: &'a Files<'a>,
+    /// The words of the container's command, entry script and `postStart` hook, which may create programs.
+    startup_words: BTreeSet<String>,
+}
+
+impl<'a> LaterCommands<'a> {
+    pub fn new(files: &'a Files<'a>, container: &Container, line: &[String]) -> Self {
+        let hook = container.lifecycle.as_ref().and_then(|lifecycle| lifecycle.post_start.as_ref()?.exec.as_ref());
+        let script = line.first().and_then(|program| match files.find(program) {
+            Lookup::Found(path) => files.script(&path),
+            Lookup::Missing | Lookup::Unknown => None,
+        });
+        let arguments = line.iter().skip(1).chain(hook.iter().flat_map(|hook| hook.command.iter().skip(1)));
+        let texts = arguments.chain(script.iter().map(|script| &script.text));
+        let lines = texts.flat_map(|text| text.lines()).filter(|line| !line.trim_start().starts_with('#'));
+        let words = lines.flat_map(|line| line.split(|c: char| c.is_whitespace() || "/;>\"'".contains(c)));
+        Self { files, startup_words: words.map(str::to_owned).collect() }
+    }
+
+    /// Returns the program for lack of which a command fails.
+    pub fn missing_program(&self, command: &[String]) -> Option<String> {
+        let program = missing_program(self.files, command)?;
+        let name = program.rsplit('/').next()?;
+        let may_be_created = COMMANDS.installers.iter().chain([name]).any(|word| self.startup_words.contains(word));
+        (!may_be_created).then_some(program)
+    }
+
+    /// Returns the probes that can never succeed.
+    pub fn of_probes(&self, container: &Container) -> Vec<Defect> {
+        let probes = [
+            ("startupProbe", &container.startup_probe),
+            ("readinessProbe", &container.readiness_probe),
+            ("livenessProbe", &container.liveness_probe),
+        ];
+        let defects = probes.into_iter().filter_map(|(field, probe)| {
+            let program = self.missing_program(&probe.as_ref()?.handler.exec.as_ref()?.command)?;
+            Some(Defect::MissingProgram { field, program })
+        });
+        defects.collect()
+    }
+}
+
+/// Returns the program for lack of which a command fails: its first word, the interpreter of that script, or the first
+/// command of a `-c` script that cannot recover.
+pub fn missing_program(files: &Files<'_>, command: &[String]) -> Option<String> {
+    let first = command.first()?;
+    let path = match files.find(first) {
+        Lookup::Found(path) => path,
+        Lookup::Missing => return Some(first.clone()),
+        Lookup::Unknown => return None,
+    };
+    if let Some(script) = files.script(&path) {
+        return Some(script.interpreter).filter(|interpreter| files.find(interpreter) == Lookup::Missing);
+    }
+    let script = inline_script(command)?.trim().trim_end_matches("|| exit 1");
+    let program = script.trim_start_matches("exec ").split_whitespace().next()?;
+    let is_decisive = !script.replace("&&", "").replace(">&", "").contains([';', '\n', '|', '&']);
+    let is_file = program.chars().all(|c| c.is_ascii_alphanumeric() || "/._-".contains(c))
+        && !BUILTINS.split(' ').any(|builtin| builtin == program);
+    (is_decisive && is_file && files.find(program) == Lookup::Missing && !files.may_have_applet(&path, program))
+        .then(|| program.to_owned())
+}
+
+/// Applies the kubelet's check of `runAsNonRoot` to the user of the image.
+pub fn of_user(files: &Files<'_>, pod: &PodSpec, container: &Container) -> Option<Defect> {
+    let (own, shared) = (container.security_context.as_ref(), pod.security_context.as_ref());
+    let is_non_root = own.and_then(|own| own.run_as_non_root).or_else(|| shared?.run_as_non_root)?;
+    if !is_non_root || own.and_then(|own| own.run_as_user).or_else(|| shared?.run_as_user).is_some() {
+        return None;
+    }
+    let name = files.image.config().user.as_deref().unwrap_or_default().split(':').next()?;
+    if let Ok(uid) = name.parse::<i64>() {
+        return (uid == 0).then_some(Defect::RootUser);
+    }
+    let uid = files.image.resolve_user(name).ok().map(|user| user.uid);
+    let is_root = ["", "root"].contains(&name) || uid == Some(0);
+    Some(if is_root { Defect::RootUser } else { Defect::NamedUser { name: name.to_owned(), uid } })
+}
+
+/// Linux refuses to execute a file whose effective capabilities are not all in the bounding set of the process.
+pub fn of_capabilities(files: &Files<'_>, container: &Container, first_process: &FirstProcess) -> Option<Defect> {
+    let context = container.security_context.as_ref().filter(|context| context.privileged != Some(true))?;
+    let stated = context.capabilities.as_ref()?;
+    let FirstProcess::Program(line) = first_process else { return None };
+    let Lookup::Found(path) = files.find(line.first()?) else { return None };
+    let demanded = files.image.file_metadata(&path).ok()??.capabilities.filter(|file| file.effective)?;
+    let dropped = dropped_capabilities(demanded.permitted, &stated.add, &stated.drop);
+    (!dropped.is_empty()).then(|| Defect::FileCapabilities { program: path.display().to_string(), dropped })
+}
+
+fn dropped_capabilities(demanded: u64, add: &[String], drop: &[String]) -> Vec<&'static str> {
+    let has =
+        |list: &[String], name: &str| list.iter().any(|one| one.to_uppercase().trim_start_matches("CAP_") == name);
+    let names =
+        CAPABILITIES.split(' ').enumerate().filter(|(bit, _)| demanded & (1_u64 << *bit) != 0).map(|(_, name)| name);
+    names.filter(|name| has(drop, name) || (has(drop, "ALL") && !has(add, name) && !has(add, "ALL"))).collect()
+}

@@ -1,0 +1,192 @@
+//! Follows a container's command through wrappers, shells and entry scripts, to find what ends up as PID 1.
+//!
+//! This is not a shell parser. Whatever could install a signal handler or replace the shell in an unknown way makes the
+//! result [`FirstProcess::Unknown`].
+
+use std::path::Path;
+
+use super::files::{Files, Lookup};
+use crate::hooks::base_name;
+use crate::profile::knowledge::COMMANDS;
+
+/// The number of programs that a command is followed through.
+const MAX_DEPTH: usize = 8;
+/// The words that start a statement without being its command.
+const KEYWORDS: [&str; 9] = ["!", "builtin", "command", "do", "elif", "else", "if", "then", "{"];
+/// The commands that cannot be the program of a container.
+const PREPARATIONS: [&str; 7] = ["cd", "echo", "export", "mkdir", "set", "ulimit", "umask"];
+/// The ways in which a script refers to all of its arguments.
+const ALL_ARGUMENTS: [&str; 3] = ["$@", "${@}", "$*"];
+
+/// What receives the stop signal of a container.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum FirstProcess {
+    /// The program with this command line.
+    Program(Vec<String>),
+    /// A shell without a handler for the signal. As PID 1, it ignores the signal.
+    Shell {
+        /// The name of the shell.
+        shell: String,
+        /// The file that the shell runs; `None` for the script of `-c`.
+        file: Option<String>,
+        /// The script's last command, if that is the program, and `exec` before it would replace the shell.
+        last_command: Option<String>,
+    },
+    /// Such a shell as the child of an init program. It exits on SIGTERM, which ends the container.
+    ShellBelowInit,
+    /// The files do not show it.
+    Unknown,
+}
+
+/// A script, and how it was started.
+struct Invocation<'a> {
+    shell: &'a Path,
+    file: Option<&'a str>,
+    text: &'a str,
+    arguments: &'a [String],
+}
+
+/// Returns what a command line leaves as the first process.
+pub fn find(files: &Files<'_>, line: &[String]) -> FirstProcess {
+    follow(files, line, MAX_DEPTH).unwrap_or(FirstProcess::Unknown)
+}
+
+/// Returns the script of a command line such as `sh -ec SCRIPT`.
+pub fn inline_script(line: &[String]) -> Option<&str> {
+    let (shell, rest) = line.split_first()?;
+    let (flags, operands) = split_flags(rest).filter(|_| COMMANDS.shells.contains(base_name(shell)))?;
+    operands.first().filter(|_| flags.contains('c')).map(String::as_str)
+}
+
+fn follow(files: &Files<'_>, line: &[String], depth: usize) -> Option<FirstProcess> {
+    let depth = depth.checked_sub(1)?;
+    let (program, rest) = line.split_first()?;
+    let Lookup::Found(path) = files.find(program) else { return None };
+    let skip = |is_skipped: fn(&str) -> bool| rest.get(rest.iter().position(|word| !is_skipped(word))?..);
+    match base_name(program) {
+        "env" => follow(files, skip(|word| word.contains('='))?, depth),
+        name if COMMANDS.user_switchers.contains(name) => follow(files, rest.get(1..)?, depth),
+        name if COMMANDS.inits.contains(name) => {
+            Some(match follow(files, skip(|word| word.starts_with('-'))?, depth)? {
+                FirstProcess::Shell { .. } => FirstProcess::ShellBelowInit,
+                other => other,
+            })
+        }
+        name if COMMANDS.shells.contains(name) => {
+            let (flags, operands) = split_flags(rest)?;
+            let (operand, arguments) = operands.split_first()?;
+            if flags.contains('c') {
+                let arguments = arguments.get(1..).unwrap_or_default();
+                return run(files, &Invocation { shell: &path, file: None, text: operand, arguments }, depth);
+            }
+            run(files, &Invocation { shell: &path, file: Some(operand), text: &files.text(operand)?, arguments }, depth)
+        }
+        _ => match files.script(&path).filter(|script| COMMANDS.shells.contains(base_name(&script.interpreter))) {
+            Some(script) => {
+                let Lookup::Found(shell) = files.find(&script.interpreter) else { return None };
+                let file = path.to_str();
+                run(files, &Invocation { shell: &shell, file, text: &script.text, arguments: rest }, depth)
+            }
+            None => Some(FirstProcess::Program(line.to_vec())),
+        },
+    }
+}
+
+/// Splits the arguments of a shell into the letters of its flags, and its operands. Returns `None` for a shell that
+/// reads further files or its input.
+fn split_flags(arguments: &[String]) -> Option<(String, &[String])> {
+    let mut flags = String::new();
+    let mut rest = arguments;
+    while let Some(letters) = rest.first()?.strip_prefix('-') {
+        flags.push_str(letters);
+        rest = rest.get(if letters.contains('o') { 2 } else { 1 }..)?;
+    }
+    (!flags.contains(['i', 'l', 's'])).then_some((flags, rest))
+}
+
+fn run(files: &Files<'_>, script: &Invocation<'_>, depth: usize) -> Option<FirstProcess> {
+    let joined = script.text.replace("\\\n", " ");
+    let lines = joined.lines().map(str::trim).filter(|line| !line.starts_with('#'));
+    let parts = lines.flat_map(|line| line.split(';')).flat_map(|part| part.split("&&")).flat_map(|it| it.split("||"));
+    let statements: Vec<&str> = parts.map(str::trim).filter(|statement| !statement.is_empty()).collect();
+    let last = *statements.last()?;
+    let has_word = |list: &[&str]| statements.iter().flat_map(|one| words(one)).any(|word| list.contains(&word));
+    let is_simple = !last.replace(">&", ">").contains(['|', '&'])
+        && !last.starts_with('(')
+        && !matches!(words(last).next(), Some("done" | "esac" | "exit" | "fi" | "wait" | "}") | None);
+    let replacements = statements.iter().filter(|statement| replaces_shell(statement)).count();
+
+    if let Some(command) = last.strip_prefix("exec ").filter(|_| is_simple) {
+        let process = follow(files, &expand(command, script.arguments)?, depth)?;
+        // An earlier branch or changed arguments may start something else, so claim no mistake then.
+        let may_differ = replacements > 1 || has_word(&["shift"]) || COMMANDS.inits.occurs_in(&joined);
+        return Some(process).filter(|process| !may_differ || matches!(process, FirstProcess::Program(_)));
+    }
+    if replacements > 0 || has_word(&["trap", "eval"]) || statements.iter().any(|one| runs_unknown_code(one, script)) {
+        return None;
+    }
+    let shell = script.shell.file_name()?.to_str()?;
+    if script.file.is_none() && !stays_after_inline_script(files, shell, last) {
+        return follow(files, &expand(last, script.arguments).filter(|_| is_simple && statements.len() == 1)?, depth);
+    }
+    // After any other command, the last one may only clean up.
+    let only_prepares = |statement: &&str| words(statement).next().is_some_and(|word| PREPARATIONS.contains(&word));
+    let is_program = ALL_ARGUMENTS.contains(&unquote(last)) || statements.iter().rev().skip(1).all(only_prepares);
+    let sets_variable = last.split(' ').next().is_some_and(|word| word.contains('='));
+    Some(FirstProcess::Shell {
+        shell: shell.to_owned(),
+        file: script.file.map(str::to_owned),
+        last_command: (is_simple && is_program && !sets_variable).then(|| last.to_owned()),
+    })
+}
+
+/// Whether a shell certainly keeps running during the last statement of `-c`. bash and BusyBox replace themselves with a
+/// simple command. So does dash from 0.5.11, except on Debian and Ubuntu, which patch that out.
+fn stays_after_inline_script(files: &Files<'_>, shell: &str, last: &str) -> bool {
+    let unquoted = shlex::split(last).unwrap_or_default();
+    let has = |operator: &str| unquoted.iter().any(|word| word == operator);
+    let needs_shell = has("|") || last.ends_with("& wait") || matches!(words(last).next(), Some("done" | "wait"));
+    let is_debian = || files.text("/etc/os-release").is_none_or(|release| release.contains("debian"));
+    needs_shell || (shell == "dash" && is_debian()) || (shell == "bash" && has("2>&1"))
+}
+
+fn words(statement: &str) -> impl Iterator<Item = &str> {
+    statement.split(|c: char| c.is_whitespace() || "()=".contains(c)).map(unquote).filter(|word| !word.is_empty())
+}
+
+fn unquote(word: &str) -> &str {
+    word.trim_matches(['"', '\''])
+}
+
+/// Whether a statement may run `exec` with a command. `exec 2>&1` only redirects, and `bundle exec` is not the builtin.
+fn replaces_shell(statement: &str) -> bool {
+    let words: Vec<&str> = words(statement).collect();
+    let Some(position) = words.iter().position(|word| *word == "exec") else { return false };
+    let is_subcommand = words[..position].last().is_some_and(|word| COMMANDS.package_managers.contains(word));
+    let rest = &words[position + 1..];
+    !is_subcommand && (rest.is_empty() || !rest.iter().all(|word| word.contains(['<', '>'])))
+}
+
+/// Whether a statement reads another script, or takes its command from a variable.
+fn runs_unknown_code(statement: &str, script: &Invocation<'_>) -> bool {
+    let is_prefix = |word: &&str| KEYWORDS.contains(word) || (word.ends_with(')') && !word.starts_with('$'));
+    match statement.split_whitespace().map(unquote).find(|word| !is_prefix(word)) {
+        Some(word) if ALL_ARGUMENTS.contains(&word) => script.arguments.first().is_some_and(|first| first == "exec"),
+        Some(word) => [".", "source"].contains(&word) || (word.starts_with('$') && !word.contains('/')),
+        None => false,
+    }
+}
+
+/// Splits a simple command into words, and inserts the script's arguments.
+fn expand(command: &str, arguments: &[String]) -> Option<Vec<String>> {
+    let mut line = Vec::new();
+    let mut arguments = Some(arguments);
+    for word in shlex::split(command)?.into_iter().skip_while(|word| word.contains('=')) {
+        match ALL_ARGUMENTS.contains(&word.as_str()) {
+            // Inserting them only once keeps a script that calls itself from multiplying them.
+            true => line.extend_from_slice(arguments.take()?),
+            false => line.push(word),
+        }
+    }
+    Some(line)
+}

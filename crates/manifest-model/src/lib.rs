@@ -1,0 +1,113 @@
+//! The typed model of a target (a set of objects that are deployed together). The model is built once and is the only
+//! input of plans, rules and reports.
+//!
+//! [`Model::new`] in `assembly` builds it in layers. Each layer is complete when it is built, and knows only those
+//! before it:
+//!
+//! 1. [`Manifests`]: `validation`, `api_versions` and `custom_validation` decide which objects a cluster accepts.
+//! 2. [`WorkloadSpec`]: `collection` reads each workload with its autoscaler and the `facts` that the user states.
+//!    `stand_in` gives a workload of a custom kind a built-in one with the same pods, and `custom` maps its fields back.
+//!    `rollout` reads the strategy of an Argo Rollout, and `programs` decides which real programs may run.
+//! 3. [`LinkedWorkload`]: `links` adds the Services, budgets and `permissions`, and `cluster` the nodes and disks.
+//! 4. [`App`]: `profile`, the only code that guesses what an app is and does, finds its users and dependencies.
+//!    `image_set` adds what `image_inspection` reads in its real images, and what was `measured` when they ran.
+//! 5. [`Workload`]: the [`Profile`], the `chain` of containers that a request passes, and the `edge` in front.
+//!    `route_references` resolves the routes, `edge_choice` chooses the edge, `edge_policies` applies NetworkPolicies to
+//!    it, and `node_checks` describes a load balancer that sends only to nodes with pods.
+//!
+//! `queries` holds the questions about several objects at once.
+
+mod api_versions;
+mod assembly;
+mod autoscalers;
+mod chain;
+mod cluster;
+mod collection;
+mod configuration;
+mod context;
+mod custom;
+mod custom_validation;
+mod durations;
+mod edge;
+mod edge_choice;
+mod edge_policies;
+mod facts;
+#[cfg(any(test, feature = "testing"))]
+pub mod fixtures;
+mod hooks;
+mod image;
+mod image_inspection;
+mod image_set;
+mod links;
+mod manifests;
+mod measured;
+mod mesh;
+mod node_checks;
+mod object;
+mod permissions;
+mod pod_security;
+mod pod_template;
+mod probes;
+pub(crate) mod profile;
+mod programs;
+mod queries;
+mod requests;
+mod rollout;
+mod rollout_validation;
+mod route_references;
+mod routes;
+mod spec;
+mod stand_in;
+#[cfg(test)]
+mod tests;
+mod validation;
+mod workload;
+
+pub use assembly::{Model, Upgrade};
+pub use autoscalers::Autoscaler;
+pub use chain::{Chain, Member, Position};
+pub use cluster::block::replace_cluster_block;
+pub use cluster::constraints::{Exclusion, Pin, SurgeConflict, is_zone_label};
+pub use cluster::placement::{Domains, Hang, MAX_REPLICAS, Placement, without_node_names};
+pub use cluster::shape::{
+    Amount, Amounts, ClusterShape, HOSTNAME_LABEL, NodeGroup, NodeTaint, StorageClassShape, TestNode, VolumeKind,
+    ZONE_LABEL,
+};
+pub use cluster::test_nodes::node_name;
+pub use cluster::volumes::Disk;
+pub use context::Context;
+pub use custom::{Custom, Dialect, Field};
+pub use edge::{BlockReason, Edge, PolicyBlock};
+pub use edge_choice::{AUTO_MODE_GATE_LABEL, GATE_LABEL};
+pub use edge_policies::NAMESPACE_NAME_LABEL;
+pub use facts::{ContainerFacts, ContainerRole, Facts, PROCESS_IMAGE, Program, STOP_SIGNALS, Shutdown};
+pub use hooks::{MalformedSleep, MissingProgram, PreStop, exits_at_once, repository_name};
+pub use image::defects::Defect;
+pub use image::first_process::FirstProcess;
+pub use image_inspection::{ImageSet, Inspection, SelectedImage};
+pub use links::{Budget, LinkedWorkload, Service, Webhook};
+pub use manifests::{MAX_WORKLOADS, Manifests, Problem, ProblemKind};
+pub use measured::{Measured, Measurement, stop_timeout};
+pub use mesh::{CONSUL_GRACE, CONSUL_LIFECYCLE, ISTIO_CONFIG, KUMA_DRAIN, LINKERD_WAIT, Mesh, MeshKind};
+pub use node_checks::NodeChecks;
+pub use object::{Object, items, text};
+pub use pod_security::{ANY_NAMESPACE, NamespacePolicy};
+pub use probes::{probe_port, probes};
+pub use profile::app::App;
+pub use profile::container_roles::likely_server;
+pub use profile::fact::{Evidence, Fact, Setting};
+pub use profile::knowledge;
+pub use profile::known_images::Tools;
+pub use profile::known_shutdown::KnownShutdown;
+pub use profile::port_names::is_operational_port;
+pub use profile::role::{Role, Singleton};
+pub use profile::service_selection::IntrudingJob;
+pub use profile::summary::{ContainerProfile, Profile};
+pub use profile::traffic::Entry;
+pub use programs::{ProgramPolicy, SIMULATED_PROGRAM, images};
+pub use queries::UnreadyAddresses;
+pub use requests::{MAX_GRPC_STATUS, Traffic};
+pub use rollout::{CanaryStep, Exposure, GATEWAY_PLUGIN, Gate, Method, ROLLOUT_HASH_LABEL, Rollout};
+pub use route_references::{DanglingBackend, FaultKind, RouteFault, name_stem};
+pub use spec::{Strategy, WorkloadSpec};
+pub use workload::Workload;

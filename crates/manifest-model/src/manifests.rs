@@ -1,0 +1,107 @@
+//! The documents of a target, sorted into what a cluster accepts, rejects and leaves to other controllers.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+use squall_manifest_files::target::{Document, Location, Skipped, Target};
+
+use super::object::{Object, items, text};
+
+/// The maximum number of workloads in one target.
+pub const MAX_WORKLOADS: usize = 500;
+
+/// The validated documents of a target, and what is wrong with them or not tested.
+#[derive(Debug, Clone, Default)]
+pub struct Manifests {
+    /// The documents as the user wrote them. The other fields refer to a document by its index.
+    pub target: Target,
+    /// The built-in objects that a cluster accepts, in the order of their documents.
+    pub objects: Vec<Object>,
+    /// The indexes of the documents that have custom kinds.
+    pub custom: Vec<usize>,
+    /// The indexes of the documents that have no effect, because a duplicate replaces them or because a controller
+    /// generated them.
+    pub superseded: BTreeSet<usize>,
+    /// The indexes of the documents that only provide the pod template of a Rollout, and keep no pods of their own.
+    pub template_sources: BTreeSet<usize>,
+    /// The problems found by static validation.
+    pub problems: Vec<Problem>,
+    /// The workloads that are not tested.
+    pub skipped: Vec<Skipped>,
+    /// A one-line description of each real (not simulated) program that the manifests name and that is allowed to run.
+    pub programs: Vec<String>,
+}
+
+/// A problem found by static validation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Problem {
+    /// The kind of problem.
+    pub kind: ProblemKind,
+    /// The object; empty for a file that cannot be read.
+    pub object: String,
+    /// The location of the problem.
+    pub location: Location,
+    /// What is wrong.
+    pub message: String,
+}
+
+/// The kinds of [`Problem`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ProblemKind {
+    /// A file cannot be read, or a cluster rejects an object.
+    Rejected,
+    /// An object in a chart or in `kubectl get` output has an unknown field. Helm 3 drops such a field with a warning.
+    IgnoredField,
+    /// Two documents define the same object differently.
+    Conflict,
+    /// Two documents define the same object identically.
+    Repetition,
+}
+
+impl Manifests {
+    /// Returns a document by its index.
+    #[must_use]
+    pub fn document(&self, index: usize) -> &Document {
+        &self.target.documents[index]
+    }
+
+    /// Returns the accepted objects of a kind.
+    pub fn objects_of<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = &'a Object> {
+        self.objects.iter().filter(move |object| object.kind_name() == kind)
+    }
+
+    /// Returns the admission webhook configurations.
+    pub fn webhook_configurations(&self) -> impl Iterator<Item = &Object> {
+        self.objects_of("MutatingWebhookConfiguration").chain(self.objects_of("ValidatingWebhookConfiguration"))
+    }
+
+    /// Returns the namespace and the name of each Service to which the apiserver sends requests, for an admission
+    /// webhook or an aggregated API.
+    pub(super) fn apiserver_callees(&self) -> impl Iterator<Item = [&str; 2]> {
+        let webhooks = self.webhook_configurations().flat_map(|object| items(&object.json, "/webhooks"));
+        let apis = self.objects_of("APIService").map(|object| &self.document(object.document).json["spec"]["service"]);
+        let services = webhooks.map(|webhook| &webhook["clientConfig"]["service"]).chain(apis);
+        services.map(|service: &Value| [text(service, "/namespace"), text(service, "/name")])
+    }
+
+    /// Returns a Namespace, if the target defines it.
+    pub(super) fn namespace(&self, name: &str) -> Option<&Object> {
+        self.objects_of("Namespace").find(|namespace| namespace.name == name)
+    }
+
+    /// Records that the workload in a document is not tested.
+    pub(super) fn skip(&mut self, document: usize, reason: &str) {
+        let document = self.document(document);
+        let skipped = Skipped { what: document.title(), location: document.location(""), reason: reason.to_owned() };
+        self.skipped.push(skipped);
+    }
+
+    /// Records that a workload cannot be tested because of a mistake in one of its fields.
+    pub(super) fn reject(&mut self, index: usize, pointer: &str, message: String) {
+        let document = self.document(index);
+        let object = document.title();
+        let location = document.location(pointer);
+        self.problems.push(Problem { kind: ProblemKind::Rejected, object, location, message });
+        self.skip(index, "it has a mistake, which is reported as an error");
+    }
+}

@@ -1,0 +1,268 @@
+//! Reads what the arguments, variables and ConfigMaps of one container reveal: which ports of its own pod it calls, and
+//! how it shuts down.
+
+use std::collections::{BTreeSet, HashMap};
+use std::time::Duration;
+
+use squall_api::core::v1::Container;
+use squall_api::duration;
+
+use super::knowledge::COMMANDS;
+use super::known_images::is_database_proxy;
+use crate::configuration;
+use crate::facts::Shutdown;
+use crate::manifests::Manifests;
+use crate::object::Object;
+use crate::spec::WorkloadSpec;
+
+const LOOPBACK_HOSTS: [&str; 2] = ["localhost", "127.0.0.1"];
+const WILDCARD_HOST: &str = "0.0.0.0";
+/// How many words after an upstream option are searched for its address, as in `upstream app { server ADDRESS`.
+const MAX_UPSTREAM_WORDS: usize = 4;
+/// A larger number without a unit is taken to be in milliseconds.
+const MAX_PLAIN_SECONDS: u64 = 600;
+/// The longest value of a ConfigMap key that is read as the value of a variable.
+const MAX_VARIABLE_LEN: usize = 1024;
+/// How many characters after an option or a `location` are searched for its value.
+const MAX_VALUE_LEN: usize = 200;
+
+/// What the configuration of a container reveals.
+#[derive(Debug, Clone, Default)]
+pub struct Clues {
+    /// The ports that follow a loopback host, as in `localhost:8080`.
+    pub local_ports: BTreeSet<i32>,
+    /// The numbers that may be ports.
+    numbers: BTreeSet<i32>,
+    /// Whether a loopback host appears without a port, which another setting may hold.
+    pub has_loopback_host: bool,
+    /// Whether the address `0.0.0.0` appears.
+    pub has_wildcard_host: bool,
+    /// Whether it is the value of `--address`, with which a database proxy listens on the pod's address.
+    pub has_wildcard_address: bool,
+    /// The ports that follow it, as in `0.0.0.0:5432`.
+    pub wildcard_ports: BTreeSet<i32>,
+    /// The ports on a loopback host that an upstream option names.
+    pub upstream_ports: BTreeSet<i32>,
+    /// Whether an option names a server to which requests are passed.
+    pub has_upstream: bool,
+    /// Whether such an option may name a Unix socket.
+    pub has_socket: bool,
+    /// Whether there is an nginx `server` block, so that the absence of an upstream means something.
+    pub has_server_block: bool,
+    /// The paths that nginx answers by itself.
+    pub local_paths: BTreeSet<String>,
+    /// Whether a shutdown delay is turned on, perhaps with a value that cannot be read.
+    pub has_delay: bool,
+    /// The shutdown delay.
+    pub delay: Option<Duration>,
+    /// Like `has_delay`, for the options that only a database proxy has.
+    has_pool_delay: bool,
+    /// Like `delay`, for the options that only a database proxy has.
+    pool_delay: Option<Duration>,
+    /// How long the server waits for open requests.
+    pub timeout: Option<Duration>,
+    /// The behavior that Spring Boot's `server.shutdown` selects.
+    pub behavior: Option<Shutdown>,
+}
+
+/// The ConfigMaps and Secrets of a model, by kind, namespace and name. Each is read at most once.
+pub struct Configurations<'a> {
+    objects: HashMap<[&'a str; 3], &'a Object>,
+    clues: HashMap<[&'a str; 3], Clues>,
+}
+
+impl<'a> Configurations<'a> {
+    pub fn new(manifests: &'a Manifests) -> Self {
+        Self { objects: configuration::objects(manifests).collect(), clues: HashMap::new() }
+    }
+
+    /// Returns the clues of a container.
+    pub fn read(&mut self, workload: &'a WorkloadSpec, container: &'a Container) -> Clues {
+        let namespace = workload.object.namespace.as_str();
+        let mut clues = Clues::default();
+        let words: Vec<&str> = container.command.iter().chain(&container.args).map(String::as_str).collect();
+        clues.add(&words.join(" "));
+        for variable in &container.env {
+            let reference = variable.value_from.as_ref().and_then(|source| source.config_map_key_ref.as_ref());
+            let referenced = reference.and_then(|key| {
+                let object = self.objects.get(&["ConfigMap", namespace, &*key.local_object_reference.name])?;
+                object.json["data"][&key.key].as_str().filter(|value| value.len() <= MAX_VARIABLE_LEN)
+            });
+            clues.add(&format!("{}={}", variable.name, referenced.unwrap_or(&variable.value)));
+        }
+        for [kind, name] in configuration::sources(workload.pod(), container) {
+            let key = [kind, namespace, name];
+            if let Some(object) = self.objects.get(&key) {
+                clues.merge(self.clues.entry(key).or_insert_with(|| Clues::of_object(object)));
+            }
+        }
+        if is_database_proxy(container) {
+            clues.has_delay |= clues.has_pool_delay;
+            clues.delay = clues.delay.max(clues.pool_delay);
+        }
+        clues
+    }
+}
+
+impl Clues {
+    /// Whether the configuration names a port of its own pod, in one setting or as a separate host and port.
+    pub fn calls(&self, port: i32) -> bool {
+        self.local_ports.contains(&port) || (self.has_loopback_host && self.numbers.contains(&port))
+    }
+
+    fn of_object(object: &Object) -> Self {
+        let mut clues = Self::default();
+        for (key, value) in configuration::entries(object) {
+            let separator = if value.contains('\n') { '\n' } else { '=' };
+            clues.add(&format!("{key}{separator}{value}"));
+        }
+        clues
+    }
+
+    fn add(&mut self, text: &str) {
+        let lines: Vec<&str> = text.lines().filter(|line| !line.trim_start().starts_with(['#', ';'])).collect();
+        let original = lines.join("\n");
+        self.add_local_paths(&original);
+        let text = original.to_ascii_lowercase();
+        let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '.');
+        self.numbers.extend(words.filter_map(port));
+        for after in LOOPBACK_HOSTS.iter().flat_map(|host| text.split(*host).skip(1)) {
+            match port_after_host(after) {
+                Some(number) => drop(self.local_ports.insert(number)),
+                None => self.has_loopback_host = true,
+            }
+        }
+        self.add_wildcard_hosts(&text);
+        self.has_socket |= text.contains("unix:");
+        self.has_server_block |= text.contains("server {");
+        let compact = without_separators(&text);
+        self.has_upstream |= COMMANDS.upstream_options.occurs_in(&compact);
+        let upstreams = COMMANDS.upstream_options.iter().flat_map(|option| compact.split(option).skip(1));
+        self.upstream_ports.extend(upstreams.filter_map(local_upstream_port));
+        for value in values(&compact, COMMANDS.delay_options.iter()) {
+            self.has_delay |= value.is_on();
+            self.delay = self.delay.max(value.duration().filter(|time| !time.is_zero()));
+        }
+        for value in values(&compact, COMMANDS.pool_delay_options.iter()) {
+            self.has_pool_delay |= value.is_on();
+            self.pool_delay = self.pool_delay.max(value.duration().filter(|time| !time.is_zero()));
+        }
+        let timeouts = values(&compact, COMMANDS.timeout_options.iter()).filter_map(|value| value.duration());
+        self.timeout = self.timeout.max(timeouts.filter(|time| !time.is_zero()).max());
+        for value in values(&compact, ["shutdown"].into_iter()).filter(|value| value.suffix.is_empty()) {
+            match value.text {
+                "graceful" => self.behavior = Some(Shutdown::Finish),
+                "immediate" => self.behavior = Some(Shutdown::Immediate),
+                _ => {}
+            }
+        }
+    }
+
+    /// Finds `0.0.0.0` as a whole host, and not as a part of `10.0.0.0` or `0.0.0.0/0`.
+    fn add_wildcard_hosts(&mut self, text: &str) {
+        let is_in_word = |c: char| c.is_ascii_alphanumeric() || c == '.';
+        for (start, host) in text.match_indices(WILDCARD_HOST) {
+            let (before, after) = (&text[..start], &text[start + host.len()..]);
+            if !before.ends_with(is_in_word) && !after.starts_with(is_in_word) && !after.starts_with('/') {
+                self.has_wildcard_host = true;
+                self.has_wildcard_address |= before.trim_end_matches([' ', '=']).ends_with("--address");
+                self.wildcard_ports.extend(port_after_host(after));
+            }
+        }
+    }
+
+    /// Finds blocks such as `location = /healthz { return 200; }`.
+    fn add_local_paths(&mut self, text: &str) {
+        for rest in text.split("location ").skip(1) {
+            let Some((path, body)) = head(rest).split_once('{') else { continue };
+            let body = body.split('}').next().unwrap_or_default();
+            if body.contains("return 2") || body.contains("stub_status") {
+                self.local_paths.insert(path.trim_start_matches(['=', ' ']).trim_end().to_owned());
+            }
+        }
+    }
+
+    fn merge(&mut self, other: &Self) {
+        self.local_ports.extend(&other.local_ports);
+        self.numbers.extend(&other.numbers);
+        self.local_paths.extend(other.local_paths.iter().cloned());
+        self.has_loopback_host |= other.has_loopback_host;
+        self.has_wildcard_host |= other.has_wildcard_host;
+        self.has_wildcard_address |= other.has_wildcard_address;
+        self.wildcard_ports.extend(&other.wildcard_ports);
+        self.upstream_ports.extend(&other.upstream_ports);
+        self.has_pool_delay |= other.has_pool_delay;
+        self.pool_delay = self.pool_delay.or(other.pool_delay);
+        self.has_upstream |= other.has_upstream;
+        self.has_socket |= other.has_socket;
+        self.has_server_block |= other.has_server_block;
+        self.has_delay |= other.has_delay;
+        self.delay = self.delay.or(other.delay);
+        self.timeout = self.timeout.or(other.timeout);
+        self.behavior = self.behavior.or(other.behavior);
+    }
+}
+
+/// What follows the name of an option.
+struct OptionValue<'a> {
+    /// The rest of the name, such as `seconds`.
+    suffix: &'a str,
+    text: &'a str,
+}
+
+impl OptionValue<'_> {
+    fn is_on(&self) -> bool {
+        self.text != "false" && self.duration() != Some(Duration::ZERO)
+    }
+
+    fn duration(&self) -> Option<Duration> {
+        let Ok(number) = self.text.parse::<u64>() else { return duration::parse(self.text).ok() };
+        let is_in_milliseconds = self.suffix.ends_with("ms") || self.suffix.contains("milli");
+        Some(match is_in_milliseconds || number > MAX_PLAIN_SECONDS {
+            true => Duration::from_millis(number),
+            false => Duration::from_secs(number),
+        })
+    }
+}
+
+/// Returns the value at each occurrence of one of the options.
+fn values<'a>(compact: &'a str, options: impl Iterator<Item = &'a str>) -> impl Iterator<Item = OptionValue<'a>> {
+    options.flat_map(|option| compact.split(option).skip(1)).map(|rest| {
+        let rest = head(rest);
+        let (suffix, rest) = rest.split_at(rest.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(rest.len()));
+        let mut words =
+            rest.trim_start_matches(['=', ':', ' ']).split(|c: char| !c.is_ascii_alphanumeric() && c != '.');
+        OptionValue { suffix, text: words.next().unwrap_or_default() }
+    })
+}
+
+/// Returns the port of the first address after an upstream option, if that address is on a loopback host.
+fn local_upstream_port(after_option: &str) -> Option<i32> {
+    let mut words = head(after_option).split(';').next()?.split_whitespace().take(MAX_UPSTREAM_WORDS);
+    let address = words.find(|word| word.trim_end_matches(':').contains(':'))?;
+    LOOPBACK_HOSTS.iter().find_map(|host| port_after_host(address.split_once(*host)?.1))
+}
+
+fn port_after_host(after_host: &str) -> Option<i32> {
+    port(after_host.strip_prefix(':')?.split(|c: char| !c.is_ascii_digit()).next()?)
+}
+
+fn head(text: &str) -> &str {
+    text.char_indices().nth(MAX_VALUE_LEN).map_or(text, |(end, _)| &text[..end])
+}
+
+fn port(word: &str) -> Option<i32> {
+    word.parse::<u16>().ok().map(i32::from)
+}
+
+/// Removes quotes and the separators within names. A decimal point stays.
+fn without_separators(text: &str) -> String {
+    let mut compact = String::with_capacity(text.len());
+    for c in text.chars() {
+        let is_decimal_point = c == '.' && compact.ends_with(|last: char| last.is_ascii_digit());
+        if is_decimal_point || !['-', '_', '.', '"', '\''].contains(&c) {
+            compact.push(c);
+        }
+    }
+    compact
+}

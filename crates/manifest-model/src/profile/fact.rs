@@ -1,0 +1,124 @@
+//! A fact about an app, with how it is known.
+
+use std::fmt;
+
+/// How a fact is known, from the weakest evidence to the strongest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Evidence {
+    /// A word in a name, a port number or a convention suggests it, or nothing speaks against it.
+    Guessed,
+    /// It holds for exactly this image: the image is well known, or its files were read.
+    KnownImage,
+    /// A field of the manifests says it.
+    Declared,
+    /// The version that this one replaces shows it.
+    OldVersion,
+    /// The real container has shown it.
+    Measured,
+    /// The user has stated it, in `squall.yaml` or in an annotation.
+    Stated,
+}
+
+/// A value, and how it is known.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Fact<T> {
+    /// The value with which the app is tested.
+    pub value: T,
+    /// The kind of evidence.
+    pub evidence: Evidence,
+    /// The evidence, as a clause about the workload or the container: "its image name contains kafka".
+    pub reason: String,
+    /// The line for `squall.yaml` that states this value. Every guess of a profile has one.
+    pub setting: Option<Setting>,
+}
+
+/// A line for `squall.yaml`. It is displayed as `apps: {web: {singleton: true}}`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Setting {
+    /// The name of the workload, with its namespace if the name is not unique.
+    pub app: String,
+    /// The name of the container, if the fact is about one.
+    pub container: Option<String>,
+    /// The name of the fact, such as `singleton`.
+    pub key: &'static str,
+    /// The value, as YAML.
+    pub value: String,
+}
+
+impl<T> Fact<T> {
+    pub(crate) fn new(value: T, evidence: Evidence, reason: impl Into<String>) -> Self {
+        Self { value, evidence, reason: reason.into(), setting: None }
+    }
+
+    pub(crate) fn guessed(value: T, reason: impl Into<String>) -> Self {
+        Self::new(value, Evidence::Guessed, reason)
+    }
+
+    pub(crate) fn declared(value: T, reason: impl Into<String>) -> Self {
+        Self::new(value, Evidence::Declared, reason)
+    }
+
+    /// Returns the fact that the user has stated under the name `key`.
+    pub(crate) fn stated(value: T, key: &str) -> Self {
+        Self::new(value, Evidence::Stated, format!("`{key}` is stated"))
+    }
+
+    /// Returns the fact that holds for a well-known image.
+    pub(crate) fn of_image(value: T, reason: impl Into<String>) -> Self {
+        Self::new(value, Evidence::KnownImage, reason)
+    }
+
+    /// Whether the value is only a guess.
+    #[must_use]
+    pub fn is_guessed(&self) -> bool {
+        self.evidence == Evidence::Guessed
+    }
+
+    /// Returns another value that rests on the same evidence.
+    #[must_use]
+    pub fn implies<U>(&self, value: U) -> Fact<U> {
+        Fact { value, evidence: self.evidence, reason: self.reason.clone(), setting: self.setting.clone() }
+    }
+
+    pub(crate) fn settled_by(self, setting: Setting) -> Self {
+        Self { setting: Some(setting), ..self }
+    }
+}
+
+impl Setting {
+    pub(crate) fn new(app: String, key: &'static str, value: impl fmt::Display) -> Self {
+        Self { app, container: None, key, value: value.to_string() }
+    }
+
+    /// Returns the line that states the opposite; `None` unless the value is `true` or `false`.
+    #[must_use]
+    pub fn opposite(&self) -> Option<Self> {
+        let value: bool = self.value.parse().ok()?;
+        Some(Self { value: (!value).to_string(), ..self.clone() })
+    }
+}
+
+impl fmt::Display for Setting {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { app, container, key, value } = self;
+        match container {
+            Some(container) => {
+                write!(formatter, "apps: {{{app}: {{containers: {{{container}: {{{key}: {value}}}}}}}}}")
+            }
+            None => write!(formatter, "apps: {{{app}: {{{key}: {value}}}}}"),
+        }
+    }
+}
+
+impl fmt::Display for Evidence {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.pad(match self {
+            Self::Guessed => "guessed",
+            Self::KnownImage => "known image",
+            Self::Declared => "declared",
+            Self::OldVersion => "old version",
+            Self::Measured => "measured",
+            Self::Stated => "stated",
+        })
+    }
+}

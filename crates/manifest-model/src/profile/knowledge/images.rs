@@ -1,0 +1,117 @@
+//! The types of `images.yaml` and `proxies.yaml`.
+
+use serde::Deserialize;
+
+use super::list::Words;
+use crate::facts::{ContainerRole, Shutdown};
+
+/// The signal that stops a container unless its image or its manifest names another.
+pub const DEFAULT_SIGNAL: &str = "SIGTERM";
+
+/// What is known about exact repositories and commands.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Images {
+    /// The images whose behavior or ports are known. The first match applies.
+    pub images: Vec<Known>,
+    /// The servers that are recognized by their command, in any image.
+    pub servers: Vec<Known>,
+    /// The repositories of further data stores.
+    pub data_stores: Words,
+    /// The repositories that by default keep sessions or a database inside the pod.
+    pub local_state: Words,
+    /// The repositories of servers that keep nothing which a second pod would lack.
+    pub stateless: Words,
+    /// The repositories that only export metrics.
+    pub exporters: Words,
+    /// The official images whose default command is a shell, which exits at once without a terminal.
+    pub base_images: Words,
+    /// Chainguard's images without a shell. Many of its other images have one for their entry point.
+    pub shell_less_chainguard: Words,
+}
+
+/// A well-known image or server.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Known {
+    /// The repositories without a registry, or the commands of a server.
+    pub names: Vec<String>,
+    /// A word that the tag must contain; empty for any tag.
+    #[serde(default)]
+    pub tag: String,
+    /// The commands that start the server, other than the last part of a name.
+    #[serde(default)]
+    pub programs: Vec<String>,
+    /// Whether the image has a shell.
+    #[serde(default)]
+    pub shell: Shell,
+    /// The major and minor version since which the image has had no shell.
+    pub no_shell_since: Option<[u32; 2]>,
+    /// What the server does on `signal`.
+    pub behavior: Option<Shutdown>,
+    /// How long it keeps serving, in seconds.
+    #[serde(default)]
+    pub delay_seconds: u64,
+    /// The argument that turns this delay off.
+    pub no_delay_with: Option<String>,
+    /// How long it waits for open requests, in seconds.
+    pub timeout_seconds: Option<u64>,
+    /// The stop signal.
+    #[serde(default = "default_signal")]
+    pub signal: String,
+    /// The ports on which it serves by default.
+    #[serde(default)]
+    pub ports: Vec<i32>,
+    /// The part that it usually plays beside an app.
+    pub role: Option<ContainerRole>,
+    /// Whether it stores data. It is then a back end only if the app's settings name it.
+    #[serde(default)]
+    pub is_store: bool,
+    /// The documents that these facts come from.
+    pub source: String,
+}
+
+/// Whether an image has a shell.
+#[derive(Debug, Clone, Copy, Default, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Shell {
+    /// Every variant has `sh` and `bash`.
+    #[default]
+    Present,
+    /// The variant that is based on Alpine has `sh` but not `bash`.
+    Lean,
+    /// The usual variant has no shell.
+    None,
+}
+
+/// The name of a proxy.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Proxy {
+    /// The name, or a part of it.
+    pub name: String,
+    /// What a container with this name is taken for.
+    pub kinds: Vec<ProxyKind>,
+    /// Where the name comes from.
+    pub source: String,
+}
+
+/// What a proxy does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum ProxyKind {
+    /// Passes requests on to an app in its pod. The name is a word in the name of the container or of its image.
+    Reverse,
+    /// Passes requests from outside on to other pods. The name occurs in the image.
+    Ingress,
+    /// Answers its health checks by itself, without the server behind it. The name occurs in the image.
+    SelfChecking,
+    /// Connects an app to its database. The name occurs in that of the container or of its image, without separators.
+    Database,
+    /// Runs beside a Job until it is stopped. The name is the last part of the repository.
+    NeverExits,
+}
+
+fn default_signal() -> String {
+    DEFAULT_SIGNAL.to_owned()
+}

@@ -1,0 +1,182 @@
+//! Looks up images and commands in the knowledge about well-known ones.
+
+use squall_api::core::v1::Container;
+use squall_image::NameParts;
+
+use super::fact::Fact;
+use super::knowledge::{IMAGES, Known, NAMES, ProxyKind, Shell, Words, proxies};
+use crate::facts::ContainerRole;
+use crate::hooks::repository_name;
+
+/// The standard programs of an image.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tools {
+    /// A shell and `sleep`.
+    Shell,
+    /// `sh` and `sleep`, but not `bash`.
+    WithoutBash,
+    /// Neither a shell nor `sleep`.
+    None,
+}
+
+impl Tools {
+    /// Describes the programs, as the object of "the image has".
+    #[must_use]
+    pub const fn description(self) -> &'static str {
+        match self {
+            Self::Shell => "a shell and sleep",
+            Self::WithoutBash => "sh and sleep, but no bash",
+            Self::None => "no shell",
+        }
+    }
+}
+
+/// Returns what is known about an image.
+pub fn find(image: &str) -> Option<&'static Known> {
+    let (path, tag) = split(image);
+    IMAGES
+        .images
+        .iter()
+        .find(|known| tag.contains(&known.tag) && known.names.iter().any(|name| is_repository(path, name)))
+}
+
+/// Whether an image is exactly one of the repositories, or a mirror of one.
+pub fn is_one_of(image: &str, repositories: &Words) -> bool {
+    repositories.iter().any(|name| is_repository(split(image).0, name))
+}
+
+/// Whether an image is a well-known data store.
+pub fn is_data_store(image: &str) -> bool {
+    find(image).is_some_and(|known| known.is_store) || is_one_of(image, &IMAGES.data_stores)
+}
+
+/// Whether a container is a well-known proxy, or is named like one, for a database.
+pub fn is_database_proxy(container: &Container) -> bool {
+    let names = format!("{} {}", container.name, repository_name(&container.image)).replace(['-', '_'], "");
+    find(&container.image).is_some_and(|known| known.role == Some(ContainerRole::Backend))
+        || proxies(ProxyKind::Database).any(|name| names.contains(name))
+}
+
+/// Returns the server that a command starts.
+pub fn server(program: &str) -> Option<&'static Known> {
+    IMAGES.servers.iter().find(|known| known.names.iter().any(|name| name == program))
+}
+
+/// Returns the well-known image whose server a program is. Images that are built on it have other names.
+pub fn with_server(program: &str) -> Option<&'static Known> {
+    IMAGES.images.iter().find(|known| known.runs_arguments() && known.is_started_by(program))
+}
+
+/// Returns the standard programs of an image; `None` if they are unknown.
+pub fn tools(image: &str) -> Option<Fact<Tools>> {
+    let (path, tag) = split(image);
+    let name = repository_name(image);
+    let known = find(image);
+    let is_shell_less_family = path.split('/').rev().nth(1) == Some("distroless")
+        || (path.contains("chainguard/") && IMAGES.shell_less_chainguard.contains(name));
+    let mark = (words(tag).find(|word| NAMES.shell_less_tags.contains(word)))
+        .or_else(|| path.split(['/', '-']).find(|word| *word == "distroless"));
+    let is_shell_less = is_shell_less_family || mark.is_some() || {
+        let known = known?;
+        match (known.no_shell_since, known.shell) {
+            (Some(first), _) => tag == "latest" || version(tag)? >= first,
+            (None, Shell::None) => true,
+            (None, Shell::Lean) if tag.contains("alpine") => {
+                return Some(Fact::of_image(Tools::WithoutBash, format!("this variant of {name} is based on Alpine")));
+            }
+            (None, Shell::Lean | Shell::Present) => false,
+        }
+    };
+    let has_shell = !is_shell_less || words(tag).any(|word| NAMES.shell_tags.contains(word));
+    let tools = if has_shell { Tools::Shell } else { Tools::None };
+    Some(match mark.filter(|_| known.is_none() && !is_shell_less_family) {
+        Some(_) if has_shell => Fact::guessed(tools, format!("its image has the tag {tag}")),
+        Some(word) => Fact::guessed(tools, format!("its image name contains {word}")),
+        None => Fact::of_image(tools, format!("the image {name} has {}", tools.description())),
+    })
+}
+
+/// Splits a name into its words, without the digits at their ends.
+pub fn words(name: &str) -> impl Iterator<Item = &str> {
+    name.split(['-', '_', '.']).map(|word| word.trim_end_matches(|c: char| c.is_ascii_digit()))
+}
+
+/// Returns the path of an image without its registry, and its tag.
+fn split(image: &str) -> (&str, &str) {
+    let parts = NameParts::split(image);
+    (parts.repository, parts.tag.unwrap_or("latest"))
+}
+
+/// Whether a path is the repository `name`, or a mirror of it. An official image has no owner in its name, so
+/// `bitnami/nginx` and `acme/node` are other images.
+fn is_repository(path: &str, name: &str) -> bool {
+    let Some(prefix) = path.strip_suffix(name) else { return false };
+    let Some(parents) = prefix.strip_suffix('/') else { return prefix.is_empty() };
+    let parent = parents.rsplit('/').next().unwrap_or_default();
+    name.contains('/') || words(parent).any(|word| NAMES.mirrors.contains(word))
+}
+
+fn version(tag: &str) -> Option<[u32; 2]> {
+    let mut numbers = tag.trim_start_matches('v').split(['.', '-']).map(|number| number.parse().ok());
+    Some([numbers.next()??, numbers.next()??])
+}
+
+impl Known {
+    /// Whether a command starts this image's usual server.
+    pub fn is_started_by(&self, program: &str) -> bool {
+        let is_named = self.tag.is_empty() && self.names.iter().any(|name| repository_name(name) == program);
+        is_named || self.programs.iter().any(|own| own == program)
+    }
+
+    /// Whether the image runs its arguments as a command, as Docker's official images do.
+    pub fn runs_arguments(&self) -> bool {
+        self.names.first().is_some_and(|name| !name.contains('/') || name.starts_with("nginx"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn image_matches_in_any_registry_but_a_lookalike_does_not() {
+        for (image, signal) in [
+            ("nginx", Some("SIGQUIT")),
+            ("docker.io/library/nginx:1.27@sha256:0", Some("SIGQUIT")),
+            ("localhost:5000/nginx", Some("SIGQUIT")),
+            ("public.ecr.aws/docker/library/httpd:2", Some("SIGWINCH")),
+            ("harbor.example.com/dockerhub-proxy/haproxy:3", Some("SIGUSR1")),
+            ("example.com/mirrors/envoyproxy/envoy:v1.31", Some("SIGTERM")),
+            ("php:8.3-fpm-alpine", Some("SIGQUIT")),
+            ("php:8.3-apache", Some("SIGWINCH")),
+            ("php:8.3-cli", None),
+            ("bitnami/nginx", None),
+            ("acme/nginx-exporter", None),
+            ("acme/node-api", None),
+            ("acme/node", None),
+            ("my-nginx", None),
+        ] {
+            assert_eq!(find(image).map(|known| &*known.signal), signal, "{image}");
+        }
+    }
+
+    #[test]
+    fn shell_follows_from_name_tag_and_version() {
+        for (image, expected) in [
+            ("gcr.io/distroless/java21-debian12:nonroot", Some(Tools::None)),
+            ("gcr.io/distroless/java21-debian12:debug-nonroot", Some(Tools::Shell)),
+            ("shop/web:1.2-distroless", Some(Tools::None)),
+            ("cgr.dev/chainguard/nginx", Some(Tools::None)),
+            ("cgr.dev/chainguard/nginx:latest-dev", Some(Tools::Shell)),
+            ("gcr.io/cloud-sql-connectors/cloud-sql-proxy:2.14", Some(Tools::None)),
+            ("gcr.io/cloud-sql-connectors/cloud-sql-proxy:2.14-alpine", Some(Tools::Shell)),
+            ("gcr.io/cloudsql-docker/gce-proxy:1.16", Some(Tools::Shell)),
+            ("quay.io/oauth2-proxy/oauth2-proxy:v7.12.0", Some(Tools::None)),
+            ("quay.io/oauth2-proxy/oauth2-proxy:custom", None),
+            ("nginx:1.27-alpine3.20", Some(Tools::WithoutBash)),
+            ("acme/scratch-cards:1", None),
+        ] {
+            assert_eq!(tools(image).map(|fact| fact.value), expected, "{image}");
+        }
+    }
+}

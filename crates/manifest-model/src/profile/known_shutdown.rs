@@ -1,0 +1,283 @@
+//! Decides what a container does on its stop signal, from the stated facts, its command, its settings and its image.
+
+use std::time::Duration;
+
+use squall_api::core::v1::Container;
+
+use super::clues::Clues;
+use super::fact::Evidence;
+use super::knowledge::{COMMANDS, DEFAULT_SIGNAL, Known};
+use super::known_images;
+use crate::facts::Shutdown;
+use crate::hooks::{base_name, repository_name};
+use crate::image::first_process::FirstProcess;
+use crate::image_inspection::Inspection;
+
+/// The delay of an app with `onSigterm: delay` and no `shutdownDelay`.
+const DEFAULT_DELAY: Duration = Duration::from_secs(5);
+
+/// What a container is known to do on its stop signal.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KnownShutdown {
+    /// The behavior.
+    pub behavior: Shutdown,
+    /// How long the container serves as usual; zero unless the behavior is [`Shutdown::Delay`].
+    pub delay: Duration,
+    /// How long the container waits for open requests; `None` if it has no limit of its own.
+    pub timeout: Option<Duration>,
+    /// Whether the server closes a kept connection after its last request without saying so in the response.
+    pub closes_silently: bool,
+    /// How this is known, as a clause: "the image nginx stops on SIGQUIT and finishes open requests".
+    pub basis: String,
+    /// The kind of evidence.
+    pub evidence: Evidence,
+}
+
+/// What the command line of a container starts.
+enum Launch<'a> {
+    /// The image's own entry point.
+    EntryPoint,
+    /// A program that receives the signal.
+    Program(&'a str),
+    /// A program that receives the signal, as the files of the real image show.
+    InspectedProgram(&'a str),
+    /// A shell that stays the first process, and has no handler for the signal.
+    DeafShell,
+    /// A shell of an unknown image, which either stays the first process or replaces itself with its last command.
+    UnknownShell,
+    /// A script that handles the signal in an unknown way.
+    Script,
+}
+
+impl KnownShutdown {
+    pub(crate) fn new(behavior: Shutdown, basis: String) -> Self {
+        Self {
+            behavior,
+            delay: Duration::ZERO,
+            timeout: None,
+            closes_silently: false,
+            basis,
+            evidence: Evidence::Guessed,
+        }
+    }
+
+    /// Whether the evidence is strong enough for an error. A measurement shows that a server lingers only with a
+    /// connection that is busy at the signal, which those of a fast app rarely are.
+    #[must_use]
+    pub fn is_certain(&self) -> bool {
+        match self.evidence {
+            Evidence::Guessed | Evidence::KnownImage | Evidence::Declared | Evidence::OldVersion => false,
+            Evidence::Stated => true,
+            Evidence::Measured => self.behavior != Shutdown::Linger,
+        }
+    }
+
+    /// Returns the shutdown that `onSigterm` and `shutdownDelay` state.
+    pub(super) fn stated(behavior: Option<Shutdown>, delay: Option<Duration>) -> Option<Self> {
+        let behavior = behavior.or(delay.map(|_| Shutdown::Delay))?;
+        let delay = if behavior == Shutdown::Delay { delay.unwrap_or(DEFAULT_DELAY) } else { Duration::ZERO };
+        Some(Self {
+            delay,
+            evidence: Evidence::Stated,
+            ..Self::new(behavior, format!("`onSigterm: {behavior}` is stated"))
+        })
+    }
+}
+
+/// Infers the shutdown of a container. `is_first_process` is false if the pod shares one process namespace.
+pub fn infer(
+    container: &Container,
+    image: Option<&Inspection>,
+    clues: &Clues,
+    is_first_process: bool,
+) -> Option<KnownShutdown> {
+    let launch = inspected_launch(container, image);
+    let of_shell = |behavior, basis: &str| {
+        let evidence = if image.is_some() { Evidence::KnownImage } else { Evidence::Declared };
+        KnownShutdown { evidence, ..KnownShutdown::new(behavior, basis.to_owned()) }
+    };
+    if matches!(launch, Launch::DeafShell) {
+        let basis = "its command runs in a shell without `exec`, which does not pass the signal on";
+        return is_first_process.then(|| of_shell(Shutdown::Ignore, basis));
+    }
+    if image
+        .is_some_and(|image| image.first_process == FirstProcess::ShellBelowInit && image.stop_signal == DEFAULT_SIGNAL)
+    {
+        let basis = "its command runs in a shell without `exec`, whose exit on the signal ends the container";
+        return Some(of_shell(Shutdown::Immediate, basis));
+    }
+    let usual = of_server(image.map_or(container, |image| &image.effective), &launch);
+    let timeout = clues.timeout.or(usual.as_ref().and_then(|usual| usual.timeout));
+    let configured = |behavior, basis: String| Some(KnownShutdown { timeout, ..KnownShutdown::new(behavior, basis) });
+    if let Some(delay) = clues.delay {
+        let basis = format!("its settings name a shutdown delay of {} s", delay.as_secs_f64());
+        return configured(Shutdown::Delay, basis).map(|shutdown| KnownShutdown { delay, ..shutdown });
+    }
+    if clues.has_delay {
+        return Some(KnownShutdown::new(Shutdown::Drain, "its settings name a shutdown delay".to_owned()));
+    }
+    match (clues.behavior, usual) {
+        (Some(behavior), _) => configured(behavior, format!("its `server.shutdown` setting {}", describe(behavior))),
+        (None, Some(usual)) if usual.behavior == Shutdown::Immediate && clues.timeout.is_some() => {
+            configured(Shutdown::Finish, "its settings give open requests time to finish".to_owned())
+        }
+        (None, usual) => usual.map(|usual| KnownShutdown { timeout, ..usual }),
+    }
+}
+
+/// Returns the signal that stops a container, unless that is SIGTERM by default.
+pub fn stop_signal(container: &Container) -> Option<&str> {
+    let of_image = || known_images::find(&container.image).map(|known| known.signal.as_str());
+    declared_signal(container).or_else(|| of_image().filter(|signal| *signal != DEFAULT_SIGNAL))
+}
+
+/// Returns the well-known server that a container's command starts, whatever its image.
+pub fn commanded_server(container: &Container) -> Option<&'static Known> {
+    match launch(container) {
+        Launch::Program(program) | Launch::InspectedProgram(program) => known_images::server(program),
+        Launch::EntryPoint | Launch::DeafShell | Launch::UnknownShell | Launch::Script => None,
+    }
+}
+
+/// Whether a container's command runs in a shell that may keep the stop signal from the program.
+pub fn is_behind_shell(container: &Container, image: Option<&Inspection>) -> bool {
+    matches!(inspected_launch(container, image), Launch::DeafShell | Launch::UnknownShell)
+}
+
+fn declared_signal(container: &Container) -> Option<&str> {
+    container.lifecycle.as_ref()?.stop_signal.as_deref()
+}
+
+/// Returns the shutdown of a well-known server with its default settings.
+fn of_server(container: &Container, launch: &Launch<'_>) -> Option<KnownShutdown> {
+    let image = known_images::find(&container.image);
+    let of_image = |known: &'static Known| {
+        (known, Evidence::KnownImage, format!("the image {}", repository_name(&container.image)))
+    };
+    let (known, evidence, subject) = match launch {
+        Launch::EntryPoint => of_image(image?),
+        Launch::Program(program) => match image.filter(|known| known.is_started_by(program)) {
+            Some(known) => of_image(known),
+            None => (known_images::server(program)?, Evidence::Declared, format!("the command {program}")),
+        },
+        Launch::InspectedProgram(program) => {
+            let known = image.filter(|known| known.is_started_by(program)).or_else(|| known_images::server(program));
+            (
+                known.or_else(|| known_images::with_server(program))?,
+                Evidence::KnownImage,
+                format!("the image runs {program}, which"),
+            )
+        }
+        Launch::DeafShell | Launch::UnknownShell | Launch::Script => return None,
+    };
+    let signal = stop_signal(container).unwrap_or(DEFAULT_SIGNAL);
+    let skips_delay =
+        container.command.iter().chain(&container.args).any(|word| Some(word) == known.no_delay_with.as_ref());
+    let behavior = match known.behavior? {
+        Shutdown::Delay if skips_delay => Shutdown::Finish,
+        behavior if signal == known.signal => behavior,
+        // The images that choose another signal do so because SIGTERM is a fast stop for their server.
+        _ if [DEFAULT_SIGNAL, "SIGKILL"].contains(&signal) => Shutdown::Immediate,
+        _ => return None,
+    };
+    Some(KnownShutdown {
+        delay: Duration::from_secs(if behavior == Shutdown::Delay { known.delay_seconds } else { 0 }),
+        closes_silently: matches!(launch, Launch::Program("gunicorn") | Launch::InspectedProgram("gunicorn"))
+            && has_threaded_workers(container),
+        evidence,
+        timeout: known.timeout_seconds.map(Duration::from_secs),
+        ..KnownShutdown::new(behavior, format!("{subject} stops on {signal} and {}", describe(behavior)))
+    })
+}
+
+/// Whether gunicorn uses its `gthread` worker, which `--threads` selects unless another worker class is named.
+fn has_threaded_workers(container: &Container) -> bool {
+    let variables = container.env.iter().filter(|variable| variable.name == "GUNICORN_CMD_ARGS");
+    let texts = container.command.iter().chain(&container.args).chain(variables.map(|variable| &variable.value));
+    let words: Vec<&str> = texts.flat_map(|text| text.split([' ', '=', '\n'])).collect();
+    let value = |options: &[&str]| words.windows(2).find(|pair| options.contains(&pair[0])).map(|pair| pair[1]);
+    match value(&["-k", "--worker-class"]) {
+        Some(class) => class == "gthread",
+        None => value(&["--threads"]).is_some_and(|count| count != "1"),
+    }
+}
+
+const fn describe(behavior: Shutdown) -> &'static str {
+    match behavior {
+        Shutdown::Immediate => "cuts open requests",
+        Shutdown::Finish => "finishes open requests",
+        Shutdown::Linger => "serves open connections until they close",
+        Shutdown::Delay => "keeps serving for a while",
+        Shutdown::Drain => "drains its connections",
+        Shutdown::Ignore => "runs until it is killed",
+    }
+}
+
+/// Like [`launch`], but lets the real image decide what it can.
+fn inspected_launch<'a>(container: &'a Container, image: Option<&'a Inspection>) -> Launch<'a> {
+    match (image.map(|image| &image.first_process), launch(container)) {
+        (Some(FirstProcess::Shell { .. }), _) => Launch::DeafShell,
+        (Some(FirstProcess::ShellBelowInit), _) => Launch::Script,
+        (_, Launch::EntryPoint) if known_images::find(&container.image).is_some() => Launch::EntryPoint,
+        (Some(FirstProcess::Program(line)), _) => match program(line.iter().map(String::as_str)) {
+            Launch::Program(name) => Launch::InspectedProgram(name),
+            other => other,
+        },
+        (Some(FirstProcess::Unknown), Launch::DeafShell | Launch::UnknownShell) => Launch::Script,
+        (Some(FirstProcess::Unknown) | None, launch) => launch,
+    }
+}
+
+fn launch(container: &Container) -> Launch<'_> {
+    let line: Vec<&str> = container.command.iter().chain(&container.args).map(String::as_str).collect();
+    let runs_arguments = known_images::find(&container.image).map(Known::runs_arguments);
+    let has_command = !container.command.is_empty();
+    match line.as_slice() {
+        [] => Launch::EntryPoint,
+        [first, ..] if !has_command && (first.starts_with('-') || runs_arguments == Some(false)) => Launch::EntryPoint,
+        [shell, flags @ .., script]
+            if COMMANDS.shells.contains(base_name(shell))
+                && flags.last().is_some_and(|flag| flag.starts_with('-') && flag.contains('c')) =>
+        {
+            // The shells of Alpine and bash replace themselves with the last command of a script.
+            let runs_last_directly = base_name(shell) == "bash" || container.image.contains("alpine");
+            match script_launch(script, runs_last_directly) {
+                // An unknown entry point may be an init process, under which the shell does exit.
+                Launch::DeafShell | Launch::UnknownShell if !has_command && runs_arguments.is_none() => Launch::Script,
+                // The tag of a well-known image would name Alpine.
+                Launch::UnknownShell if runs_arguments.is_some() => Launch::DeafShell,
+                launch => launch,
+            }
+        }
+        words => program(words.iter().copied()),
+    }
+}
+
+fn script_launch(script: &str, runs_last_directly: bool) -> Launch<'_> {
+    let mut statements: Vec<&str> = Vec::new();
+    let mut is_continued = false;
+    for line in script.lines().map(str::trim).filter(|line| !line.starts_with('#')) {
+        let parts = line.split(';').flat_map(|part| part.split("&&")).map(str::trim);
+        statements.extend(parts.skip(is_continued.into()).filter(|part| !["", "\\"].contains(part)));
+        is_continued = line.strip_suffix('\\').is_some_and(|rest| !rest.trim_end().ends_with(['&', ';']));
+    }
+    let has_word = |word: &str| script.split(|c: char| c.is_whitespace() || c == ';').any(|other| other == word);
+    let Some(last) = statements.last() else { return Launch::Script };
+    let is_compound = last.contains(" | ") || last.contains(" & ") || ["done", "wait"].contains(last);
+    if has_word("trap") {
+        Launch::Script
+    } else if !has_word("exec") && is_compound {
+        Launch::DeafShell
+    } else if !has_word("exec") && statements.len() > 1 && !runs_last_directly {
+        Launch::UnknownShell
+    } else {
+        program(last.split_whitespace())
+    }
+}
+
+/// Returns the program that a command line starts, after any wrappers, options and variables.
+fn program<'a>(words: impl Iterator<Item = &'a str>) -> Launch<'a> {
+    let mut names = words.filter(|word| !word.starts_with('-') && !word.contains('=')).map(base_name);
+    let is_wrapper = |name: &str| COMMANDS.wrappers.contains(name) || name.starts_with("docker-entrypoint");
+    names.find(|name| !is_wrapper(name)).map_or(Launch::Script, Launch::Program)
+}

@@ -1,0 +1,143 @@
+//! The pods that a Service sends requests to although they cannot serve them.
+//! An intruder is another workload or a Job whose labels match the selector, and that does not listen on the port.
+
+use std::collections::BTreeSet;
+
+use squall_api::core::v1::ServicePort;
+use squall_api::labels::{Labels, Selector};
+
+use super::knowledge::NAMES;
+use super::port_names::is_operational_port;
+use super::settings::Settings;
+use crate::hooks::repository_name;
+use crate::links::{LinkedWorkload, Links, Service};
+use crate::manifests::Manifests;
+use crate::object::{Object, items, text};
+use crate::route_references::name_stem;
+
+/// The Helm hooks that run while a release has users.
+const LIVE_HOOKS: [&str; 2] = ["upgrade", "rollback"];
+
+/// A Job or a CronJob that is an intruder.
+#[derive(Debug, Clone)]
+pub struct IntrudingJob<'a> {
+    /// The object.
+    pub object: &'a Object,
+    /// The labels of its pods.
+    pub labels: Labels,
+}
+
+/// The Service ports that send requests to a workload by mistake.
+#[derive(Debug, Clone)]
+pub struct Intrusions(BTreeSet<(usize, i32)>);
+
+impl Intrusions {
+    /// Finds the ports at which a workload with these settings is an intruder.
+    pub fn find(links: &Links, workload: &LinkedWorkload, settings: &Settings) -> Self {
+        let services = workload.services.iter().map(|index| &links.services[*index]);
+        let ports = services.flat_map(|service| service.spec.ports.iter().map(move |port| (service, port)));
+        let mistaken = ports.filter(|(service, port)| is_intruder(links, settings, service, port, workload));
+        Self(mistaken.filter_map(|(service, port)| Self::key(service, port)).collect())
+    }
+
+    /// Whether a port of a Service is one of them.
+    pub fn contains(&self, service: &Service, port: &ServicePort) -> bool {
+        Self::key(service, port).is_some_and(|key| self.0.contains(&key))
+    }
+
+    fn key(service: &Service, port: &ServicePort) -> Option<(usize, i32)> {
+        Some((service.object.document, shared_port(service, port)?))
+    }
+}
+
+/// Whether a workload that a Service selects evidently does not serve a port that another workload serves.
+fn is_intruder(
+    links: &Links,
+    settings: &Settings,
+    service: &Service,
+    port: &ServicePort,
+    workload: &LinkedWorkload,
+) -> bool {
+    let Some(number) = shared_port(service, port) else { return false };
+    let is_named_alike = |one: &LinkedWorkload| name_stem(&one.object.name) == name_stem(&service.object.name);
+    let serves_it = workload.owner_of_port(number).is_some() || workload.facts.users == Some(true);
+    if service.workloads.len() < 2 || serves_it || is_named_alike(workload) {
+        return false;
+    }
+    let selected = service.workloads.iter().map(|index| &links.workloads[*index]);
+    let others = selected.filter(|other| other.object.document != workload.object.document);
+    let declaring = others.clone().find(|other| other.owner_of_port(number).is_some());
+    let Some(server) = declaring.or_else(|| others.clone().find(|other| is_named_alike(other))) else {
+        // No workload shows that it has the port, so only a name or a command can tell them apart.
+        return others.clone().any(|other| is_worker_of(workload, other, service));
+    };
+    if is_worker_of(workload, server, service) {
+        return true;
+    }
+    let is_mentioned = u16::try_from(number).is_ok_and(|port| settings.ports.contains(&port));
+    let (own, other) = (&workload.pod().containers[0], &server.pod().containers[0]);
+    let is_other_image = repository_name(&own.image) != repository_name(&other.image);
+    let mut declared = workload.running_containers().flat_map(|container| &container.ports);
+    let has_other_port = declared.any(|port| !is_operational_port(&port.name));
+    let is_other_program = is_other_image || own.command != other.command;
+    let is_version = words(&workload.object.name).any(|word| NAMES.versions.contains(word) || is_numbered(word));
+    (is_other_image && has_other_port) || (declaring.is_some() && is_other_program && !is_mentioned && !is_version)
+}
+
+/// Returns the Jobs and CronJobs whose pods are endpoints of a Service port while they run, and refuse its requests.
+pub fn intruding_jobs<'a>(
+    manifests: &'a Manifests,
+    service: &'a Service,
+    port: &ServicePort,
+) -> impl Iterator<Item = IntrudingJob<'a>> + use<'a> {
+    let number = shared_port(service, port).filter(|_| service.selects_untested);
+    let selector = Selector::from_map(&service.spec.selector);
+    manifests.objects.iter().filter_map(move |object| {
+        let number = number.filter(|_| object.namespace == service.object.namespace)?;
+        let template = match object.kind_name() {
+            "Job" => &object.json["spec"]["template"],
+            "CronJob" => &object.json["spec"]["jobTemplate"]["spec"]["template"],
+            _ => return None,
+        };
+        let labels: Labels = serde_json::from_value(template["metadata"]["labels"].clone()).ok()?;
+        let hooks = text(&object.json, "/metadata/annotations/helm.sh~1hook");
+        let runs = object.json["spec"]["suspend"] != true
+            && (hooks.is_empty() || LIVE_HOOKS.iter().any(|hook| hooks.contains(hook)));
+        // A readiness probe may keep the pod out of the Service.
+        let may_be_harmless = items(template, "/spec/containers").any(|container| {
+            container["readinessProbe"].is_object()
+                || items(container, "/ports").any(|port| port["containerPort"] == number)
+        });
+        (runs && !may_be_harmless && selector.matches(&labels)).then_some(IntrudingJob { object, labels })
+    })
+}
+
+/// Returns the port to which a Service sends requests on all pods that it selects. A named port leaves out the pods
+/// that do not declare it, and the clients of a headless Service choose their pods themselves.
+fn shared_port(service: &Service, port: &ServicePort) -> Option<i32> {
+    port.target_port.as_int().filter(|_| port.protocol == "TCP" && !service.is_headless())
+}
+
+/// Whether the name or the command of a workload marks it as a worker, with a word that neither `server` nor the
+/// Service has.
+fn is_worker_of(workload: &LinkedWorkload, server: &LinkedWorkload, service: &Service) -> bool {
+    let mut words_of_worker = NAMES.workers.iter().filter(|word| has_word(workload, word));
+    words_of_worker.any(|word| !has_word(server, word) && !words(&service.object.name).any(|one| one == word))
+}
+
+/// Whether a word is in the name of a workload, or in its command outside the options. `--workers 4` marks no worker.
+fn has_word(workload: &LinkedWorkload, word: &str) -> bool {
+    let container = &workload.pod().containers[0];
+    let arguments = container.command.iter().chain(&container.args).flat_map(|text| text.split_whitespace());
+    let arguments = arguments.filter(|argument| !argument.starts_with('-'));
+    arguments.chain([workload.object.name.as_str()]).flat_map(words).any(|one| one == word)
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_ascii_alphanumeric())
+}
+
+/// Whether a word is a version such as `v2`.
+fn is_numbered(word: &str) -> bool {
+    word.strip_prefix('v').is_some_and(|number| number.parse::<u32>().is_ok())
+}

@@ -1,0 +1,154 @@
+//! Reads what the arguments, variables and ConfigMaps of a workload reveal: the Services that it connects to, and the
+//! ports that it may listen on.
+
+use std::collections::{BTreeSet, HashMap};
+
+use squall_api::core::v1::Probe;
+use squall_lab::scenario::WorkloadKind;
+
+use super::knowledge::COMMANDS;
+use super::leader_election;
+use crate::configuration;
+use crate::links::{Links, Service};
+use crate::manifests::Manifests;
+use crate::object::Object;
+use crate::probes::probes;
+use crate::spec::WorkloadSpec;
+
+/// What can be inferred from the configuration of a workload.
+#[derive(Debug, Clone, Default)]
+pub struct Settings {
+    /// The indexes of the Services that the configuration names.
+    pub services: BTreeSet<usize>,
+    /// The numbers in the configuration that may be ports.
+    pub ports: BTreeSet<u16>,
+    /// Whether the configuration mentions SQLite.
+    pub uses_sqlite: bool,
+    /// Whether leader election is enabled; `None` if the configuration does not mention it.
+    pub leader_election: Option<bool>,
+}
+
+/// The Services by namespace and name.
+struct ServiceIndex<'a>(HashMap<[&'a str; 2], usize>);
+
+impl<'a> ServiceIndex<'a> {
+    fn new(services: &'a [Service], indexes: impl Iterator<Item = usize>) -> Self {
+        Self(indexes.map(|index| ([&*services[index].object.namespace, &services[index].object.name], index)).collect())
+    }
+
+    /// Resolves a host name such as `db`, `db.shop.svc` or `db-0.db` to a Service, relative to `namespace`.
+    fn resolve(&self, host: &str, namespace: &str) -> Option<usize> {
+        let labels: Vec<&str> = host.splitn(4, '.').collect();
+        let find = |namespace: &str, name: &str| self.0.get(&[namespace, name]).copied();
+        match labels.as_slice() {
+            [name] => find(namespace, name),
+            [first, second] => find(second, first).or_else(|| find(namespace, second)),
+            [first, second, third, ..] => find(second, first).or_else(|| find(third, second)),
+            [] => None,
+        }
+    }
+}
+
+impl Settings {
+    fn add_text(&mut self, text: &str, namespace: &str, hosts: &ServiceIndex<'_>) {
+        let text = text.to_ascii_lowercase();
+        for word in text.split(|c: char| !c.is_ascii_alphanumeric() && c != '.' && c != '-') {
+            self.services.extend(hosts.resolve(word, namespace));
+            self.ports.extend(word.parse::<u16>().ok());
+        }
+        self.uses_sqlite |= COMMANDS.embedded_databases.occurs_in(&text);
+    }
+
+    fn merge(&mut self, other: &Self) {
+        self.services.extend(&other.services);
+        self.ports.extend(&other.ports);
+        self.uses_sqlite |= other.uses_sqlite;
+        self.leader_election = self.leader_election.or(other.leader_election);
+    }
+}
+
+/// Returns the settings of each workload.
+pub fn read(manifests: &Manifests, links: &Links) -> Vec<Settings> {
+    let hosts = ServiceIndex::new(&links.services, 0..links.services.len());
+    let configurations: HashMap<[&str; 3], Settings> = (configuration::objects(manifests))
+        .map(|(key, object)| (key, configuration_settings(object, &hosts)))
+        .collect();
+    links.workloads.iter().map(|workload| workload_settings(workload, &hosts, &configurations)).collect()
+}
+
+/// Returns the indexes of the dependencies of each workload: the workloads that it connects to, and that do not connect
+/// to any other workload themselves.
+pub fn dependencies(links: &Links, all: &[Settings]) -> Vec<Vec<usize>> {
+    let direct: Vec<BTreeSet<usize>> = (all.iter().enumerate())
+        .map(|(own, settings)| {
+            let others = settings.services.iter().flat_map(|service| &links.services[*service].workloads);
+            others.copied().filter(|other| *other != own).collect()
+        })
+        .collect();
+    let is_leaf = |index: &usize| direct[*index].is_empty() && links.workloads[*index].kind != WorkloadKind::DaemonSet;
+    direct.iter().map(|others| others.iter().copied().filter(is_leaf).collect()).collect()
+}
+
+/// Returns the Service among `candidates`, which are indexes, that an `exec` probe in a namespace connects to.
+pub fn probed_among<'a>(
+    services: &'a [Service],
+    candidates: impl Iterator<Item = usize>,
+    probe: &Probe,
+    namespace: &str,
+) -> Option<&'a Service> {
+    probed_service(probe, namespace, &ServiceIndex::new(services, candidates)).map(|index| &services[index])
+}
+
+/// Joins a name and its value as `-NAME=VALUE`. The leading dash keeps a name such as `DB` from being mistaken for a
+/// host name.
+fn assignment(name: &str, value: &str) -> String {
+    format!("-{}={value}", name.replace(['_', '.'], "-"))
+}
+
+fn configuration_settings(object: &Object, hosts: &ServiceIndex<'_>) -> Settings {
+    let mut settings = Settings::default();
+    for (key, value) in configuration::entries(object) {
+        let text = assignment(key, &value);
+        settings.add_text(&text, &object.namespace, hosts);
+        settings.leader_election = settings.leader_election.or_else(|| leader_election::switch(&text));
+    }
+    settings
+}
+
+fn workload_settings(
+    workload: &WorkloadSpec,
+    hosts: &ServiceIndex<'_>,
+    configurations: &HashMap<[&str; 3], Settings>,
+) -> Settings {
+    let namespace = workload.object.namespace.as_str();
+    let mut settings = Settings::default();
+    for container in workload.pod().containers.iter().chain(&workload.pod().init_containers) {
+        let variables = container.env.iter().map(|variable| assignment(&variable.name, &variable.value));
+        let words: Vec<&str> = container.command.iter().chain(&container.args).map(String::as_str).collect();
+        for text in [words.join(" ")].into_iter().chain(variables) {
+            settings.add_text(&text, namespace, hosts);
+            settings.leader_election = settings.leader_election.or_else(|| leader_election::switch(&text));
+        }
+        let probed = probes(container).filter_map(|probe| probed_service(probe, namespace, hosts));
+        settings.services.extend(probed);
+    }
+    workload.facts.probes_need.iter().for_each(|host| settings.add_text(host, namespace, hosts));
+    let sources = configuration::sources_of_pod(workload.pod()).into_iter();
+    let found = sources.filter_map(|[kind, name]| configurations.get(&[kind, namespace, name]));
+    found.for_each(|other| settings.merge(other));
+    settings
+}
+
+fn probed_service(probe: &Probe, namespace: &str, hosts: &ServiceIndex<'_>) -> Option<usize> {
+    probed_hosts(probe).into_iter().find_map(|host| hosts.resolve(host, namespace))
+}
+
+/// Returns the words of an `exec` probe that are in the position of a host name.
+fn probed_hosts(probe: &Probe) -> Vec<&str> {
+    let command = probe.handler.exec.iter().flat_map(|exec| &exec.command);
+    let words: Vec<&str> =
+        command.flat_map(|word| word.split([' ', '=', '"', '\''])).filter(|word| !word.is_empty()).collect();
+    let after_flag = words.windows(2).filter(|pair| COMMANDS.host_flags.contains(pair[0])).map(|pair| pair[1]);
+    let in_url = words.iter().filter_map(|word| word.split_once("://")?.1.rsplit('@').next()?.split([':', '/']).next());
+    after_flag.chain(in_url).collect()
+}

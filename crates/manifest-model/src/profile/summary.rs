@@ -1,0 +1,108 @@
+//! The profile of a workload: every fact with which it is tested, and how each is known.
+
+use std::fmt;
+use std::time::Duration;
+
+use squall_api::duration;
+
+use super::app::App;
+use super::fact::Fact;
+use super::known_images::Tools;
+use super::role::{self, Role};
+use super::state;
+use super::users;
+use crate::facts::{ContainerRole, Shutdown};
+
+/// What is known or guessed about a workload. It is displayed with one fact on each line.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Profile {
+    /// What kind of program it is.
+    pub role: Fact<Role>,
+    /// Whether it is a data store that the user runs but does not develop.
+    pub is_data_store: Fact<bool>,
+    /// Whether two of its pods may run at once. A guessed `true` means only that nothing speaks against it.
+    pub allows_second_pod: Fact<bool>,
+    /// Whether one of its Services carries user traffic.
+    pub has_users: Fact<bool>,
+    /// Whether the app listens on the port to which that Service sends requests; `None` if it has no users.
+    pub listens: Option<Fact<bool>>,
+    /// The containers that run as long as the pod: those that a request passes, in order, and then the others.
+    pub containers: Vec<ContainerProfile>,
+}
+
+/// What is known or guessed about a container.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ContainerProfile {
+    /// The name of the container.
+    pub name: String,
+    /// The part that it plays in a request.
+    pub role: Fact<ContainerRole>,
+    /// The time until it listens. With `None`, each check assumes a time.
+    pub starts_in: Fact<Option<Duration>>,
+    /// What it does on its stop signal.
+    pub shutdown: Fact<Shutdown>,
+    /// The standard programs in its image; `None` if they are unknown.
+    pub programs: Fact<Option<Tools>>,
+}
+
+impl Profile {
+    /// Derives the profile of an app whose containers have been analyzed.
+    pub(crate) fn new(app: &App, containers: Vec<ContainerProfile>) -> Self {
+        Self {
+            role: role::role(app),
+            is_data_store: state::is_data_store(app),
+            allows_second_pod: role::allows_second_pod(app),
+            has_users: users::has_users(app),
+            listens: users::listens(app),
+            containers,
+        }
+    }
+
+    /// Returns the profile of a container.
+    #[must_use]
+    pub fn container(&self, name: &str) -> Option<&ContainerProfile> {
+        self.containers.iter().find(|container| container.name == name)
+    }
+
+    /// Returns the profile of the container that handles the requests.
+    #[must_use]
+    pub fn app(&self) -> Option<&ContainerProfile> {
+        self.containers.iter().find(|container| container.role.value == ContainerRole::App)
+    }
+
+    /// Returns every fact with a label, and with its value as text.
+    #[must_use]
+    pub fn facts(&self) -> Vec<(String, Fact<String>)> {
+        let yes_or_no = |fact: &Fact<bool>| fact.implies(if fact.value { "yes" } else { "no" }.to_owned());
+        let mut facts = vec![
+            ("role".to_owned(), self.role.implies(self.role.value.to_string())),
+            ("data store".to_owned(), yes_or_no(&self.is_data_store)),
+            ("two pods at once".to_owned(), yes_or_no(&self.allows_second_pod)),
+            ("user traffic".to_owned(), yes_or_no(&self.has_users)),
+        ];
+        facts.extend(self.listens.iter().map(|listens| ("listens".to_owned(), yes_or_no(listens))));
+        for ContainerProfile { name, role, starts_in, shutdown, programs } in &self.containers {
+            let start = starts_in.value.map_or_else(|| "unknown".to_owned(), duration::format);
+            let tools = programs.value.map_or("unknown", Tools::description);
+            facts.extend([
+                (format!("container {name}: role"), role.implies(role.value.name().to_owned())),
+                (format!("container {name}: start time"), starts_in.implies(start)),
+                (format!("container {name}: shutdown"), shutdown.implies(shutdown.value.to_string())),
+                (format!("container {name}: programs"), programs.implies(tools.to_owned())),
+            ]);
+        }
+        facts
+    }
+}
+
+impl fmt::Display for Profile {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (label, fact) in self.facts() {
+            writeln!(formatter, "  {label}: {} ({}: {})", fact.value, fact.evidence, fact.reason)?;
+            if let Some(setting) = fact.setting.as_ref().filter(|_| fact.is_guessed()) {
+                writeln!(formatter, "    to state it: {setting}")?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,67 @@
+//! Decides how well it is known that a workload has users, and that it listens where they arrive.
+
+use squall_api::core::v1::Container;
+
+use super::app::App;
+use super::fact::{Evidence, Fact, Setting};
+use super::knowledge::NAMES;
+use super::known_images;
+use super::traffic::Entry;
+use crate::hooks::repository_name;
+use crate::probes::{probe_port, probes};
+
+/// Returns whether a Service of the workload carries user traffic.
+pub fn has_users(workload: &App) -> Fact<bool> {
+    let is_internal = workload.entry.as_ref().is_some_and(|entry| !entry.is_exposed);
+    let doubt = listens(workload).filter(|listens| is_internal && listens.is_guessed());
+    // A name must not hide a failure, so such an app gets requests, and its findings are advice.
+    let suffix = NAMES.exporter_suffixes.suffix_of(repository_name(&workload.container().image));
+    let suffix = suffix.filter(|_| is_internal && workload.facts.users.is_none());
+    let doubt = doubt.or_else(|| suffix.map(|end| Fact::guessed(true, format!("its image name ends with {end}"))));
+    let fact = doubt.unwrap_or_else(|| workload.has_entry.clone());
+    fact.settled_by(Setting::new(workload.app_key(), "users", workload.entry.is_some()))
+}
+
+/// Returns whether the app listens on the port of its entry; `None` if it has no entry.
+pub fn listens(workload: &App) -> Option<Fact<bool>> {
+    let listens = listens_at(workload, workload.entry.as_ref()?);
+    Some(listens.settled_by(Setting::new(workload.app_key(), "users", true)))
+}
+
+/// A Service that points to a port is no evidence, because chart templates give one to every app.
+fn listens_at(workload: &App, entry: &Entry) -> Fact<bool> {
+    let Some(port) = entry.container_port else {
+        return Fact::declared(false, format!("no container declares a port named {}", entry.port.target_port));
+    };
+    let owner = workload.owner_of_port(port);
+    let container = owner.unwrap_or_else(|| workload.container());
+    let name = &container.name;
+    let is_probed = probes(container).filter_map(probe_port).any(|one| workload.resolve_port(&one) == Some(port));
+    let usual = known_images::find(&container.image).map(|known| &known.ports);
+    let exposed = workload.inspections.get(name).map(|image| &image.ports).or(usual);
+    if workload.measured(name).is_some_and(|measured| measured.protocol.is_some()) {
+        Fact::new(true, Evidence::Measured, format!("container {name} has responded"))
+    } else if is_probed {
+        Fact::declared(true, format!("container {name} is probed on port {port}"))
+    } else if let Some(word) = worker_word(container).filter(|_| workload.facts.users != Some(true)) {
+        // Chart templates also give every container a port.
+        Fact::guessed(true, format!("the command of container {name} contains {word}, and nothing probes port {port}"))
+    } else if owner.is_some() {
+        Fact::declared(true, format!("container {name} declares port {port}"))
+    } else if workload.facts.users == Some(true) {
+        Fact::stated(true, "users")
+    } else if exposed.is_some_and(|ports| ports.contains(&port)) {
+        Fact::of_image(true, format!("the image {} serves on port {port}", repository_name(&container.image)))
+    } else {
+        Fact::guessed(true, format!("only a Service points to port {port}"))
+    }
+}
+
+/// Returns the word in a command that suggests a program without a port: `sidekiq`, `bin/worker.js` or `queue:work`.
+fn worker_word(container: &Container) -> Option<&str> {
+    let arguments = container.command.iter().chain(&container.args).flat_map(|text| text.split_whitespace());
+    let programs = arguments.filter(|argument| !argument.starts_with('-')).filter_map(|path| path.rsplit('/').next());
+    let mut words = programs.filter_map(|program| program.split(['.', ':']).next());
+    // A server may run its migrations first.
+    words.find(|word| NAMES.workers.contains(word) && !word.starts_with("migrat"))
+}

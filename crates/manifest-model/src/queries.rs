@@ -1,0 +1,135 @@
+//! The questions about several objects at once that plans and rules ask of a model.
+
+use std::collections::BTreeSet;
+
+use squall_api::core::v1::{Probe, ServicePort};
+use squall_api::labels::{Labels, Selector};
+use squall_lab::scenario::WorkloadKind;
+use squall_manifest_files::target::Document;
+
+use super::assembly::{Model, Upgrade};
+use super::links::{Budget, Service, pod_labels};
+use super::object::{Object, items};
+use super::profile::service_selection::{self, IntrudingJob};
+use super::profile::settings;
+use super::profile::traffic::Entry;
+use super::workload::Workload;
+
+/// Why a Service may publish the addresses of pods that are not ready.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum UnreadyAddresses {
+    /// Nothing suggests a reason.
+    Unneeded,
+    /// The workload's configuration names the Service, so its pods may use it to find each other.
+    Mentioned,
+    /// The setting is probably deliberate: the Service is headless, the pods form a cluster, or they must be reachable
+    /// by the apiserver to become ready.
+    Deliberate,
+}
+
+impl Model {
+    /// Returns the accepted objects, and the built-in stand-ins of the workloads that have custom kinds.
+    pub fn objects_and_stand_ins(&self) -> impl Iterator<Item = &Object> {
+        let custom = self.workloads.iter().filter(|workload| workload.custom.is_some());
+        self.objects.iter().chain(custom.map(|workload| &workload.object))
+    }
+
+    /// Returns the documents of custom kinds that are neither a tested workload nor its autoscaler.
+    pub fn uninterpreted(&self) -> impl Iterator<Item = &Document> {
+        let autoscalers = self.workloads.iter().filter_map(|workload| Some(workload.autoscaler.as_ref()?.document));
+        let known: BTreeSet<usize> = self.workloads.iter().map(|one| one.object.document).chain(autoscalers).collect();
+        self.custom.iter().filter(move |index| !known.contains(index)).map(|index| self.document(*index))
+    }
+
+    /// Whether `labels` select the pods of any object other than `workload`.
+    #[must_use]
+    pub fn selects_others(&self, labels: &Labels, workload: &Workload) -> bool {
+        let selector = Selector::from_map(labels);
+        self.target.documents.iter().enumerate().any(|(index, document)| {
+            index != workload.field("/spec/template").document
+                && !self.superseded.contains(&index)
+                && document.namespace_or(&self.target.namespace) == workload.object.namespace
+                && pod_labels(document).is_some_and(|labels| selector.matches(&labels))
+        })
+    }
+
+    /// Whether several nodes can mount a claim of a workload; `None` if the target does not define the claim.
+    #[must_use]
+    pub fn is_claim_shareable(&self, workload: &Workload, name: &str) -> Option<bool> {
+        let mut claims = self.objects_of("PersistentVolumeClaim");
+        let claim = claims.find(|claim| claim.name == name && claim.namespace == workload.object.namespace)?;
+        Some(items(&claim.json, "/spec/accessModes").any(|mode| mode == "ReadWriteMany" || mode == "ReadOnlyMany"))
+    }
+
+    /// Returns a budget that allows no eviction of the workload's pods. Drains do not evict the pods of a DaemonSet.
+    #[must_use]
+    pub fn blocking_budget(&self, workload: &Workload) -> Option<&Budget> {
+        let mut budgets = workload.budgets.iter().map(|index| &self.budgets[*index]);
+        budgets.find(|budget| budget.allowed_evictions() == 0).filter(|_| workload.kind != WorkloadKind::DaemonSet)
+    }
+
+    /// Returns why the Service of a workload's entry publishes pods that are not ready; `None` if it does not.
+    #[must_use]
+    pub fn unready_addresses(&self, workload: &Workload) -> Option<UnreadyAddresses> {
+        let index = workload.entry.as_ref()?.service;
+        let service = Some(&self.services[index]).filter(|service| service.spec.publish_not_ready_addresses)?;
+        let is_clustered = workload.is_back_end || workload.kind == WorkloadKind::StatefulSet;
+        Some(if service.is_headless() || is_clustered || self.is_called_by_apiserver(service) {
+            UnreadyAddresses::Deliberate
+        } else if workload.settings.services.contains(&index) {
+            UnreadyAddresses::Mentioned
+        } else {
+            UnreadyAddresses::Unneeded
+        })
+    }
+
+    /// Returns the indexes of the workloads that the Service of an entry selects, without the intruders.
+    pub fn servers(&self, entry: &Entry) -> impl Iterator<Item = usize> {
+        let service = &self.services[entry.service];
+        let selected = service.workloads.iter().copied();
+        selected.filter(move |index| !self.is_intruder(service, &entry.port, &self.workloads[*index]))
+    }
+
+    /// Whether the test is about a change that cannot affect a workload.
+    #[must_use]
+    pub fn is_unaffected(&self, workload: &Workload) -> bool {
+        self.upgrade.as_ref().is_some_and(|upgrade| upgrade.unaffected.contains(&workload.title))
+    }
+
+    /// Returns the upgrade, if it is simulated for a workload.
+    #[must_use]
+    pub fn upgrade_of(&self, workload: &Workload) -> Option<&Upgrade> {
+        self.upgrade.as_ref().filter(|upgrade| upgrade.upgraded.contains(&workload.title))
+    }
+
+    /// Returns the Namespace of a workload, if the target defines it.
+    #[must_use]
+    pub fn namespace_of(&self, workload: &Workload) -> Option<&Object> {
+        self.namespace(&workload.object.namespace)
+    }
+
+    /// Whether the apiserver sends requests to a Service, for an admission webhook or an aggregated API.
+    #[must_use]
+    pub fn is_called_by_apiserver(&self, service: &Service) -> bool {
+        self.apiserver_callees().any(|callee| callee == [&service.object.namespace, &service.object.name])
+    }
+
+    /// Whether a workload that a Service selects evidently does not serve a port that another workload serves.
+    #[must_use]
+    pub fn is_intruder(&self, service: &Service, port: &ServicePort, workload: &Workload) -> bool {
+        workload.intrusions.contains(service, port)
+    }
+
+    /// Returns the Jobs and CronJobs whose pods are endpoints of an entry while they run, and refuse its requests.
+    pub fn intruding_jobs(&self, entry: &Entry) -> impl Iterator<Item = IntrudingJob<'_>> {
+        service_selection::intruding_jobs(self, &self.services[entry.service], &entry.port)
+    }
+
+    /// Returns the Service that an `exec` probe connects to, if that Service belongs to one of the workload's
+    /// dependencies.
+    #[must_use]
+    pub fn probed_dependency(&self, workload: &Workload, probe: &Probe) -> Option<&Service> {
+        let candidates = workload.dependencies.iter().flat_map(|index| &self.workloads[*index].services);
+        settings::probed_among(&self.services, candidates.copied(), probe, &workload.object.namespace)
+    }
+}

@@ -1,0 +1,322 @@
+//! Resolves the backends of Ingresses, HTTPRoutes and GRPCRoutes to the Services of the target, and finds the broken
+//! ones. A backend whose Service is not in the target is *dangling*. That Service may be defined elsewhere.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::time::Duration;
+
+use serde_json::Value;
+use squall_api::core::v1::ServicePort;
+use squall_edge::Settings;
+use squall_edge::routes::{self, Backend, BackendPort, RouteKind, Rule};
+use squall_manifest_files::target::Document;
+
+use super::links::{Links, Service};
+use super::manifests::Manifests;
+use super::object::{items, text};
+use super::profile::knowledge::NAMES;
+
+const GATEWAY_GROUP: &str = "gateway.networking.k8s.io";
+/// The maximum number of unknown Service names that are compared with the names of all Services.
+const MAX_UNKNOWN_NAMES: usize = 100;
+/// Words shorter than this are one letter apart without being typos, such as `api` and `app`, or `eu` and `ea`.
+const MIN_TYPO_WORD_LEN: usize = 4;
+
+/// A backend of a route that means a Service of the target.
+#[derive(Debug, Clone)]
+pub struct Reference {
+    /// The index of the document with the route.
+    pub document: usize,
+    /// The rule that has the backend.
+    pub rule: Rc<Rule>,
+    /// The backend as it is written.
+    pub backend: Backend,
+    /// The index of the Service.
+    pub service: usize,
+    /// The index of the Service port that the backend names or evidently means.
+    pub port_index: Option<usize>,
+    /// What is wrong with the backend.
+    pub fault: Option<FaultKind>,
+}
+
+/// A backend of a route whose Service is not in the target.
+#[derive(Debug, Clone)]
+pub struct DanglingBackend {
+    /// The index of the document with the route.
+    pub document: usize,
+    /// The backend as it is written.
+    pub backend: Backend,
+    /// The index of a Service without a route, whose name differs by a prefix or a suffix.
+    pub similar: Option<usize>,
+}
+
+/// A mistake in a route.
+#[derive(Debug, Clone, PartialEq)]
+pub struct RouteFault {
+    /// The index of the document with the route.
+    pub document: usize,
+    /// The JSON pointer of the backend or of the timeout.
+    pub pointer: String,
+    /// The index of the Service.
+    pub service: usize,
+    /// The index of the Service port that the route evidently means.
+    pub port_index: Option<usize>,
+    /// The kind of mistake.
+    pub kind: FaultKind,
+    /// Whether requests fail for certain. Otherwise that depends on the controller or on objects outside the target.
+    pub is_certain: bool,
+    /// Whether the route would work if its unknown controller were ingress-nginx.
+    pub may_be_nginx: bool,
+}
+
+/// The kinds of [`RouteFault`].
+#[derive(Debug, Clone, PartialEq)]
+pub enum FaultKind {
+    /// The Service does not have the port.
+    Port {
+        /// The number or the name in the route; `None` if the route has neither.
+        written: Option<String>,
+        /// Whether that is the `targetPort` of a Service port.
+        is_target_port: bool,
+    },
+    /// No Service has the name, but one has a very similar name.
+    Name {
+        /// The name in the route.
+        written: String,
+        /// Whether the names are one letter apart. Otherwise they differ by a suffix such as `-svc`.
+        is_typo: bool,
+    },
+    /// The Service is in another namespace, and no ReferenceGrant of the target allows the reference.
+    Grant {
+        /// Whether the target defines that namespace or some of its grants, and so presumably all of them.
+        has_all_grants: bool,
+    },
+    /// The edge gives up before the app responds.
+    Timeout {
+        /// The timeout of the edge.
+        timeout: Duration,
+        /// How long the user has stated that a request takes.
+        needed: Duration,
+    },
+}
+
+impl Reference {
+    /// Returns the host name and the path of a request that the rule matches. The host name is empty if any will do.
+    #[must_use]
+    pub fn request(&self) -> (String, String) {
+        let path = self.rule.sample_path.as_deref().filter(|path| path.starts_with('/'));
+        (self.rule.host.replace('*', "www"), path.unwrap_or("/").to_owned())
+    }
+
+    /// Returns the timeout and the retries of a rule of Gateway API. An Ingress has them in annotations, which mean
+    /// something only to some controllers.
+    #[must_use]
+    pub fn own_settings(&self, manifests: &Manifests) -> Settings {
+        if self.rule.kind == RouteKind::Ingress {
+            return Settings::default();
+        }
+        let rule = self.backend.pointer.split("/backendRefs").next().unwrap_or_default();
+        let retry =
+            manifests.document(self.document).json.pointer(&format!("{rule}/retry")).filter(|one| one.is_object());
+        let retries = retry.and_then(|retry| u32::try_from(retry["attempts"].as_u64().unwrap_or(1)).ok());
+        Settings {
+            request_timeout: self.rule.timeout_pointer.as_ref().map(|_| self.rule.timeout.unwrap_or_default()),
+            tries: retries.map(|retries| retries.saturating_add(1)),
+            ..Settings::default()
+        }
+    }
+}
+
+/// Returns the backends that mean Services of the target, in the order of their documents.
+#[must_use]
+pub fn references(manifests: &Manifests, links: &Links) -> Vec<Reference> {
+    let services: BTreeMap<[&str; 2], usize> = (links.services.iter().enumerate())
+        .map(|(index, service)| ([&*service.object.namespace, &service.object.name], index))
+        .collect();
+    let rules = rules(manifests);
+    let backends =
+        rules.iter().flat_map(|(document, rule)| rule.backends.iter().map(move |one| (*document, rule, one)));
+    let routed: BTreeSet<usize> = backends.clone().filter_map(|(.., one)| services.get(&key(one)).copied()).collect();
+    // This includes the Services that have no selector or that a cluster would reject.
+    let defined: BTreeSet<[&str; 2]> =
+        (manifests.target.documents.iter().filter(|document| document.kind() == "Service"))
+            .map(|document| [document.namespace_or(&manifests.target.namespace), document.name()])
+            .collect();
+    let unknown: BTreeSet<[&str; 2]> =
+        backends.clone().map(|(.., one)| key(one)).filter(|key| !defined.contains(key)).collect();
+    let similar: BTreeMap<[&str; 2], usize> = (unknown.into_iter().take(MAX_UNKNOWN_NAMES))
+        .filter_map(|key| Some((key, similar_service(links, key, &routed)?)))
+        .collect();
+    let grants = Grants::new(manifests);
+    let resolve = |(document, rule, backend): (usize, &Rc<Rule>, &Backend)| {
+        let named = services.get(&key(backend));
+        let index = *named.or_else(|| similar.get(&key(backend)))?;
+        let service = &links.services[index];
+        let port_index = service.spec.ports.iter().position(|port| is_named(port, &backend.port));
+        let (port_index, fault) = match (named, port_index) {
+            (None, None) => return None,
+            (None, Some(_)) => {
+                let is_typo = is_typo(&backend.service, &service.object.name);
+                (port_index, Some(FaultKind::Name { written: backend.service.clone(), is_typo }))
+            }
+            (Some(_), None) if service.spec.ports.is_empty() => return None,
+            (Some(_), None) => (intended_port(links, service, &backend.port), Some(port_fault(service, &backend.port))),
+            (Some(_), Some(_)) => (port_index, grants.fault(manifests.document(document), backend)),
+        };
+        // A backend without weight gets no requests, so its mistakes do no harm.
+        let reference =
+            Reference { document, rule: Rc::clone(rule), backend: backend.clone(), service: index, port_index, fault };
+        (backend.weight > 0 || reference.fault.is_none()).then_some(reference)
+    };
+    backends.filter_map(resolve).collect()
+}
+
+/// Returns the backends that mean no Service of the target, one for each name.
+#[must_use]
+pub fn dangling(manifests: &Manifests, links: &Links, references: &[Reference]) -> Vec<DanglingBackend> {
+    let services = manifests.target.documents.iter().filter(|document| document.kind() == "Service");
+    let mut known: BTreeSet<[String; 2]> = services
+        .map(|document| [document.namespace_or(&manifests.target.namespace), document.name()].map(str::to_owned))
+        .collect();
+    known.extend(references.iter().map(|reference| key(&reference.backend).map(str::to_owned)));
+    let routed: BTreeSet<usize> = references.iter().map(|reference| reference.service).collect();
+    let extends =
+        |long: &str, short: &str| long.ends_with(&format!("-{short}")) || long.starts_with(&format!("{short}-"));
+    let similar = |backend: &Backend| {
+        links.services.iter().enumerate().position(|(index, service)| {
+            let (name, written) = (&service.object.name, &backend.service);
+            service.object.namespace == backend.namespace
+                && !routed.contains(&index)
+                && (extends(name, written) || extends(written, name))
+        })
+    };
+    // With this port name, the backend is an action of AWS and not a Service.
+    let is_action = |backend: &Backend| matches!(&backend.port, BackendPort::Name(name) if name == "use-annotation");
+    let mut dangling = Vec::new();
+    for (document, rule) in rules(manifests) {
+        for backend in rule.backends.iter().filter(|backend| backend.weight > 0 && !is_action(backend)) {
+            if dangling.len() < MAX_UNKNOWN_NAMES && known.insert(key(backend).map(str::to_owned)) {
+                dangling.push(DanglingBackend { document, backend: backend.clone(), similar: similar(backend) });
+            }
+        }
+    }
+    dangling
+}
+
+/// Returns the name of a Service or a workload without a suffix that only indicates its kind, such as `-svc`.
+#[must_use]
+pub fn name_stem(name: &str) -> &str {
+    NAMES.kind_suffixes.iter().find_map(|suffix| name.strip_suffix(suffix)).unwrap_or(name)
+}
+
+fn key(backend: &Backend) -> [&str; 2] {
+    [&backend.namespace, &backend.service]
+}
+
+/// Returns the rules of all routes, each with the index of its document.
+fn rules(manifests: &Manifests) -> Vec<(usize, Rc<Rule>)> {
+    let ingresses = manifests.objects_of("Ingress").map(|object| (object.document, &object.json, &*object.namespace));
+    let custom = manifests.custom.iter().map(|index| (*index, manifests.document(*index)));
+    let routes = custom.filter(|(_, document)| {
+        document.group() == GATEWAY_GROUP && ["GRPCRoute", "HTTPRoute"].contains(&document.kind())
+    });
+    let routes =
+        routes.map(|(index, document)| (index, &document.json, document.namespace_or(&manifests.target.namespace)));
+    let parsed = ingresses.chain(routes).flat_map(|(document, json, namespace)| {
+        routes::parse(json, namespace).into_iter().map(move |rule| (document, Rc::new(rule)))
+    });
+    parsed.collect()
+}
+
+fn is_named(port: &ServicePort, named: &BackendPort) -> bool {
+    match named {
+        BackendPort::Number(number) => port.port == i32::from(*number),
+        BackendPort::Name(name) => port.name == *name,
+        BackendPort::Unset => false,
+    }
+}
+
+fn port_fault(service: &Service, named: &BackendPort) -> FaultKind {
+    let written = match named {
+        BackendPort::Number(number) => Some(number.to_string()),
+        BackendPort::Name(name) => Some(name.clone()),
+        BackendPort::Unset => None,
+    };
+    let is_target_port = service.spec.ports.iter().any(|port| Some(port.target_port.to_string()) == written);
+    FaultKind::Port { written, is_target_port }
+}
+
+/// Returns the index of the one Service port that a wrong reference evidently means: the port that leads to the
+/// container port with that number or name, or else the only port.
+fn intended_port(links: &Links, service: &Service, named: &BackendPort) -> Option<usize> {
+    let workload = &links.workloads[*service.workloads.first()?];
+    let mut declared = workload.running_containers().flat_map(|container| &container.ports);
+    let number = match named {
+        BackendPort::Number(number) => Some(i32::from(*number)),
+        BackendPort::Name(name) => declared.find(|port| port.name == *name).map(|port| port.container_port),
+        BackendPort::Unset => None,
+    };
+    let ports = || service.spec.ports.iter().enumerate().filter(|(_, port)| port.protocol == "TCP");
+    let leading: Vec<usize> = ports()
+        .filter(|(_, port)| number.is_some() && workload.resolve_port(&port.target_port) == number)
+        .map(|(index, _)| index)
+        .collect();
+    // If the pod has the port and the Service does not lead to it, the Service may be what is wrong.
+    let is_other_port = number.is_some_and(|number| workload.owner_of_port(number).is_some());
+    match leading.as_slice() {
+        [index] => Some(*index),
+        [] if !is_other_port && ports().count() == 1 => ports().next().map(|(index, _)| index),
+        _ => None,
+    }
+}
+
+/// Returns the one Service whose name is very similar to an unknown name, and that no route refers to.
+fn similar_service(links: &Links, [namespace, name]: [&str; 2], routed: &BTreeSet<usize>) -> Option<usize> {
+    let mut candidates = links.services.iter().enumerate().filter(|(_, service)| {
+        let own = &service.object.name;
+        service.object.namespace == namespace && (name_stem(own) == name_stem(name) || is_typo(name, own))
+    });
+    let (index, _) = candidates.next().filter(|_| candidates.next().is_none())?;
+    (!routed.contains(&index)).then_some(index)
+}
+
+/// Whether two names are one letter apart. Names such as `web-1` and `web-2`, or `web-a` and `web-b`, are not typos.
+fn is_typo(written: &str, name: &str) -> bool {
+    let digits = |text: &str| text.chars().filter(char::is_ascii_digit).collect::<String>();
+    let differing = written.split('-').zip(name.split('-')).find(|(one, other)| one != other);
+    written.len().abs_diff(name.len()) <= 1
+        && differing.is_some_and(|(one, other)| one.len().max(other.len()) >= MIN_TYPO_WORD_LEN)
+        && digits(written) == digits(name)
+        && strsim::damerau_levenshtein(written, name) == 1
+}
+
+/// The specifications of the ReferenceGrants in each namespace that the target defines or has a grant in.
+struct Grants<'a>(BTreeMap<&'a str, Vec<&'a Value>>);
+
+impl<'a> Grants<'a> {
+    fn new(manifests: &'a Manifests) -> Self {
+        let mut grants: BTreeMap<&str, Vec<&Value>> =
+            manifests.objects_of("Namespace").map(|namespace| (&*namespace.name, Vec::new())).collect();
+        let documents = manifests.custom.iter().map(|index| manifests.document(*index));
+        for grant in documents.filter(|document| document.kind() == "ReferenceGrant") {
+            grants.entry(grant.namespace_or(&manifests.target.namespace)).or_default().push(&grant.json["spec"]);
+        }
+        Self(grants)
+    }
+
+    fn fault(&self, route: &Document, backend: &Backend) -> Option<FaultKind> {
+        // A route without a namespace may be applied to the namespace of its backend.
+        let namespace = route.namespace_or(&backend.namespace);
+        if namespace == backend.namespace {
+            return None;
+        }
+        let allows = |grant: &&Value| {
+            items(grant, "/from").any(|from| from["kind"] == route.kind() && from["namespace"] == namespace)
+                && items(grant, "/to")
+                    .any(|to| to["kind"] == "Service" && ["", &backend.service].contains(&text(to, "/name")))
+        };
+        let grants = self.0.get(backend.namespace.as_str());
+        let is_allowed = grants.is_some_and(|grants| grants.iter().any(allows));
+        (!is_allowed).then_some(FaultKind::Grant { has_all_grants: grants.is_some() })
+    }
+}

@@ -1,0 +1,102 @@
+//! A workload that is tested, with everything that is declared, inferred and measured about it.
+
+use std::ops::Deref;
+use std::time::Duration;
+
+use squall_edge::Settings;
+
+use super::chain::{Chain, Member};
+use super::edge::Edge;
+use super::facts::ContainerRole;
+use super::profile::app::App;
+use super::profile::known_shutdown::KnownShutdown;
+use super::profile::role::Role;
+use super::profile::summary::{ContainerProfile, Profile};
+use super::spec::WorkloadSpec;
+
+/// A workload that is tested. It is the last of four layers, each of which is built once from the one before and
+/// dereferences to it: [`WorkloadSpec`], [`LinkedWorkload`](super::LinkedWorkload), [`App`] and this.
+#[derive(Debug, Clone)]
+pub struct Workload {
+    pub(super) app: App,
+    /// Every fact with which the workload is tested, and how each is known.
+    pub profile: Profile,
+    /// The ingress controller or load balancer in front of `entry`, if there is one.
+    pub edge: Option<Edge>,
+    /// The path of a request through the pod, and how each container shuts down.
+    pub chain: Chain,
+    /// The value of [`Profile::role`].
+    pub role: Role,
+    /// The value of [`Profile::is_data_store`]. The checks that roll out a broken version skip such a workload.
+    pub is_back_end: bool,
+}
+
+impl Deref for Workload {
+    type Target = App;
+
+    fn deref(&self) -> &App {
+        &self.app
+    }
+}
+
+impl Workload {
+    pub(super) fn new(app: App, edge: Option<Edge>, chain: Chain, containers: Vec<ContainerProfile>) -> Self {
+        let profile = Profile::new(&app, containers);
+        Self { role: profile.role.value, is_back_end: profile.is_data_store.value, app, profile, edge, chain }
+    }
+
+    /// Gives access to the spec of a copy that a plan adapts. Nothing that was derived from the spec changes with it.
+    pub fn spec_mut(&mut self) -> &mut WorkloadSpec {
+        &mut self.app.linked.spec
+    }
+
+    /// Returns how long a pod must keep serving after its deletion, until nothing sends it new requests.
+    #[must_use]
+    pub fn needed_hook(&self) -> Duration {
+        let direct = Settings::default().resolve().needed_hook();
+        self.edge.as_ref().map_or(direct, |edge| edge.profile.needed_hook().max(direct))
+    }
+
+    /// Returns the shutdown of the container that takes the connections; `None` if it is unknown.
+    #[must_use]
+    pub fn shutdown(&self) -> Option<KnownShutdown> {
+        match self.chain.simulated_mesh() {
+            Some(mesh) => Some(mesh.shutdown(self.needed_hook())),
+            None => self.chain.path.first()?.shutdown.clone(),
+        }
+    }
+
+    /// Returns the shutdown of the app behind any proxies; `None` if it is unknown.
+    #[must_use]
+    pub fn app_shutdown(&self) -> Option<KnownShutdown> {
+        self.chain.app()?.shutdown.clone()
+    }
+
+    /// Whether the app, or a proxy in front of it, is simulated with an assumed shutdown behavior.
+    #[must_use]
+    pub fn has_unknown_shutdown(&self) -> bool {
+        let is_unknown = |member: &Member| member.shutdown.is_none() && member.role != ContainerRole::Backend;
+        !self.is_real() && self.chain.path.iter().any(is_unknown)
+    }
+
+    /// Returns the name of a container that requests pass, and whose image may not run. A real container cannot reach
+    /// a simulated one on localhost, so the whole pod is then simulated.
+    #[must_use]
+    pub fn simulated_hop(&self) -> Option<&str> {
+        let mut names = self.chain.path.iter().map(|member| member.name.as_str());
+        names.find(|name| self.inspections.get(*name).is_none_or(|inspection| !inspection.may_run))
+    }
+
+    /// Whether an image shows that the pods cannot work.
+    #[must_use]
+    pub fn has_image_defect(&self) -> bool {
+        self.inspections.values().any(|inspection| {
+            !inspection.defects.is_empty() || inspection.missing_in_hooks.iter().any(|one| one.hook == "postStart")
+        })
+    }
+
+    /// Whether nothing keeps the real images from running.
+    pub(super) fn can_run_images(&self) -> bool {
+        self.simulated_hop().is_none() && !self.has_image_defect() && !matches!(self.measurement, Some(Err(_)))
+    }
+}

@@ -1,3 +1,0 @@
-//! Escapes text from manifests for terminals, CI logs and shells.
-
-pub use squall_objects::escape::*;
