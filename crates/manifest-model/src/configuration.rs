@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use squall_api::Kind;
-use squall_api::core::v1::{Container, PodSpec};
+use squall_api::core::v1::PodSpec;
+use squall_objects::{PodReference, Usage, pod_references};
 
 use super::manifests::Manifests;
 use super::object::Object;
@@ -33,34 +34,21 @@ pub fn entries(object: &Object) -> impl Iterator<Item = (&str, Cow<'_, str>)> {
 
 /// Returns the kind and the name of each ConfigMap and Secret of which any container of a pod reads anything.
 pub fn sources_of_pod(pod: &PodSpec) -> BTreeSet<[&str; 2]> {
-    let mut found = BTreeSet::new();
-    for container in pod.containers.iter().chain(&pod.init_containers) {
-        found.extend(sources(pod, container));
-        for source in container.env.iter().filter_map(|variable| variable.value_from.as_ref()) {
-            found.extend(source.config_map_key_ref.iter().map(|key| ["ConfigMap", &*key.local_object_reference.name]));
-            found.extend(source.secret_key_ref.iter().map(|key| ["Secret", &*key.local_object_reference.name]));
-        }
-    }
-    found
+    let is_read =
+        |reference: &&PodReference<'_>| matches!(reference.usage, Usage::Environment { .. } | Usage::Mount { .. });
+    pod_references(pod).iter().filter(is_read).map(kind_and_name).collect()
 }
 
 /// Returns the kind and the name of each ConfigMap and Secret that a container mounts or takes all variables from.
-pub fn sources<'a>(pod: &'a PodSpec, container: &'a Container) -> BTreeSet<[&'a str; 2]> {
-    let mut found = BTreeSet::new();
-    for source in &container.env_from {
-        found.extend(source.config_map_ref.iter().map(|map| ["ConfigMap", &*map.local_object_reference.name]));
-        found.extend(source.secret_ref.iter().map(|secret| ["Secret", &*secret.local_object_reference.name]));
-    }
-    let mounted: BTreeSet<&str> = container.volume_mounts.iter().map(|mount| mount.name.as_str()).collect();
-    for volume in pod.volumes.iter().filter(|volume| mounted.contains(volume.name.as_str())) {
-        let source = &volume.volume_source;
-        found.extend(source.config_map.iter().map(|map| ["ConfigMap", &*map.local_object_reference.name]));
-        found.extend(source.secret.iter().map(|secret| ["Secret", &*secret.secret_name]));
-        let projected = source.projected.iter().flat_map(|projected| &projected.sources);
-        let secrets = projected.clone().filter_map(|source| source.secret.as_ref());
-        found.extend(secrets.map(|secret| ["Secret", &*secret.local_object_reference.name]));
-        let maps = projected.filter_map(|source| source.config_map.as_ref());
-        found.extend(maps.map(|map| ["ConfigMap", &*map.local_object_reference.name]));
-    }
-    found
+pub fn sources<'a>(references: &[PodReference<'a>], name: &str) -> BTreeSet<[&'a str; 2]> {
+    let is_read = |reference: &&PodReference<'a>| match reference.usage {
+        Usage::Environment { container } => container == name && reference.key.is_none(),
+        Usage::Mount { container, .. } => container == name,
+        Usage::ServiceAccount | Usage::ImagePull | Usage::Claim | Usage::Volume { .. } => false,
+    };
+    references.iter().filter(is_read).map(kind_and_name).collect()
+}
+
+fn kind_and_name<'a>(reference: &PodReference<'a>) -> [&'a str; 2] {
+    [reference.kind.info().kind, reference.name]
 }

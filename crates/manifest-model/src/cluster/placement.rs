@@ -3,11 +3,11 @@
 use std::collections::{BTreeSet, HashMap};
 
 use squall_api::core::v1::{NodeSelectorRequirement, PodAffinityTerm, PodSpec, Toleration};
-use squall_api::kinds::covers;
 use squall_api::kinds::pod_spec::pod_requests;
 use squall_api::node_affinity;
 use squall_api::quantity::Milli;
 use squall_lab::scenario::WorkloadKind;
+use squall_scheduling::taints;
 
 use super::constraints::Pin;
 use super::shape::{Amount, Amounts, ClusterShape, HOSTNAME_LABEL, TestNode};
@@ -190,13 +190,12 @@ fn eligible_pools(workload: &WorkloadSpec, pools: &[Pool]) -> BTreeSet<usize> {
     without_node_names(&mut pod);
     let requests = requests(&pod);
     let is_eligible = |node: &TestNode| {
-        let mut taints = node.node.spec.taints.iter().filter(|taint| taint.effect != "PreferNoSchedule");
         // A DaemonSet creates a pod even for a node that is too small.
         let is_large_enough =
             workload.kind == WorkloadKind::DaemonSet || pods_within(node.allocatable, requests) != Some(0);
         is_large_enough
             && node_affinity::allows(&pod, &node.node)
-            && taints.all(|taint| pod.tolerations.iter().any(|toleration| covers(toleration, taint)))
+            && taints::untolerated(&pod, &node.node).next().is_none()
     };
     (0..pools.len()).filter(|index| is_eligible(&pools[*index].template)).collect()
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use squall_api::core::v1::Container;
 use squall_api::duration;
+use squall_objects::PodReference;
 
 use super::knowledge::COMMANDS;
 use super::known_images::is_database_proxy;
@@ -76,8 +77,13 @@ impl<'a> Configurations<'a> {
         Self { objects: configuration::objects(manifests).collect(), clues: HashMap::new() }
     }
 
-    /// Returns the clues of a container.
-    pub fn read(&mut self, workload: &'a WorkloadSpec, container: &'a Container) -> Clues {
+    /// Returns the clues of a container. `references` are those of its pod.
+    pub fn read(
+        &mut self,
+        workload: &'a WorkloadSpec,
+        container: &'a Container,
+        references: &[PodReference<'a>],
+    ) -> Clues {
         let namespace = workload.object.namespace.as_str();
         let mut clues = Clues::default();
         let words: Vec<&str> = container.command.iter().chain(&container.args).map(String::as_str).collect();
@@ -90,7 +96,7 @@ impl<'a> Configurations<'a> {
             });
             clues.add(&format!("{}={}", variable.name, referenced.unwrap_or(&variable.value)));
         }
-        for [kind, name] in configuration::sources(workload.pod(), container) {
+        for [kind, name] in configuration::sources(references, &container.name) {
             let key = [kind, namespace, name];
             if let Some(object) = self.objects.get(&key) {
                 clues.merge(self.clues.entry(key).or_insert_with(|| Clues::of_object(object)));

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use squall_api::core::v1::{Container, LifecycleHandler};
 use squall_api::kinds::pod_spec::is_sidecar;
 use squall_api::metav1::v1::ObjectMeta;
+use squall_objects::pod_references;
 
 use super::app::App;
 use super::clues::Configurations;
@@ -87,11 +88,12 @@ fn chain<'a>(
         .collect();
     let service_ports = workload.services.iter().flat_map(|index| &services[*index].spec.ports);
     let targeted: BTreeSet<i32> = service_ports.filter_map(|port| workload.resolve_port(&port.target_port)).collect();
+    let references = pod_references(workload.pod());
     let candidates: Vec<Candidate<'_>> = (workload.running_containers())
         .map(|container| (container, workload.inspections.get(&container.name)))
         .map(|(container, image)| Candidate {
             container,
-            clues: configurations.read(workload, image.map_or(container, |image| &image.effective)),
+            clues: configurations.read(workload, image.map_or(container, |image| &image.effective), &references),
             exposed: image.map(|image| image.ports.as_slice()).unwrap_or_default(),
             stated: workload.facts.containers.get(&container.name).and_then(|facts| facts.role),
             is_targeted: container.ports.iter().any(|port| targeted.contains(&port.container_port)),
