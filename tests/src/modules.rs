@@ -181,9 +181,19 @@ impl Graph {
     /// Describes each import between two directories that is part of a cycle.
     #[must_use]
     pub fn cycles(&self) -> Vec<String> {
+        self.imports_in_cycles(|file, used| used.parent() != file.parent())
+    }
+
+    /// Describes each import that is part of a cycle, even within a directory.
+    #[must_use]
+    pub fn cycles_between_files(&self) -> Vec<String> {
+        self.imports_in_cycles(|_, _| true)
+    }
+
+    fn imports_in_cycles(&self, counts: impl Fn(&Path, &Path) -> bool) -> Vec<String> {
         let mut found = Vec::new();
         for (file, uses) in &self.uses {
-            for used in uses.iter().filter(|used| used.parent() != file.parent() && self.reaches(used, file)) {
+            for used in uses.iter().filter(|used| counts(file, used) && self.reaches(used, file)) {
                 found.push(format!("{} uses {}, which forms an import cycle", file.display(), used.display()));
             }
         }
@@ -261,6 +271,7 @@ mod tests {
         write(dir.path(), "a/two.rs", "use super::one::One;\n// use crate::b::B;\n");
         write(dir.path(), "b/mod.rs", "use crate::a::one::One;\n");
         assert_eq!(Graph::read(dir.path()).cycles(), [""; 0]);
+        assert_eq!(Graph::read(dir.path()).cycles_between_files().len(), 2);
         write(dir.path(), "a/two.rs", "pub(in crate::b) fn f() {}\n");
         assert_eq!(Graph::read(dir.path()).cycles(), [""; 0]);
         write(dir.path(), "a/two.rs", "fn f() { crate::b::g() }\n");

@@ -137,6 +137,14 @@ fn no_import_cycles_between_directories() {
 }
 
 #[test]
+fn no_import_cycles_between_the_files_of_squall_test() {
+    for name in ["manifest-files", "manifest-model", "manifest-test"] {
+        let cycles = Graph::read(&root().join("crates").join(name).join("src")).cycles_between_files();
+        assert!(cycles.is_empty(), "{name}:\n{}", cycles.join("\n"));
+    }
+}
+
+#[test]
 fn files_are_short_documented_and_well_named() {
     let mut checked = 0;
     // Generated code is exempt.

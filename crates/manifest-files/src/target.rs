@@ -13,7 +13,6 @@ use squall_objects::ObjectId;
 
 use crate::boundary::Boundary;
 use crate::deploy_tool::DeployTool;
-use crate::versions::OtherVersion;
 
 /// The namespace for objects that do not specify one, unless the user chooses another default.
 pub const DEFAULT_NAMESPACE: &str = "default";
@@ -43,6 +42,19 @@ pub struct Target {
     pub other_version: Option<OtherVersion>,
     /// The files and servers that rendering the target may reach.
     pub boundary: Boundary,
+}
+
+/// Another version of a target.
+#[derive(Debug, Clone)]
+pub enum OtherVersion {
+    /// The version that the target replaces, from files or a git revision. It has no documents if the target is new.
+    Previous(Arc<Target>),
+    /// The version that the target replaces, as a cluster has it. Its objects have the fields that a server adds, and
+    /// its Secrets have no data.
+    Running(Arc<Target>),
+    /// The same chart with the next chart version and app version. Each document has the index, the kind and the
+    /// location of its original.
+    Next(Arc<Target>),
 }
 
 impl Target {

@@ -5,28 +5,22 @@ use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
 use squall_lab::runner::measurement::FailedJob;
-use squall_manifest_files::target::Target;
-use squall_manifest_files::versions::OtherVersion;
+use squall_manifest_files::target::{OtherVersion, Target};
 
 use super::cluster::placement;
 use super::cluster::shape::ClusterShape;
-use super::collection;
 use super::context::Context;
-use super::custom_validation;
 use super::edge::Edge;
-use super::edge_choice;
 use super::image_inspection::ImageSet;
 use super::links::{self, Budget, Service, Webhook};
 use super::manifests::Manifests;
 use super::pod_security::{self, NamespacePolicy};
 use super::profile::app::App;
-use super::profile::apps;
 use super::profile::container_analysis::Analyzer;
-use super::profile::old_version;
-use super::programs;
+use super::profile::{apps, old_version};
 use super::route_references::{self, DanglingBackend};
-use super::validation;
 use super::workload::Workload;
+use super::{collection, custom_validation, edge_choice, programs, validation};
 
 /// The typed model of a target. It dereferences to its [`Manifests`].
 #[derive(Debug, Clone, Default)]

@@ -1,9 +1,5 @@
 //! Tests of what the model infers from manifests.
 
-use std::collections::BTreeMap;
-use std::fs;
-use std::path::{Path, PathBuf};
-
 use super::*;
 use crate::fixtures::{DATABASE, GOOD, edited, model, target};
 
@@ -259,36 +255,4 @@ fn secret_and_config_map_with_one_name_are_told_apart() {
         let text = edited(&[["ports: [{containerPort: 8080}]", fields], ["+", DATABASE], ["+", secret], ["+", map]]);
         assert_eq!(model(&text).workloads[0].dependencies, expected, "{fields}");
     }
-}
-
-/// Each file names the files that it imports, instead of the exports of `mod.rs`, and some order of the files has every
-/// import before its user.
-#[test]
-fn files_of_the_model_import_no_cycle() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/model");
-    let mut imports: BTreeMap<PathBuf, Vec<PathBuf>> = BTreeMap::new();
-    for path in ignore::Walk::new(&root).map(|entry| entry.unwrap().into_path()) {
-        if path.extension().is_none_or(|extension| extension != "rs") || path.to_string_lossy().ends_with("tests.rs") {
-            continue;
-        }
-        let (source, directory) = (fs::read_to_string(&path).unwrap(), path.parent().unwrap());
-        let prefixes = [("use super::", directory), ("use crate::", &root)];
-        let uses =
-            source.lines().flat_map(|line| prefixes.map(|(prefix, base)| line.strip_prefix(prefix).zip(Some(base))));
-        let files = uses.flatten().flat_map(|(rest, base)| {
-            let parts = rest.split([':', ';']).filter(|part| !part.is_empty());
-            let modules = parts.scan(base.to_owned(), |module, part| {
-                module.push(part);
-                Some([module.with_extension("rs"), module.join("mod.rs")])
-            });
-            let file = modules.flatten().filter(|file| file.is_file()).last();
-            [file.unwrap_or_else(|| panic!("{} imports {rest} without naming its file", path.display()))]
-        });
-        imports.insert(path.clone(), files.collect());
-    }
-    assert!(imports.values().any(|files| !files.is_empty()));
-    while let Some((leaf, _)) = imports.iter().find(|(_, files)| files.iter().all(|file| !imports.contains_key(file))) {
-        imports.remove(&leaf.clone());
-    }
-    assert!(imports.is_empty(), "these files are in a cycle, or import one: {:#?}", imports.keys());
 }

@@ -5,51 +5,26 @@ mod confirmation;
 mod measuring;
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use futures_util::future::LocalBoxFuture;
 use squall_lab::runner::Backend;
+use squall_manifest_files::base::Base;
 use squall_manifest_files::files::FileUses;
-use squall_manifest_files::versions::Base;
-use squall_manifest_model::{Context, Model, Role, Shutdown};
+use squall_manifest_model::{Model, Role, Shutdown};
 
 use crate::agreement::{Agreement, RealRun};
 use crate::check::Check;
-use crate::existing;
 use crate::finding::Finding;
-use crate::hazard;
 use crate::observation::{Behavior, RunResult};
+use crate::options::Options;
 use crate::plan::{Batch, Setup, Variant};
 use crate::project::Ignore;
-use crate::rules;
 use crate::runner::{Progress, ProgressCallback, Purpose, Runner};
 use crate::schedule::{self, Job, Subject};
 use crate::upgrade::{self, Transition};
 use crate::verification::{self, Results, Stage};
-
-/// The options of a test.
-#[derive(Debug, Clone)]
-pub struct Options {
-    /// The selected checks. Each runs only on the workloads that it applies to.
-    pub checks: Vec<Check>,
-    /// The backend of targets without real programs. Real programs always run on real processes.
-    pub backend: Backend,
-    /// The first seed of each simulated check.
-    pub seed: u64,
-    /// The number of clusters to run in parallel; `None` to derive it from the number of CPUs.
-    pub clusters: Option<usize>,
-    /// An existing directory for the files of the runs.
-    pub directory: PathBuf,
-    /// Whether to keep the timeline of each run for an HTML report.
-    pub keeps_timelines: bool,
-    /// The context that the models were built with.
-    pub context: Context,
-    /// The findings to ignore.
-    pub ignores: Vec<Ignore>,
-    /// What the manifests are compared with, if the test is about a change.
-    pub base: Option<Base>,
-}
+use crate::{existing, hazard, rules};
 
 /// The result of a test.
 #[derive(Debug, Default)]

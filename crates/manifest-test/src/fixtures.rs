@@ -1,7 +1,7 @@
 //! Manifests and observations for the tests of this crate.
 
 use squall_manifest_files::deploy_tool::DeployTool;
-use squall_manifest_files::versions::OtherVersion;
+use squall_manifest_files::target::OtherVersion;
 pub use squall_manifest_model::fixtures::*;
 use squall_manifest_model::{Context, Model, Workload};
 use squall_referee::evidence::{CauseKind, Obstacle};

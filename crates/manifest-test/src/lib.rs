@@ -10,8 +10,8 @@
 //! 3. `schedule` splits the [`Check`]s into runs, and [`plan`] turns each into a scenario for the crash lab
 //!    (`squall_lab`). `runner` runs the scenario, and `observation` reads the record of the run.
 //! 4. `rules` derives findings and proposes fixes, and `hazard` withholds those that a wrong guess makes harmful.
-//!    `verification` has all checks run again with the fixes applied, and
-//!    `comparison` compares the results. `upgrade` compares the target with another of its versions.
+//!    `verification` has all checks run again with the fixes applied, and `comparison` compares the results. `upgrade`
+//!    compares the target with another of its versions.
 //! 5. [`Baseline`] marks the known findings, and [`report`] writes the result in every format.
 //! 6. [`Edits`] expresses the verified fixes in the user's files.
 //!
@@ -34,6 +34,7 @@ mod fixtures;
 mod hazard;
 pub mod manual;
 mod observation;
+mod options;
 pub mod plan;
 pub mod project;
 pub mod real_images;
@@ -52,7 +53,8 @@ mod verification;
 pub use baseline::Baseline;
 pub use check::Check;
 pub use edit::Edits;
-pub use engine::{Options, Outcome, test};
+pub use engine::{Outcome, test};
+pub use options::Options;
 pub use rule::{Declaration, Proof, Property, Rule};
 pub use runner::{Progress, journal};
 pub use upgrade::attach as attach_upgrade;

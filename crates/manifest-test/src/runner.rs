@@ -17,8 +17,8 @@ use squall_lab::runner::measurement::{Measurements, measure};
 use squall_lab::runner::{self, Backend, Observer, Record, RunOptions};
 
 use crate::check::Check;
-use crate::engine::Options;
 use crate::observation::{self, Observation, RunResult};
+use crate::options::Options;
 use crate::plan::{Batch, MeasurementPlan, Plan, Variant};
 use crate::redaction::SecretValues;
 use crate::schedule::Job;
@@ -232,7 +232,7 @@ async fn run_job(
         SecretValues::of([job.model]).redact_record(&mut record);
     }
     Ok(FinishedRun {
-        result: observation::read(job.model, &plan, &record, number),
+        result: observation::reader::read(job.model, &plan, &record, number),
         timeline: (is_reported && options.keeps_timelines).then(|| Summary::from_record(&record).section),
         input_hash,
     })

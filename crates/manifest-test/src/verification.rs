@@ -8,8 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use squall_manifest_files::change::{self, Change};
-use squall_manifest_files::target::Target;
-use squall_manifest_files::versions::OtherVersion;
+use squall_manifest_files::target::{OtherVersion, Target};
 use squall_manifest_model::Model;
 
 use crate::check::Check;

@@ -17,10 +17,10 @@ use super::rendered::Rendered;
 use super::request::{Discovery, Request, Role};
 use super::workspace::Workspace;
 use super::{background, gitops, kustomize, paths, surroundings, tool};
+use crate::base::Base;
 use crate::boundary::{Boundary, NamedPaths};
 use crate::files::{FileUse, FileUses, has_target};
 use crate::target::{Input, Skipped, Target, TargetKind};
-use crate::versions::Base;
 
 /// How deeply releases may install other releases. Deeper ones are reported as not tested.
 pub const MAX_RELEASE_DEPTH: usize = 3;

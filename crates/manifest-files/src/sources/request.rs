@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use super::ignores::Exclusions;
 use super::paths;
 use super::workspace::Workspace;
+use crate::base::Base;
 use crate::boundary::Boundary;
 use crate::deploy_tool::DeployTool;
 use crate::files::FileUses;
 pub use crate::target::HelmOptions;
 use crate::target::{DEFAULT_NAMESPACE, Skipped, Target};
-use crate::versions::Base;
 
 /// Where to look for manifests, and how to render them.
 #[derive(Debug, Clone, Default)]

@@ -8,11 +8,12 @@ use squall_lab::runner::Backend;
 use squall_manifest_model::{Model, Workload};
 use squall_referee::evidence::CauseKind;
 
-use super::{Options, TargetOutcome, find};
+use super::{TargetOutcome, find};
 use crate::agreement::{Agreement, RealRun, failed_requests, may_be_noise};
 use crate::check::Check;
 use crate::finding::{Comparison, Finding, Remedy, Severity, Status, Symptom};
 use crate::observation::{Behavior, Observation, StartFailure};
+use crate::options::Options;
 use crate::plan::{Batch, Setup, tested_replicas};
 use crate::runner::{Progress, Purpose, Runner};
 use crate::schedule::Job;

@@ -4,7 +4,8 @@ use squall_lab::runner::Backend;
 use squall_lab::runner::measurement::PodTrace;
 use squall_manifest_model::{Measured, Model, SelectedImage};
 
-use super::{Options, backend};
+use super::backend;
+use crate::options::Options;
 use crate::plan::MeasurementPlan;
 use crate::rules::explains_failed_start;
 use crate::runner::{Progress, Runner};

@@ -5,12 +5,11 @@
 
 #[cfg(test)]
 pub mod fixtures;
-mod reader;
+pub mod reader;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-pub use reader::read;
 use schemars::JsonSchema;
 use serde::Serialize;
 use squall_lab::scenario::Protocol;

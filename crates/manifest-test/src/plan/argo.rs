@@ -11,18 +11,13 @@ use squall_lab::argo::{self, PROMOTE_AFTER};
 use squall_lab::scenario::{ArgoRolloutCondition, ArgoState, Condition, Load, Protocol, Step};
 use squall_manifest_model::{CanaryStep, GATEWAY_PLUGIN, Gate, Method, Model, Rollout, Workload};
 
+use super::batch::Batch;
+use super::network;
+use super::pods::WORKLOAD_ANNOTATION;
 use super::size::{self, tested_replicas};
-use super::step::{apply_objects, ctl, pause};
-use super::{Batch, WORKLOAD_ANNOTATION, images, network, timing};
+use super::step::apply_objects;
+use super::timing::{self, MAX_STEPS, scale_down_delay};
 
-/// The name of the kind in commands.
-pub const RESOURCE: &str = "rollouts.argoproj.io";
-/// The most steps that are run. Each of them costs simulated time.
-const MAX_STEPS: usize = 40;
-/// How much longer than any request needs them the old pods are kept at most.
-const SCALE_DOWN_MARGIN: Duration = Duration::from_secs(30);
-/// How long a rollout stays aborted before its manifest is reverted, in seconds.
-const ABORTED_SECONDS: u64 = 10;
 /// The request header that selects the HTTPRoute of a workload.
 const ROUTE_HEADER: &str = "x-squall-workload";
 
@@ -156,12 +151,6 @@ pub fn has_router(workload: &Workload) -> bool {
     workload.rollout().is_some_and(|rollout| rollout.method == Method::RoutedCanary)
 }
 
-/// Sets the image of the main container, which is the first one in the test cluster.
-pub fn set_image(workload: &Workload, image: &str) -> Step {
-    let patch = json!([{"op": "replace", "path": "/spec/template/spec/containers/0/image", "value": image}]);
-    ctl(&["patch", RESOURCE, &workload.object.name, "--type=json", &format!("--patch={patch}")])
-}
-
 /// Whether the steps of a canary wait before they create a new pod.
 pub fn starts_paused(workload: &Workload) -> bool {
     let canary = workload.rollout().filter(|rollout| rollout.method != Method::BlueGreen);
@@ -173,25 +162,6 @@ pub fn starts_paused(workload: &Workload) -> bool {
 pub fn paused(workload: &Workload) -> Condition {
     let name = workload.object.name.clone();
     Condition::ArgoRollout(ArgoRolloutCondition { name, image: None, is: ArgoState::Paused, promote: false })
-}
-
-/// Aborts a rollout, and then reverts its manifest.
-pub fn abort_and_revert(workload: &Workload) -> Vec<Step> {
-    let revert = set_image(workload, &images::name(workload, images::CURRENT));
-    vec![argo::abort(&workload.object.name), pause(ABORTED_SECONDS), revert]
-}
-
-/// Returns how long the test keeps the old pods after their Service has been switched.
-fn scale_down_delay(workload: &Workload) -> Duration {
-    let open = workload.longest_request().max(workload.facts.traffic.stream).unwrap_or_default();
-    let useful = workload.needed_hook().saturating_add(open).saturating_add(SCALE_DOWN_MARGIN).min(timing::MAX_DELAY);
-    workload.rollout().map_or(Duration::ZERO, Rollout::scale_down_delay).min(useful)
-}
-
-/// Returns how much longer a rollout may take than that of a Deployment.
-pub fn waiting_time(workload: &Workload) -> Duration {
-    let steps = workload.rollout().into_iter().flat_map(|rollout| rollout.steps.iter().take(MAX_STEPS));
-    steps.map(|_| PROMOTE_AFTER).sum::<Duration>() + scale_down_delay(workload)
 }
 
 /// Whether the test ends a pause sooner than the user's cluster would.

@@ -11,10 +11,12 @@ use squall_edge::{Settings, Targets};
 use squall_lab::scenario::{Arm, Await, Condition, Connections, Load, Port, Protocol, StartLoad, Status, Step};
 use squall_manifest_model::{Edge, MAX_GRPC_STATUS, Model, Role, Shutdown, Workload};
 
+use super::batch::Batch;
+use super::rates::{RATE, REDUCED_RATE};
 use super::size::tested_replicas;
 use super::step::{DEPLOYED, arm, barrier, barrier_after, pause, rolled_out, started, wait};
 use super::timing::{self, MAX_DELAY};
-use super::{Batch, RATE, REDUCED_RATE, argo, images};
+use super::{argo, images};
 use crate::check::Check;
 
 /// How long a Service may take to respond once its pods are ready.

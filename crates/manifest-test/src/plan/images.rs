@@ -11,7 +11,8 @@ use squall_manifest_model::{
     ContainerRole, KnownShutdown, Member, Mesh, Model, Program, STOP_SIGNALS, SelectedImage, Shutdown, Workload, images,
 };
 
-use super::{Batch, timing};
+use super::batch::Batch;
+use super::timing;
 use crate::check::Check;
 
 /// The image of the long-running containers that play no part in a request.

@@ -9,7 +9,11 @@ use squall_lab::runner::measurement::{Endpoint, Subject};
 use squall_lab::scenario::{Protocol, Status, Step, WorkloadKind};
 use squall_manifest_model::{ContainerRole, Member, Model, Workload, WorkloadSpec, probes, stop_timeout};
 
-use super::{Batch, Plan, Setup, WORKLOAD_ANNOTATION, clients};
+use super::batch::Batch;
+use super::clients;
+use super::pods::WORKLOAD_ANNOTATION;
+use super::scenario::Plan;
+use super::setup::Setup;
 use crate::check::Check;
 use crate::redaction::SecretValues;
 

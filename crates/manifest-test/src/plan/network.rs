@@ -10,7 +10,8 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use squall_manifest_model::{Model, Service, Workload};
 
-use super::{Batch, images};
+use super::batch::Batch;
+use super::images;
 use crate::check::Check;
 
 /// The only port on which the stand-in of a Job listens.

@@ -9,9 +9,10 @@ use squall_manifest_model::{
     Amount, Amounts, HOSTNAME_LABEL, Model, TestNode, Workload, ZONE_LABEL, is_zone_label, node_name,
 };
 
+use super::batch::Batch;
 use super::placement::room_resource;
+use super::setup::{Setup, Variant};
 use super::size::tested_replicas;
-use super::{Batch, Setup, Variant};
 use crate::check::Check;
 
 /// The Node annotation from which Squall's scheduler takes the node's allocatable resources.

@@ -11,10 +11,11 @@ use squall_lab::scenario::WorkloadKind;
 use squall_manifest_model::{Budget, HOSTNAME_LABEL, Model, Object, Workload, items, node_name, text};
 use squall_objects::ObjectId;
 
-use super::references::{AUTOMATIC, References, collect_references, stub, with_keys_if_empty};
+use super::batch::Batch;
+use super::references::{AUTOMATIC, PROGRAM_KINDS, References, collect_references, stub, with_keys_if_empty};
 use super::secrets::NeededSecrets;
 use super::size::{self, tested_replicas};
-use super::{Batch, argo, network, placement, pods, timing};
+use super::{argo, network, placement, pods, timing};
 use crate::check::Check;
 
 /// The file with the cluster-scoped objects.
@@ -25,9 +26,6 @@ pub const WEBHOOKS_FILE: &str = "webhooks.yaml";
 const ADMISSION_KINDS: [&str; 3] = ["Namespace", "LimitRange", "ResourceQuota"];
 /// The kinds that pods refer to.
 const CONFIGURATION_KINDS: [&str; 3] = ["ConfigMap", "Secret", "ServiceAccount"];
-/// The kinds that matter only to real programs.
-pub const PROGRAM_KINDS: [&str; 8] =
-    ["ClusterRole", "ClusterRoleBinding", "CronJob", "CustomResourceDefinition", "Job", "Pod", "Role", "RoleBinding"];
 
 /// The manifests for the test cluster.
 #[derive(Default)]

@@ -20,7 +20,7 @@ use squall_manifest_model::{
     Disk, Exclusion, HOSTNAME_LABEL, Hang, Model, Pin, VolumeKind, Workload, ZONE_LABEL, node_name, without_node_names,
 };
 
-use super::Batch;
+use super::batch::Batch;
 use super::references::claim_spec;
 use crate::check::Check;
 

@@ -8,6 +8,9 @@ use squall_api::core::v1::PodSpec;
 use squall_api::manifest;
 use squall_objects::{ObjectId, Usage, pod_references};
 
+/// The kinds that matter only to real programs.
+pub const PROGRAM_KINDS: [&str; 8] =
+    ["ClusterRole", "ClusterRoleBinding", "CronJob", "CustomResourceDefinition", "Job", "Pod", "Role", "RoleBinding"];
 /// The objects that every namespace gets from its controllers.
 pub const AUTOMATIC: [[&str; 2]; 3] =
     [["ConfigMap", "kube-root-ca.crt"], ["Service", "kubernetes"], ["ServiceAccount", "default"]];

@@ -8,8 +8,7 @@ use serde_json::Value;
 use squall_manifest_model::{Model, Object, Program, images};
 use squall_objects::ObjectId;
 
-use super::objects::PROGRAM_KINDS;
-use super::references::PLACEHOLDER;
+use super::references::{PLACEHOLDER, PROGRAM_KINDS};
 
 /// The only annotation of a Secret that a cluster reads. Deploy tools keep a copy of the whole object in others.
 const ACCOUNT_ANNOTATION: &str = "kubernetes.io/service-account.name";

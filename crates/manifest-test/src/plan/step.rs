@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
+use serde_json::{Value, json};
+use squall_lab::argo;
 use squall_lab::faults::{Fault, Kill, Victim};
 use squall_lab::scenario::{
     Apply, ArgoRolloutCondition, ArgoState, Arm, Await, Barrier, Condition, Ctl, Exit, FaultStep, Healing, Objects,
@@ -10,9 +11,13 @@ use squall_lab::scenario::{
 };
 use squall_manifest_model::Workload;
 
-use super::{argo, timing};
+use super::{images, timing};
 use crate::check::Check;
 
+/// The name of Argo Rollouts in commands.
+const ARGO_RESOURCE: &str = "rollouts.argoproj.io";
+/// How long an Argo Rollout stays aborted before its manifest is reverted, in seconds.
+const ABORTED_SECONDS: u64 = 10;
 /// The barrier after which all objects have been applied.
 pub const DEPLOYED: &str = "all is deployed";
 
@@ -54,13 +59,13 @@ pub fn apply_objects(objects: impl IntoIterator<Item = Value>) -> Step {
 
 /// Returns the name of a workload's kind in commands.
 pub fn resource(workload: &Workload) -> &'static str {
-    if workload.rollout().is_some() { argo::RESOURCE } else { workload.object.kind.info().singular }
+    if workload.rollout().is_some() { ARGO_RESOURCE } else { workload.object.kind.info().singular }
 }
 
 /// Starts the rollout of an image.
 pub fn set_image(workload: &Workload, image: &str) -> Step {
     if workload.rollout().is_some() {
-        return argo::set_image(workload, image);
+        return set_argo_image(workload, image);
     }
     ctl(&["set", "image", resource(workload), &workload.object.name, &format!("{}={image}", workload.container().name)])
 }
@@ -68,7 +73,7 @@ pub fn set_image(workload: &Workload, image: &str) -> Step {
 /// Returns to the version before the rollout.
 pub fn undo(workload: &Workload) -> Vec<Step> {
     match workload.rollout() {
-        Some(_) => argo::abort_and_revert(workload),
+        Some(_) => abort_and_revert(workload),
         None => vec![ctl(&["rollout", "undo", resource(workload), &workload.object.name])],
     }
 }
@@ -132,4 +137,16 @@ pub fn kill(name: &str, victim: Victim, delay_seconds: u64, outage_seconds: u64)
         trigger: if delay_seconds == 0 { Trigger::Now } else { Trigger::After(Duration::from_secs(delay_seconds)) },
         healing: Healing::After(Duration::from_secs(outage_seconds)),
     }))
+}
+
+/// Sets the image of the main container of an Argo Rollout, which is the first one in the test cluster.
+fn set_argo_image(workload: &Workload, image: &str) -> Step {
+    let patch = json!([{"op": "replace", "path": "/spec/template/spec/containers/0/image", "value": image}]);
+    ctl(&["patch", ARGO_RESOURCE, &workload.object.name, "--type=json", &format!("--patch={patch}")])
+}
+
+/// Aborts an Argo Rollout, and then reverts its manifest.
+fn abort_and_revert(workload: &Workload) -> Vec<Step> {
+    let revert = set_argo_image(workload, &images::name(workload, images::CURRENT));
+    vec![argo::abort(&workload.object.name), pause(ABORTED_SECONDS), revert]
 }

@@ -14,13 +14,16 @@ use squall_lab::scenario::{
 };
 use squall_manifest_model::{Hang, Model, Strategy, Workload, node_name};
 
+use super::arms::{Window, WorkloadArm};
+use super::batch::Batch;
 use super::objects::{CLUSTER_FILE, ClusterManifests, WEBHOOKS_FILE, namespace_file, workload_file};
+use super::setup::Setup;
 use super::size::{self, ADDED_REPLICAS, tested_replicas};
 use super::step::{
     DEPLOYED, allow_failure, apply, apply_objects, arm, barrier, barrier_after, barrier_in_effect, ctl, kill, pause,
     resource, rolled_out, scale, set_image, started, undo, wait, wait_unless_blocked,
 };
-use super::{Batch, Setup, Window, WorkloadArm, argo, clients, images, nodes, timing};
+use super::{argo, clients, images, nodes, timing};
 use crate::check::Check;
 
 /// How long a version that never works stays deployed, in seconds.

@@ -4,9 +4,13 @@ use std::path::Path;
 
 use serde_json::Value;
 use squall_api::manifest;
-use squall_manifest_model::Context;
+use squall_lab::runner::Backend;
+use squall_lab::scenario::Scenario;
+use squall_manifest_model::{Context, Model};
 
+use super::batch::BATCH_SIZE;
 use super::*;
+use crate::check::Check;
 use crate::fixtures::{DATABASE, GOOD, edited, model, target, yaml};
 
 /// Returns the objects that a drain deploys in the namespace `default`, after checking that they are valid.

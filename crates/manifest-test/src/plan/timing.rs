@@ -4,12 +4,16 @@
 use std::time::Duration;
 
 use squall_api::core::v1::{Container, Probe};
+use squall_lab::argo::PROMOTE_AFTER;
 use squall_lab::runner::Backend;
-use squall_manifest_model::{PreStop, Shutdown, Workload};
+use squall_manifest_model::{PreStop, Rollout, Shutdown, Workload};
 
-use super::argo;
 use super::size::{ADDED_REPLICAS, tested_replicas};
 
+/// The most steps of an Argo Rollout that are run. Each of them costs simulated time.
+pub const MAX_STEPS: usize = 40;
+/// How much longer than any request needs them the old pods of a Rollout are kept at most.
+const SCALE_DOWN_MARGIN: Duration = Duration::from_secs(30);
 /// The longest hook, grace period, readiness delay, readiness period and `minReadySeconds` of a simulated pod, in
 /// seconds. Every simulated second costs CPU, so an absurd value must not be waited for.
 pub const MAX_DELAY_SECONDS: i32 = 600;
@@ -113,7 +117,7 @@ pub fn rollout_timeout(workload: &Workload) -> Duration {
     let one_pod =
         start_time(workload).saturating_add(longest_stop_time(workload)).saturating_add(min_ready_time(workload));
     let pods = tested_replicas(workload).saturating_add(ADDED_REPLICAS).unsigned_abs();
-    one_pod.saturating_mul(pods).saturating_add(MARGIN + argo::waiting_time(workload)).min(MAX_TIMEOUT)
+    one_pod.saturating_mul(pods).saturating_add(MARGIN + argo_waiting_time(workload)).min(MAX_TIMEOUT)
 }
 
 /// Returns the time after which a rollout without faults counts as stuck. A simulation can afford to wait for
@@ -157,4 +161,17 @@ fn toleration(workload: &Workload) -> Duration {
 
 fn seconds(count: i64) -> Duration {
     Duration::from_secs(count.max(0).unsigned_abs())
+}
+
+/// Returns how long the test keeps the old pods after their Service has been switched.
+pub fn scale_down_delay(workload: &Workload) -> Duration {
+    let open = workload.longest_request().max(workload.facts.traffic.stream).unwrap_or_default();
+    let useful = workload.needed_hook().saturating_add(open).saturating_add(SCALE_DOWN_MARGIN).min(MAX_DELAY);
+    workload.rollout().map_or(Duration::ZERO, Rollout::scale_down_delay).min(useful)
+}
+
+/// Returns how much longer an Argo Rollout may take than a Deployment.
+fn argo_waiting_time(workload: &Workload) -> Duration {
+    let steps = workload.rollout().into_iter().flat_map(|rollout| rollout.steps.iter().take(MAX_STEPS));
+    steps.map(|_| PROMOTE_AFTER).sum::<Duration>() + scale_down_delay(workload)
 }

@@ -7,17 +7,20 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use squall_lab::scenario::{Arm, Condition, Step};
-use squall_manifest_files::deploy_tool::Stage;
+use squall_manifest_files::deploy_order::Stage;
 use squall_manifest_model::{Strategy, Workload};
 use squall_objects::ObjectId;
 
+use super::arms::{Parts, Window, WorkloadArm};
+use super::batch::Batch;
 use super::objects::{ClusterManifests, append};
+use super::setup::Setup;
 use super::step::{
     DEPLOYED, allow_failure, apply, apply_objects, arm, barrier, barrier_after, ctl, pause, rolled_out, started, wait,
 };
 use super::steps::{AFTERMATH_SECONDS, Script, finish};
 use super::upgrade_objects::{Adapted, Versions, hook_pod, keeps_address};
-use super::{Batch, Parts, Setup, Window, WorkloadArm, clients, timing};
+use super::{clients, timing};
 use crate::check::Check;
 use crate::upgrade::{Fate, Transition};
 

@@ -7,10 +7,11 @@ use squall_api::labels::Selector;
 use squall_manifest_model::{Model, Shutdown, Workload, items, text};
 use squall_objects::ObjectId;
 
+use super::batch::Batch;
 use super::objects::{adapted_workload, supporting_objects};
 use super::references::AUTOMATIC;
 use super::secrets::NeededSecrets;
-use super::{Batch, images, network, placement};
+use super::{images, network, placement};
 use crate::check::Check;
 use crate::upgrade::{Item, Release, Transition};
 

@@ -6,7 +6,7 @@ use anyhow::{Context as _, ensure};
 use squall_image::{Image, ProgressCallback, PullPolicy, Selection, Store};
 use squall_manifest_model::{ImageSet, Model, Program, SIMULATED_PROGRAM, SelectedImage, images};
 
-use super::{ImageSource, RealImages};
+use super::settings::{ImageSource, RealImages};
 
 /// Shows the user how far an image or a source has been read.
 pub trait ProgressView {

@@ -7,16 +7,19 @@ use squall_manifest_files::change::Change;
 use squall_manifest_files::repository::Repository;
 use squall_manifest_files::target::{Skipped, TargetKind};
 use squall_manifest_model::Model;
+use squall_objects::escape::visible;
 
 use super::change::{change_report, untested_changes, untested_upgrades};
 use super::containers::{container_reports, failed_jobs, real_run_reports};
+use super::data::{
+    DecisionReport, FindingReport, FindingStatus, FixReport, FixSummary, NoteSummary, Report, SkippedReport,
+    TargetReport,
+};
 use super::expressions::Expressions;
+use super::phrases::count;
 use super::skipped::{skipped_report, unfinished, untested_objects};
 use super::workload::{baseline_notes, workload_report};
-use super::{
-    DecisionReport, FindingReport, FindingStatus, FixReport, FixSummary, NoteSummary, Report, SkippedReport,
-    TargetReport, files, patch, summary, visible,
-};
+use super::{files, patch, summary};
 use crate::baseline::baseline_line;
 use crate::check::Check;
 use crate::engine::{Outcome, TargetOutcome};
@@ -163,7 +166,7 @@ fn describe_method(outcome: &Outcome) -> Vec<String> {
 }
 
 fn describe_target(model: &Model) -> String {
-    let objects = summary::count(model.target.own_documents().count(), "object");
+    let objects = count(model.target.own_documents().count(), "object");
     match &model.target.kind {
         TargetKind::Manifests => objects,
         TargetKind::Kustomization => format!("kustomization, {objects}"),
@@ -249,8 +252,8 @@ fn describe_verification(fix: &Fix) -> String {
             Symptom::NoReadyPod => ("no ready pod".to_owned(), "always one"),
             Symptom::DeadlineExceeded => ("failed".to_owned(), "done"),
             Symptom::Concentrated => ("together".to_owned(), "apart"),
-            Symptom::Restarts => (summary::count(comparison.before, "restart"), "0"),
-            Symptom::Replaced { .. } => (format!("{} replaced", summary::count(comparison.before, "pod")), "0"),
+            Symptom::Restarts => (count(comparison.before, "restart"), "0"),
+            Symptom::Replaced { .. } => (format!("{} replaced", count(comparison.before, "pod")), "0"),
             Symptom::Unreachable | Symptom::EdgeUnreachable => ("unreachable".to_owned(), "served"),
         };
         let after = match comparison.after {
@@ -266,7 +269,7 @@ fn describe_verification(fix: &Fix) -> String {
     let mut parts: Vec<String> = comparisons.chain(verification.regressions.iter().map(|text| visible(text))).collect();
     parts.extend(verification.unfinished.iter().map(|check| format!("{check} did not finish")));
     if verification.is_verified() && verification.checks > 0 {
-        parts.push(format!("nothing worse in {}", summary::count(verification.checks, "check")));
+        parts.push(format!("nothing worse in {}", count(verification.checks, "check")));
     }
     if parts.is_empty() {
         return "no check could be repeated".to_owned();

@@ -5,10 +5,12 @@ use std::collections::BTreeSet;
 use squall_manifest_files::target::{Document, Skipped};
 use squall_manifest_model::{Model, Strategy};
 use squall_objects::ObjectId;
+use squall_objects::escape::visible;
 
-use super::files::{first_few, is_tested};
+use super::data::ChangeReport;
+use super::files::is_tested;
+use super::phrases::first_few;
 use super::skipped::{is_followed, skipped_report, unfinished};
-use super::{ChangeReport, visible};
 use crate::check::Check;
 use crate::engine::{Outcome, TargetOutcome};
 use crate::upgrade::{Fate, Item, Transition};

@@ -1,70 +1,17 @@
 //! Says which containers were real and which were simulated, and what the runs with real containers showed.
 
-use schemars::JsonSchema;
-use serde::Serialize;
 use squall_api::core::v1::Container;
 use squall_manifest_model::{Inspection, Model, Workload};
+use squall_objects::escape::visible;
 
-use super::review::with_target;
-use super::{Report, summary, visible};
+use super::container_data::{ContainerMode, ContainerReport, RealRunReport};
+use super::data::Report;
+use super::phrases::{count, with_target};
 use crate::agreement::{Agreement, RealRun, failed_requests};
-use crate::check::Check;
 use crate::engine::TargetOutcome;
 use crate::observation::{ClientKind, Observation};
 use crate::plan::limits_for_real_containers;
 use crate::rules::explains_failed_start;
-
-/// How a container took part in a test with real images.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct ContainerReport {
-    /// The name of the target.
-    pub target: String,
-    /// The title of the workload.
-    pub workload: String,
-    /// The name of the container.
-    pub name: String,
-    /// Whether the container belongs to the old version.
-    pub is_old: bool,
-    /// The image, as the manifests name it.
-    pub image: String,
-    /// The ID of the image, if the image was read.
-    pub image_id: Option<String>,
-    /// How the container was tested.
-    pub mode: ContainerMode,
-    /// What was measured or read, and why the container did not run.
-    pub about: String,
-    /// The end of the log, if the container's pod did not work in the test cluster.
-    pub log: Vec<String>,
-}
-
-/// How a container was tested.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum ContainerMode {
-    /// Its image ran.
-    Real,
-    /// It was simulated from the configuration and the files of its image.
-    Facts,
-    /// It was simulated from the manifests alone.
-    Simulated,
-}
-
-/// A simulated check that was repeated with real containers.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct RealRunReport {
-    /// The name of the target.
-    pub target: String,
-    /// The title of the workload.
-    pub workload: String,
-    /// The check.
-    pub check: Check,
-    /// How the two results compare. If they differ, the check's row shows the real one.
-    pub agreement: Agreement,
-    /// Both results.
-    pub about: String,
-}
 
 /// A sentence about real images, for the formats that have no structure for them.
 pub struct Remark<'a> {
@@ -105,7 +52,7 @@ pub fn remarks(report: &Report) -> impl Iterator<Item = Remark<'_>> {
 pub fn summarize(report: &Report) -> Option<String> {
     let new = || report.containers.iter().filter(|container| !container.is_old);
     let real = new().filter(|container| container.mode == ContainerMode::Real).count();
-    new().next().map(|_| format!("{real} of {} real", summary::count(new().count(), "container")))
+    new().next().map(|_| format!("{real} of {} real", count(new().count(), "container")))
 }
 
 /// Describes the real Jobs that failed. They do not decide the verdict, because a Job often needs something that the test
@@ -219,6 +166,6 @@ fn describe_run(observation: &Observation, agreement: Agreement) -> String {
         _ if observation.stall.is_some() => "does not finish".to_owned(),
         0 if kept > 0 && agreement == Agreement::RealFails => format!("loses {kept} on kept connections"),
         0 => "loses no request on a new connection".to_owned(),
-        lost => format!("loses {}", summary::count(lost, "request")),
+        lost => format!("loses {}", count(lost, "request")),
     }
 }

@@ -5,12 +5,12 @@ use std::path::Path;
 
 use squall_manifest_files::files::{FileUse, has_target};
 use squall_manifest_files::sources::shorten;
+use squall_objects::escape::visible;
 
-use super::{FileReport, FileStatus, visible};
+use super::data::{FileReport, FileStatus};
+use super::phrases::first_few;
 use crate::engine::{Outcome, TargetOutcome};
 
-/// The number of items that a sentence names.
-const MAX_NAMED: usize = 3;
 const ONLY_VALIDATED: &str = "its objects are valid, but no tested workload uses them";
 
 /// The files of a test, and the sentences that summarize them.
@@ -72,12 +72,4 @@ pub fn summarize(outcome: &Outcome) -> FileSummary {
         list.push(format!("{} ({reason})", first_few(&files)));
     }
     summary
-}
-
-/// Names the first few items, and counts the others.
-pub fn first_few(items: &[String]) -> String {
-    match items.split_at_checked(MAX_NAMED).filter(|(_, others)| others.len() > 1) {
-        Some((named, others)) => format!("{} and {} more", named.join(", "), others.len()),
-        None => items.join(", "),
-    }
 }

@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use maud::{Markup, PreEscaped, html};
 use squall_lab::report::html::document;
 
-use super::review::{Entry, Review, Snippet, Span, Syntax, spans, with_target};
-use super::{Report, Row, WorkloadReport};
+use super::data::{Report, WorkloadReport};
+use super::phrases::with_target;
+use super::review::{Entry, Review, Snippet, Span, Syntax, spans};
+use super::row::Row;
 use crate::observation::Cause;
 
 const STYLE: &str = include_str!("style.css");

@@ -5,8 +5,9 @@ use std::time::Duration;
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 use squall_lab::report::junit::{non_success, to_xml};
 
+use super::containers;
+use super::data::{FindingReport, Report, Verdict};
 use super::text::explanation;
-use super::{FindingReport, Report, Verdict, containers};
 
 /// Returns the report as JUnit XML.
 #[must_use]

@@ -1,8 +1,9 @@
 //! The report as a comment on a pull request: the verdict, the findings with their fixes, and collapsed evidence.
 
+use super::data::{Report, Verdict, WorkloadReport};
 use super::markdown_text::{code, code_block, inline};
-use super::review::{Entry, Review, Snippet, Syntax, with_target};
-use super::{Report, Verdict, WorkloadReport};
+use super::phrases::with_target;
+use super::review::{Entry, Review, Snippet, Syntax};
 
 /// The size at which no more items are added. GitHub rejects a comment of more than 65,536 characters.
 const MAX_BYTES: usize = 60_000;

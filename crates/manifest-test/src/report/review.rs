@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use super::containers;
+use super::data::{EditReport, FindingReport, FindingStatus, FixReport, Report, WorkloadReport};
+use super::phrases::with_target;
 use super::text::{evidence, notes};
-use super::{EditReport, FindingReport, FindingStatus, FixReport, Report, WorkloadReport, containers};
 use crate::finding::Severity;
 
 /// The parts of a report, with the most urgent first.
@@ -136,11 +138,6 @@ pub fn spans(mut text: &str) -> Vec<Span<'_>> {
     }
     spans.push(Span::Text(text));
     spans
-}
-
-/// Returns a name, followed by its target if the report has several targets.
-pub fn with_target(report: &Report, name: &str, target: &str) -> String {
-    if report.targets.len() > 1 { format!("{name} ({target})").trim_start().to_owned() } else { name.to_owned() }
 }
 
 fn impact(finding: &FindingReport, workload: &WorkloadReport) -> Option<String> {

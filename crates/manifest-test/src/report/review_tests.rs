@@ -1,6 +1,8 @@
 //! Tests of what the Markdown summary and the HTML report show first.
 
 use super::*;
+use crate::finding::Severity;
+use crate::rule::Rule;
 
 fn finding(message: &str, severity: Severity, status: FindingStatus) -> FindingReport {
     FindingReport {

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 use squall_manifest_files::repository::Repository;
 
+use super::data::{FindingReport, FindingStatus, Report, Verdict};
 use super::repository_files::{RepositoryFiles, Source};
 use super::text::explanation;
-use super::{FindingReport, FindingStatus, Report, Verdict};
 use crate::finding::Severity;
 use crate::manual;
 use crate::rule::Rule;

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use squall_manifest_files::target::{Document, Skipped};
+use squall_objects::escape::visible;
 
+use super::data::SkippedReport;
 use super::workload::fatal_finding;
-use super::{SkippedReport, visible};
 use crate::engine::TargetOutcome;
 use crate::observation::StartFailure;
 

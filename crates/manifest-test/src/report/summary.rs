@@ -1,8 +1,10 @@
 //! The verdict, and the sentence that explains it.
 
 use super::change::needs_no_test;
-use super::files::first_few;
-use super::{ChangeReport, FileStatus, FindingStatus, Report, Row, Verdict, containers};
+use super::containers;
+use super::data::{ChangeReport, FileStatus, FindingStatus, Report, Verdict};
+use super::phrases::{count, first_few};
+use super::row::Row;
 use crate::check::Check;
 use crate::engine::Outcome;
 use crate::finding::Severity;
@@ -81,9 +83,4 @@ fn upgrade_outage(report: &Report) -> Option<String> {
     let failed = rows.filter(|(_, row)| row.check == Check::Upgrade && row.is_bad);
     let (workload, row) = failed.max_by(|(_, one), (_, other)| one.outage_seconds.total_cmp(&other.outage_seconds))?;
     Some(format!("{} of {} in the upgrade", row.outage()?, workload.title))
-}
-
-/// Returns a number followed by a noun in the singular or plural, for example `1 pod` or `2 pods`.
-pub fn count(number: usize, noun: &str) -> String {
-    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }

@@ -1,11 +1,13 @@
 //! Tests of the output formats and the baseline.
 
+use squall_lab::runner::Backend;
 use squall_manifest_files::repository::Repository;
 use squall_manifest_model::{Context, Model};
 use squall_referee::evidence::CauseKind;
 
 use super::*;
 use crate::baseline::Baseline;
+use crate::check::Check;
 use crate::engine::{Outcome, TargetOutcome};
 use crate::finding::{Comparison, Remedy};
 use crate::fixtures::{GOOD, edited, target};

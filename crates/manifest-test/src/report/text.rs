@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{FindingReport, FindingStatus, FixReport, Report, Row, Verdict, WorkloadReport, containers};
+use super::containers;
+use super::data::{FindingReport, FindingStatus, FixReport, Report, Verdict, WorkloadReport};
+use super::row::Row;
 use crate::finding::Severity;
 use crate::manual;
 
@@ -164,7 +166,7 @@ fn one_line(workload: &WorkloadReport) -> String {
     lossy.sort_by_key(|row| (!row.is_bad, std::cmp::Reverse(row.lost)));
     let describe = |row: &&Row| format!("{} {}", row.check, row.brief());
     let worst: Vec<String> = lossy.iter().take(MAX_CHECKS_ON_LINE).map(describe).collect();
-    let checks = super::summary::count(workload.rows.len(), "check");
+    let checks = super::phrases::count(workload.rows.len(), "check");
     let result = match &workload.failure {
         Some(failure) => format!("never works: {failure}"),
         None if workload.rows.iter().all(|row| row.requests == 0) => checks,

@@ -4,8 +4,11 @@ use std::collections::BTreeSet;
 
 use squall_lab::scenario::WorkloadKind;
 use squall_manifest_model::{Method, Model, Workload};
+use squall_objects::escape::visible;
 
-use super::{ClientRow, Row, WorkloadReport, summary, visible};
+use super::data::WorkloadReport;
+use super::phrases;
+use super::row::{ClientRow, Row};
 use crate::check::Check;
 use crate::engine::TargetOutcome;
 use crate::finding::{Finding, Severity, Status};
@@ -78,7 +81,7 @@ fn describe_workload(model: &Model, workload: &Workload) -> String {
     let pods = match workload.kind {
         WorkloadKind::DaemonSet => "a pod on each node".to_owned(),
         WorkloadKind::Deployment | WorkloadKind::StatefulSet => {
-            summary::count(workload.replicas.unsigned_abs() as usize, "pod")
+            phrases::count(workload.replicas.unsigned_abs() as usize, "pod")
         }
     };
     let pods = match (&workload.custom, workload.rollout().map(|rollout| rollout.method)) {
@@ -101,7 +104,7 @@ fn describe_workload(model: &Model, workload: &Workload) -> String {
 fn row(check: Check, observation: &Observation, trials: &[Observation], is_bad: bool) -> Row {
     let why = match (&observation.stall, observation.causes.first()) {
         _ if check == Check::Autoscaler && observation.shrunk > 0 => {
-            format!("{} were removed", summary::count(observation.shrunk, "pod"))
+            format!("{} were removed", phrases::count(observation.shrunk, "pod"))
         }
         _ if observation.eviction_rejected => "a budget blocks the drain".to_owned(),
         (Some(obstacle), _) => format!("it does not finish: {}", obstacle.state),

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::Value;
-use squall_manifest_files::target::Target;
-use squall_manifest_files::versions::OtherVersion;
+use squall_manifest_files::target::{OtherVersion, Target};
 use squall_manifest_model::{Context, Model, Upgrade, Workload, repository_name};
 use squall_objects::ObjectId;
 

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use squall_manifest_files::deploy_order::Stage;
 use squall_manifest_files::deploy_tool::DeployTool;
-use squall_manifest_files::deploy_tool::Stage;
-use squall_manifest_files::versions::OtherVersion;
+use squall_manifest_files::target::OtherVersion;
 use squall_manifest_model::{Model, Workload};
 use squall_objects::ObjectId;
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use squall_cluster::ProcessImages;
 use squall_image::{ProgressCallback, Selection};
 use squall_lab::host::{SandboxFeature, probe, probe_namespaces};
-use squall_manifest_files::versions::Base;
+use squall_manifest_files::base::Base;
 use squall_manifest_model::Model;
 use squall_manifest_test::project::Project;
 use squall_manifest_test::real_images::{

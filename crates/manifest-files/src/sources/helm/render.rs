@@ -15,8 +15,7 @@ use crate::sources::request::{Request, Role};
 use crate::sources::tool::Outcome;
 use crate::sources::workspace::Workspace;
 use crate::sources::{background, paths};
-use crate::target::{ChartInput, Input, Location, ReadError, Skipped, Target, TargetKind};
-use crate::versions::OtherVersion;
+use crate::target::{ChartInput, Input, Location, OtherVersion, ReadError, Skipped, Target, TargetKind};
 
 /// Returns whether a directory is a chart.
 pub fn is_chart(directory: &Path) -> bool {

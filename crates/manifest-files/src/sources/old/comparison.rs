@@ -10,11 +10,11 @@ use serde_json::Value;
 use squall_api::manifest;
 
 use super::changed_files::Uses;
-use super::dependencies;
 use super::fingerprint::{Fingerprint, Fingerprints};
 use super::pairing::{self, Gaps, Pair, Previous, TargetKey};
-use super::removals;
 use super::tree::OldTree;
+use super::{dependencies, removals};
+use crate::base::Base;
 use crate::files::{FileUse, FileUses};
 use crate::sources::contents::Contents;
 use crate::sources::discovery::{MAX_RELEASE_DEPTH, Version};
@@ -23,8 +23,7 @@ use crate::sources::job::{Job, Source};
 use crate::sources::request::{Discovery, Request, Role};
 use crate::sources::surroundings::{self, Offers};
 use crate::sources::{gitops, helm, kustomize, paths, tool, workload};
-use crate::target::{Input, ReadError, Skipped, Target};
-use crate::versions::{Base, OtherVersion};
+use crate::target::{Input, OtherVersion, ReadError, Skipped, Target};
 
 /// The version that a change replaces.
 pub struct OldVersion {

@@ -10,12 +10,12 @@ use anyhow::ensure;
 use serde_json::Value;
 use squall_objects::ObjectId;
 
+use crate::base::Base;
 use crate::deploy_tool::DeployTool;
 use crate::sources::helm;
 use crate::sources::request::Discovery;
 use crate::sources::workload::items;
-use crate::target::{Document, Input, Target, TargetKind};
-use crate::versions::{Base, OtherVersion};
+use crate::target::{Document, Input, OtherVersion, Target, TargetKind};
 
 /// The kinds that are read even if the new version has none, by API version.
 const USUAL_KINDS: [(&str, &[&str]); 8] = [

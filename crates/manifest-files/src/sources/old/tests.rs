@@ -5,8 +5,7 @@ use super::{OldTree, OldVersion, compare};
 use crate::deploy_tool::DeployTool;
 use crate::sources::Discovery;
 use crate::sources::tests::{Tree, deployment, object, service, target};
-use crate::target::{Target, TargetKind};
-use crate::versions::OtherVersion;
+use crate::target::{OtherVersion, Target, TargetKind};
 
 /// Describes a target as `name: old objects -> new objects`.
 fn describe(target: &Target) -> String {

@@ -1,6 +1,9 @@
 //! The rule `blocked-upgrade`.
 
 use serde_json::Value;
+use squall_manifest_files::deploy_order::Stage;
+use squall_manifest_model::knowledge::{COMMANDS, ProxyKind, proxies};
+use squall_manifest_model::{items, repository_name, text};
 
 use crate::check::Check;
 use crate::finding::Finding;
@@ -9,9 +12,6 @@ use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::UpgradeCase;
 use crate::upgrade::needs::{self, Need};
 use crate::upgrade::release::{Item, Key};
-use squall_manifest_files::deploy_tool::Stage;
-use squall_manifest_model::knowledge::{COMMANDS, ProxyKind, proxies};
-use squall_manifest_model::{items, repository_name, text};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "blocked-upgrade",

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use squall_manifest_files::deploy_order::Phase;
+use squall_manifest_model::text;
+
 use crate::check::Check;
 use crate::finding::Finding;
 use crate::rule::{Declaration, Proof, Rule};
@@ -11,8 +14,6 @@ use crate::rules::upgrade_case::{UpgradeCase, changes_after, stops_first};
 use crate::upgrade::needs::{self, Need};
 use crate::upgrade::release::{Item, Key};
 use crate::upgrade::transition::Transition;
-use squall_manifest_files::deploy_tool::Phase;
-use squall_manifest_model::text;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "removed-config",

@@ -1,0 +1,41 @@
+//! The arms of a scenario, and what their steps mean.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Map, Value};
+use squall_lab::scenario::Arm;
+
+use super::clients::ClientArm;
+
+/// The parts of a plan that depend on whether it deploys one version or two.
+pub struct Parts {
+    pub arms: Vec<Arm>,
+    pub namespace_arms: usize,
+    pub workloads: Vec<WorkloadArm>,
+    pub clients: Vec<ClientArm>,
+    pub files: BTreeMap<String, String>,
+    pub images: Vec<Map<String, Value>>,
+    pub real_secrets: BTreeSet<String>,
+}
+
+/// The arm that sends requests to a workload and rolls it out.
+#[derive(Debug, Clone)]
+pub struct WorkloadArm {
+    /// The index of the workload.
+    pub workload: usize,
+    /// The index of the arm in the scenario.
+    pub arm: usize,
+    /// The steps of the check; `None` if it does not apply to the workload.
+    pub window: Option<Window>,
+    /// The number of steps before the check.
+    pub setup_steps: usize,
+}
+
+/// The range of steps in a [`WorkloadArm`] that belongs to the check. `start` and `end` are step indexes.
+#[derive(Debug, Clone, Copy)]
+pub struct Window {
+    /// The barrier step after which the check starts.
+    pub start: usize,
+    /// The last step, after the workload has recovered.
+    pub end: usize,
+}

@@ -1,0 +1,62 @@
+//! Divides the workloads of a target among clusters.
+
+use std::collections::BTreeSet;
+
+use squall_manifest_model::{Model, Workload};
+
+use crate::check::Check;
+
+/// The maximum number of observed workloads on one cluster. Their dependencies do not count.
+pub const BATCH_SIZE: usize = 12;
+
+/// Workloads of one target that share a cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Batch {
+    /// The indexes of the workloads that are observed.
+    pub observed: BTreeSet<usize>,
+    /// The indexes of all deployed workloads. These are the observed workloads and the workloads that affect them.
+    pub deployed: BTreeSet<usize>,
+}
+
+/// Splits the workloads of a model into batches. A model with real programs is not split, because a real program may
+/// need any other workload.
+#[must_use]
+pub fn batches(model: &Model) -> Vec<Batch> {
+    let indexes: Vec<usize> = (0..model.workloads.len()).collect();
+    let size = if model.has_real_containers() { indexes.len().max(1) } else { BATCH_SIZE };
+    indexes.chunks(size).map(|observed| Batch::of(model, observed.iter().copied().collect())).collect()
+}
+
+impl Batch {
+    /// Returns the batch that observes the given workloads. Workloads that share a budget, a Service or a quota with
+    /// them are deployed too.
+    #[must_use]
+    pub fn of(model: &Model, observed: BTreeSet<usize>) -> Self {
+        let related = observed.iter().map(|index| &model.workloads[*index]).flat_map(|workload| {
+            let covered = workload.budgets.iter().flat_map(|budget| &model.budgets[*budget].workloads);
+            let services = workload.entry.iter().flat_map(|entry| &model.services[entry.service].workloads);
+            let namespace = &workload.object.namespace;
+            let with_quota = if model.quota_namespaces.contains(namespace) { model.workloads.len() } else { 0 };
+            let same_quota =
+                (0..with_quota).filter(move |index| model.workloads[*index].object.namespace == *namespace);
+            workload.dependencies.iter().chain(covered).chain(services).copied().chain(same_quota).take(BATCH_SIZE)
+        });
+        let deployed = match model.has_real_containers() {
+            false => observed.iter().copied().chain(related).collect(),
+            true => (0..model.workloads.len()).collect(),
+        };
+        Self { observed, deployed }
+    }
+
+    /// Returns the checks that apply to at least one observed workload.
+    #[must_use]
+    pub fn applicable(&self, model: &Model, checks: &[Check]) -> Vec<Check> {
+        let applies = |check: &Check| self.observed.iter().any(|index| check.applies(model, &model.workloads[*index]));
+        checks.iter().copied().filter(applies).collect()
+    }
+
+    /// Returns the deployed workloads.
+    pub(super) fn workloads<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = &'a Workload> + Clone {
+        self.deployed.iter().map(|index| &model.workloads[*index])
+    }
+}

@@ -1,0 +1,28 @@
+//! How many requests per second a workload gets.
+
+use squall_manifest_model::Model;
+
+use crate::check::Check;
+
+/// The requests per second to each workload. Nodes drop an endpoint one second late, so a pod that exits too early
+/// loses several requests.
+pub const RATE: u32 = 10;
+/// The rate in the checks that are not routine, whose failures last many seconds, and for a target with more than
+/// [`FEW_WORKLOADS`] workloads. The `rollout` check always has the full rate, so that it cannot miss such a pod.
+pub const REDUCED_RATE: u32 = 4;
+const FEW_WORKLOADS: usize = 3;
+/// The total rate for a target with real programs, whose races may last only a fraction of a second.
+const PROGRAM_RATE: u32 = 100;
+
+/// Returns the requests per second to each workload. No fix changes the rate, so runs with fixes are comparable.
+pub fn rate(model: &Model, check: Check) -> u32 {
+    let workloads = model.workloads.len();
+    if !model.programs.is_empty() {
+        (PROGRAM_RATE / u32::try_from(workloads.max(1)).unwrap_or(u32::MAX)).max(RATE)
+    } else if (workloads <= FEW_WORKLOADS && check.is_routine()) || check == Check::Rollout || check.has_two_versions()
+    {
+        RATE
+    } else {
+        REDUCED_RATE
+    }
+}

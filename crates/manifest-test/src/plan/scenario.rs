@@ -1,0 +1,121 @@
+//! Assembles the scenario of one check for one batch.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use squall_lab::scenario::{Arm, ClusterConfig, Images, Scenario};
+use squall_manifest_model::{Model, Shutdown};
+
+use super::arms::{Parts, WorkloadArm};
+use super::batch::Batch;
+use super::clients::{self, ClientArm};
+use super::rates::rate;
+use super::setup::{Setup, Variant};
+use super::{images, nodes, objects, steps, upgrade};
+use crate::check::Check;
+use crate::upgrade::Transition;
+
+/// The timeout of a whole scenario. Each step has its own timeout, so this is only a safety net.
+const SCENARIO_TIMEOUT: Duration = Duration::from_secs(12 * 60 * 60);
+/// How long the cluster may take to recover after the check.
+const SETTLE_TIME: Duration = Duration::from_secs(15);
+
+/// A scenario, its files, and the meaning of its steps.
+#[derive(Debug, Clone)]
+pub struct Plan {
+    /// The scenario. Its directory is not set.
+    pub scenario: Scenario,
+    /// The check that the scenario runs.
+    pub check: Check,
+    /// The kind of cluster.
+    pub setup: Setup,
+    /// Whether real images run.
+    pub runs_images: bool,
+    /// The number of requests per second to each observed workload that states no rate.
+    pub rate: u32,
+    /// The files that the scenario's commands use, by name.
+    pub files: BTreeMap<String, String>,
+    /// The Secrets whose real values are in the files, as `NAMESPACE/NAME`. Real containers can read them.
+    pub real_secrets: BTreeSet<String>,
+    /// The arms of the observed workloads.
+    pub workloads: Vec<WorkloadArm>,
+    /// The arms of the additional clients.
+    pub clients: Vec<ClientArm>,
+    /// The number of leading arms in the scenario that belong to namespaces. These arms deploy the objects and inject
+    /// the faults.
+    pub namespace_arms: usize,
+}
+
+impl Plan {
+    /// Plans to deploy a batch and to run a check on it.
+    #[must_use]
+    pub fn new(model: &Model, batch: &Batch, check: Check, setup: Setup) -> Self {
+        let rate = rate(model, check);
+        let transition = check.has_two_versions().then(|| Transition::of(model)).flatten();
+        let Parts { arms, namespace_arms, workloads, clients, files, images, real_secrets } = match transition {
+            Some(transition) => upgrade::parts(&transition, batch, check, setup, rate),
+            None => Parts::of_one_version(model, batch, check, setup, rate),
+        };
+        let single = ClusterConfig { apiservers: 1, controller_managers: 1, ..ClusterConfig::default() };
+        let control_plane = if check == Check::Failover { ClusterConfig::default() } else { single };
+        let scenario = Scenario {
+            name: check.name().to_owned(),
+            title: check.title().to_owned(),
+            explain: check.description().to_owned(),
+            cluster: ClusterConfig {
+                links: false,
+                nodes: nodes::count(model, setup),
+                late_services: true,
+                retry_backends: setup.variant == Variant::Retries,
+                ..control_plane
+            },
+            limit: SCENARIO_TIMEOUT,
+            settle: SETTLE_TIME,
+            mutant: None,
+            arms,
+            faults_may_miss: false,
+            images: Some(Images::Inline(images)),
+            dir: PathBuf::new(),
+        };
+        Self {
+            scenario,
+            check,
+            setup,
+            runs_images: model.runs_images(),
+            rate,
+            files,
+            real_secrets,
+            workloads,
+            clients,
+            namespace_arms,
+        }
+    }
+}
+
+impl Parts {
+    fn of_one_version(model: &Model, batch: &Batch, check: Check, setup: Setup, rate: u32) -> Self {
+        let deployment = objects::ClusterManifests::new(model, batch, check, setup.backend);
+        let script = steps::Script { model, batch, check, setup, rate, deployment: &deployment };
+        let mut arms: Vec<Arm> = script.namespace_arms();
+        let namespace_arms = arms.len();
+        let mut workloads = Vec::new();
+        for index in &batch.deployed {
+            let (arm, workload_arm) = script.workload_arm(*index, arms.len());
+            workloads.extend(batch.observed.contains(index).then_some(workload_arm));
+            arms.push(arm);
+        }
+        let mut clients = Vec::new();
+        for (arm, client_arm) in clients::arms(model, batch, check, arms.len()) {
+            arms.push(arm);
+            clients.push(client_arm);
+        }
+        let assumed = match setup.variant {
+            Variant::Shutdown(shutdown) => shutdown,
+            Variant::Usual | Variant::Retries | Variant::TaintedNode => Shutdown::ASSUMED,
+        };
+        let images = images::catalog(model, batch, check, assumed);
+        let objects::ClusterManifests { files, real_secrets, .. } = deployment;
+        Self { arms, namespace_arms, workloads, clients, files, images, real_secrets }
+    }
+}

@@ -1,0 +1,33 @@
+//! The kinds of cluster on which a check runs.
+
+use squall_lab::runner::Backend;
+use squall_manifest_model::Shutdown;
+
+/// How the cluster of a run differs from the usual one.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Variant {
+    /// The default cluster.
+    #[default]
+    Usual,
+    /// A refused connection is retried at another pod, as some ingress controllers would do.
+    Retries,
+    /// The cluster has an additional tainted node, like a control-plane node.
+    TaintedNode,
+    /// The apps whose shutdown is unknown behave like this, instead of [`Shutdown::ASSUMED`].
+    Shutdown(Shutdown),
+}
+
+/// The kind of cluster that runs a plan.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Setup {
+    /// How the cluster differs from the usual one.
+    pub variant: Variant,
+    /// Whether the cluster is simulated.
+    pub backend: Backend,
+}
+
+impl Default for Setup {
+    fn default() -> Self {
+        Self { variant: Variant::Usual, backend: Backend::Simulation }
+    }
+}

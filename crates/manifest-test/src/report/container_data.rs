@@ -1,0 +1,59 @@
+//! The parts of a report that describe real containers.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::agreement::Agreement;
+use crate::check::Check;
+
+/// How a container took part in a test with real images.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ContainerReport {
+    /// The name of the target.
+    pub target: String,
+    /// The title of the workload.
+    pub workload: String,
+    /// The name of the container.
+    pub name: String,
+    /// Whether the container belongs to the old version.
+    pub is_old: bool,
+    /// The image, as the manifests name it.
+    pub image: String,
+    /// The ID of the image, if the image was read.
+    pub image_id: Option<String>,
+    /// How the container was tested.
+    pub mode: ContainerMode,
+    /// What was measured or read, and why the container did not run.
+    pub about: String,
+    /// The end of the log, if the container's pod did not work in the test cluster.
+    pub log: Vec<String>,
+}
+
+/// How a container was tested.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum ContainerMode {
+    /// Its image ran.
+    Real,
+    /// It was simulated from the configuration and the files of its image.
+    Facts,
+    /// It was simulated from the manifests alone.
+    Simulated,
+}
+
+/// A simulated check that was repeated with real containers.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RealRunReport {
+    /// The name of the target.
+    pub target: String,
+    /// The title of the workload.
+    pub workload: String,
+    /// The check.
+    pub check: Check,
+    /// How the two results compare. If they differ, the check's row shows the real one.
+    pub agreement: Agreement,
+    /// Both results.
+    pub about: String,
+}
