@@ -57,3 +57,22 @@ async fn git_applies_the_diff_and_a_value_with_a_side_effect_is_left_out() {
     let expected = WEB.replace("---", &format!("{}---", hook.concat())).replace('\n', "\r\n");
     assert_eq!(fs::read_to_string(directory.path().join("plain/my web.yaml")).unwrap(), expected);
 }
+
+#[tokio::test]
+async fn switch_of_a_chart_is_preferred_to_a_raw_object_even_if_it_needs_a_review() {
+    let _serial = SERIAL.lock().await;
+    let budget =
+        "{{ if .Values.pdbEnabled }}\n{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web},
+  spec: {maxUnavailable: 1, selector: {matchLabels: {app: web} } } }\n{{ end }}";
+    let copy = "{apiVersion: v1, kind: ConfigMap, metadata: {name: copy}, data: {a: {{ quote .Values.pdbEnabled }} }}";
+    let (_directory, ctl) = repository(&[
+        ("chart/Chart.yaml", CHART),
+        ("chart/values.yaml", "pdbEnabled: false\nextraDeploy: []\n"),
+        ("chart/templates/web.yaml", WEB),
+        ("chart/templates/budget.yaml", budget),
+        ("chart/templates/copy.yaml", copy),
+        ("chart/templates/extra.yaml", "{{ range .Values.extraDeploy }}\n---\n{{ toYaml . }}\n{{ end }}"),
+    ]);
+    let output = ctl.run("test . --only drain").await.unwrap();
+    assert!(output.stdout.contains("of ConfigMap copy):\n      pdbEnabled: true\n"), "{output:?}");
+}
