@@ -12,7 +12,7 @@ use crate::fixtures::{GOOD, model, target};
 use crate::{Context, Model};
 
 fn cases() -> Vec<(PathBuf, String)> {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/model/profile/cases");
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/profile/cases");
     let paths = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     let manifests = paths.filter(|path| path.extension().is_some_and(|extension| extension == "yaml"));
     let cases: Vec<_> = manifests.map(|path| (path.clone(), fs::read_to_string(path).unwrap())).collect();
