@@ -37,7 +37,7 @@ pub struct Member {
     pub position: Position,
     /// Whether this is the workload's main container.
     pub is_main: bool,
-    /// The part that it plays in a request.
+    /// Its role in a request.
     pub role: ContainerRole,
     /// The port on which it receives requests, if it seems to listen on the pod's address and not only on localhost.
     pub reachable_port: Option<i32>,

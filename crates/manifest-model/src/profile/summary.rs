@@ -35,7 +35,7 @@ pub struct Profile {
 pub struct ContainerProfile {
     /// The name of the container.
     pub name: String,
-    /// The part that it plays in a request.
+    /// Its role in a request.
     pub role: Fact<ContainerRole>,
     /// The time until it listens. With `None`, each check assumes a time.
     pub starts_in: Fact<Option<Duration>>,

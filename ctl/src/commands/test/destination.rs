@@ -10,7 +10,7 @@ use squall_manifest_files::boundary::Boundary;
 /// Who may read a new file. An existing file keeps its mode.
 #[derive(Debug, Clone, Copy)]
 pub enum Readers {
-    /// Whoever the umask allows.
+    /// The permissions follow the umask.
     Usual,
     /// Only the owner, because the file may have the values of Secrets.
     Owner,

@@ -62,7 +62,7 @@ pub struct Known {
     /// The ports on which it serves by default.
     #[serde(default)]
     pub ports: Vec<i32>,
-    /// The part that it usually plays beside an app.
+    /// Its usual role beside an app.
     pub role: Option<ContainerRole>,
     /// Whether it stores data. It is then a back end only if the app's settings name it.
     #[serde(default)]

@@ -26,7 +26,7 @@ pub struct Names {
     pub cache_paths: Words,
     /// The host directories that pods mount for sockets, devices and logs rather than for data.
     pub node_system_paths: Words,
-    /// The words in the name or the image of a container that plays no part in a request.
+    /// The words in the name or the image of a container that does not handle requests.
     pub bystanders: Words,
     /// The whole names of the images of such containers.
     pub bystander_images: Words,

@@ -73,16 +73,16 @@ fn long_requests(case: &Case<'_>) -> Option<Finding> {
 /// Reports an app that gives up on requests of `seconds` by itself, so that a longer grace period alone cannot help.
 fn cut_before_grace_period(case: &Case<'_>, subject: &str, seconds: u64, grace: u64) -> Option<Finding> {
     let serving = StopTimes::of(case).serving();
-    let (patience, known) = known_shutdowns(case).find_map(|known| {
-        let patience = if known.behavior == Shutdown::Immediate { Duration::ZERO } else { known.timeout? };
-        (serving.saturating_add(patience.as_secs()) <= seconds + 1).then_some((patience.as_secs(), known))
+    let (timeout, known) = known_shutdowns(case).find_map(|known| {
+        let timeout = if known.behavior == Shutdown::Immediate { Duration::ZERO } else { known.timeout? };
+        (serving.saturating_add(timeout.as_secs()) <= seconds + 1).then_some((timeout.as_secs(), known))
     })?;
-    let (message, remedy) = match patience {
+    let (message, remedy) = match timeout {
         0 => {
             (format!("{subject} are cut because the app exits at once on SIGTERM"), "Let the app finish open requests")
         }
         _ => (
-            format!("{subject} are cut because the app waits only {patience} s for them on shutdown"),
+            format!("{subject} are cut because the app waits only {timeout} s for them on shutdown"),
             "Raise the app's shutdown timeout",
         ),
     };
