@@ -113,6 +113,23 @@ impl Model {
         }
     }
 
+    /// Returns the model in which the opposite of each [lenient guess](crate::Profile::lenient_guesses) is stated, and
+    /// the indexes of the workloads that had one. Returns `None` if there are none.
+    #[must_use]
+    pub fn without_lenient_guesses(&self, context: &Context) -> Option<(Self, BTreeSet<usize>)> {
+        let mut context = context.clone();
+        let mut changed = BTreeSet::new();
+        for (index, workload) in self.workloads.iter().enumerate() {
+            if workload.profile.lenient_guesses().next().is_some() && !self.is_unaffected(workload) {
+                let key = format!("{}/{}", workload.object.namespace, workload.object.name);
+                context.facts.insert(key, workload.profile.strict_facts().or(workload.facts.clone()));
+                changed.insert(index);
+            }
+        }
+        let strict = (!changed.is_empty()).then(|| Self::new(self.target.clone(), &context))?;
+        (strict.workloads.len() == self.workloads.len()).then_some((strict, changed))
+    }
+
     /// Builds the workloads anew from apps that have other images or measurements. `app` gets the index of each.
     pub(super) fn reanalyze(&mut self, app: impl Fn(&Self, usize, &Workload) -> App) {
         let workloads = self.workloads.iter().enumerate();

@@ -82,6 +82,7 @@ pub fn test(mut models: Vec<Model>, options: &Options, progress: ProgressCallbac
         let behaviors = outcome.targets.iter().flat_map(|target| &target.behaviors);
         let observations = behaviors.flat_map(|behavior| behavior.observations.values());
         runner.keep_only(&observations.map(|observation| observation.evidence.run).collect());
+        test_opposite_guesses(&mut outcome.targets, options, &mut runner).await;
         for target in &mut outcome.targets {
             target.findings = find(&target.model, &target.behaviors, options);
             outcome.warnings.extend(confirmation::confirm_checks(target, options, &mut runner).await);
@@ -189,6 +190,40 @@ async fn observe(models: Vec<Model>, options: &Options, runner: &mut Runner<'_>)
     let mut seen = BTreeSet::new();
     warnings.retain(|warning| seen.insert(warning.clone()));
     Outcome { targets, warnings, ..Outcome::default() }
+}
+
+/// Tests the workloads that a guess may spare a failure again with the opposite values, and records their errors. Only a
+/// note depends on these runs, so their problems leave the verdict certain.
+async fn test_opposite_guesses(targets: &mut [TargetOutcome], options: &Options, runner: &mut Runner<'_>) {
+    let mut opposites = Vec::new();
+    for (index, TargetOutcome { model, .. }) in
+        targets.iter().enumerate().filter(|(_, one)| one.model.programs.is_empty())
+    {
+        let Some((strict, workloads)) = model.without_lenient_guesses(&options.context) else { continue };
+        let is_needed = |check: &Check| {
+            let applies = |model: &Model, index: usize| check.applies(model, &model.workloads[index]);
+            matches!(check, Check::Rollout | Check::Drain)
+                || workloads.iter().any(|index| applies(&strict, *index) && !applies(model, *index))
+        };
+        let checks: Vec<Check> = options.checks.iter().copied().filter(is_needed).collect();
+        opposites.push((index, strict, workloads, checks));
+    }
+    let subjects: Vec<Subject<'_>> = (opposites.iter())
+        .map(|(_, strict, workloads, checks)| Subject {
+            screened: workloads.clone(),
+            setup: Setup::default(),
+            ..subject(strict, workloads.clone(), checks, options)
+        })
+        .collect();
+    let jobs = schedule::jobs(&subjects);
+    let behaviors = merge(&subjects, &jobs, runner.run(&jobs, Purpose::Verification).await);
+    for ((target, strict, workloads, _), behaviors) in opposites.iter().zip(behaviors) {
+        for error in find(strict, &behaviors, options).into_iter().filter(Finding::fails) {
+            if let Some(index) = error.workload.filter(|index| workloads.contains(index)) {
+                targets[*target].behaviors[index].errors_without_guesses.insert(error.rule.id, error.message);
+            }
+        }
+    }
 }
 
 /// Returns a job that repeats the death of a node with clients that retry, which shows how much an ingress can hide.

@@ -10,6 +10,7 @@
 //! - `container_analysis` follows a request through the pod: `container_roles` finds the proxies, and `known_shutdown`
 //!   says how each container stops.
 //! - `old_version` replaces guesses by what the previous version shows.
+//! - `lenient_guesses` lists the guesses whose opposite is tested too.
 
 pub(super) mod app;
 pub(super) mod apps;
@@ -23,6 +24,7 @@ pub mod knowledge;
 pub(super) mod known_images;
 pub(super) mod known_shutdown;
 pub(super) mod leader_election;
+mod lenient_guesses;
 pub(super) mod old_version;
 pub(super) mod port_names;
 mod protocol;

@@ -33,6 +33,8 @@ pub struct Behavior {
     pub with_retries: BTreeMap<Check, Observation>,
     /// What happened in the `rollout` check with each of [`Shutdown::ALTERNATIVES`], if the app's shutdown is unknown.
     pub by_shutdown: BTreeMap<Shutdown, Observation>,
+    /// The errors that the workload has with the opposite of its lenient guesses: a message for each rule.
+    pub errors_without_guesses: BTreeMap<&'static str, String>,
 }
 
 /// Why a workload never reached its first check.

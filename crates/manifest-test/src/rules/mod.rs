@@ -126,6 +126,7 @@ registry! {
     node_failure,
     stateful_set_undo,
     quota,
+    wrong_guess,
 }
 
 /// Returns the findings about one version of a target. `behaviors` has one entry for each workload.

@@ -1,5 +1,6 @@
 //! Tests that names decide no verdict. Every workload, image and port of each case gets a name without a meaning. No
-//! error may appear or disappear, unless the profile of the original reports a well-known image.
+//! error may appear or disappear, unless the profile of the original reports a well-known image. A port
+//! that is named for metrics gets no requests, so the errors that the note `wrong-guess` names count as errors here.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -12,9 +13,6 @@ use squall_api::manifest;
 
 use super::case::Case;
 use crate::SERIAL;
-
-/// The cases about the one name that does decide: a port that is named for metrics or health checks gets no requests.
-const NAMED_PORT_CASES: [&str; 1] = ["no-users/metrics-port"];
 
 /// The cases that are simulated after the renaming.
 #[derive(Clone, Copy, PartialEq)]
@@ -50,13 +48,14 @@ async fn violation(case: &Case, scope: Scope) -> anyhow::Result<Option<String>> 
     let renamed = renamed(case)?;
     let profiles = profiles(case).await?;
     let is_known = profiles.iter().any(|fact| fact.ends_with("known image"));
-    let is_exempt = is_known || NAMED_PORT_CASES.contains(&case.id.as_str());
-    if is_exempt || (scope == Scope::ChangedProfiles && self::profiles(&renamed).await? == profiles) {
+    if is_known || (scope == Scope::ChangedProfiles && self::profiles(&renamed).await? == profiles) {
         return Ok(None);
     }
     let snapshot = fs::read_to_string(&case.snapshot)?;
     let mut before: Vec<&str> =
         snapshot.lines().filter_map(|line| line.strip_prefix("ERROR ")?.split(':').next()).collect();
+    let conditional = snapshot.lines().filter(|line| line.starts_with("NOTE wrong-guess: "));
+    before.extend(conditional.filter_map(|line| line.rsplit(": ").next()).flat_map(|rules| rules.split(", ")));
     let run = renamed.run("simulation").await?;
     let errors = run.list("findings").filter(|finding| finding["severity"] == "error");
     let mut after: Vec<&str> = errors.filter_map(|error| error["rule"].as_str()).collect();

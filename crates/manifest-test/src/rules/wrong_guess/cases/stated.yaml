@@ -1,0 +1,28 @@
+# The user has confirmed that the port has no users.
+# expect: none
+# flags: --only rollout
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: shop}
+spec:
+  replicas: 1
+  selector: {matchLabels: {app: shop}}
+  template:
+    metadata:
+      labels: {app: shop}
+      annotations:
+        squall.dev/on-sigterm: finish
+        squall.dev/users: "false"
+    spec:
+      containers:
+      - name: shop
+        image: acme/shop:1
+        ports: [{containerPort: 8080}]
+        readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 2}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: shop}
+spec:
+  selector: {app: shop}
+  ports: [{name: http-metrics, port: 80, targetPort: 8080}]
