@@ -147,7 +147,7 @@ impl Ctl {
     fn command(&self, args: &str) -> Command {
         let mut command = Command::new(&self.binary);
         command.args(args.split(' ')).current_dir(&self.dir).env_remove("KUBECONFIG");
-        command.env("SQUALL_KUBECONFIG_FALLBACK", "off");
+        command.env("SQUALL_KUBECONFIG_FALLBACK", "off").env("SQUALL_NO_CACHE", "1");
         command.envs(self.env.iter().map(|(name, value)| (name, value)));
         if let Some(user) = self.user {
             command.uid(user).gid(user);

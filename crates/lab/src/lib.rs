@@ -3,7 +3,7 @@
 //! - [`scenario`] defines what users do, which [`faults`] occur when, and what is expected.
 //! - [`runner`] runs a scenario on a new cluster. The referee (the `squall-referee` crate) checks the recorded run, and
 //!   [`report`] formats the result.
-//! - [`simulator`] is the child process that runs a scenario on a virtual clock. `wire` encodes what it sends back.
+//! - [`simulator`] is the child process that runs a scenario on a virtual clock. [`wire`] encodes what it sends back.
 //! - [`random`] generates scenarios.
 //! - [`demo`] is a rollout under load, during which the Raft leader and the controller leader are killed.
 //! - [`soak`] is a long-running test of the store under faults.
@@ -27,4 +27,4 @@ mod schemas;
 pub mod simulator;
 pub mod soak;
 pub mod tap;
-mod wire;
+pub mod wire;

@@ -20,4 +20,7 @@ pub mod repository;
 pub mod rewrite;
 pub mod sources;
 pub mod target;
+mod user_cache;
 pub mod yaml;
+
+pub use user_cache::user_cache;

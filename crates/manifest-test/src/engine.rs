@@ -2,6 +2,8 @@
 //! and verifies the fixes. With real images, `measuring` comes before that, and `confirmation` follows each step.
 
 mod confirmation;
+mod fixes;
+mod guesses;
 mod measuring;
 
 use std::collections::BTreeSet;
@@ -16,15 +18,14 @@ use squall_manifest_model::{Model, Role, Shutdown};
 use crate::agreement::{Agreement, RealRun};
 use crate::check::Check;
 use crate::finding::Finding;
-use crate::observation::{Behavior, RunResult};
+use crate::observation::Behavior;
 use crate::options::Options;
 use crate::plan::{Batch, Setup, Variant};
 use crate::project::Ignore;
-use crate::runner::{Progress, ProgressCallback, Purpose, Runner};
-use crate::schedule::{self, Job, Subject};
-use crate::upgrade::{self, Transition};
-use crate::verification::{self, Results, Stage};
-use crate::{existing, hazard, rules};
+use crate::runner::{ProgressCallback, Purpose, ReportedRuns, Runner};
+use crate::schedule::{self, Job, SeedLimits, Subject, merge};
+use crate::upgrade::Transition;
+use crate::{existing, rules};
 
 /// The result of a test.
 #[derive(Debug, Default)]
@@ -37,8 +38,8 @@ pub struct Outcome {
     pub untested: Vec<String>,
     /// What became of each file before the checks ran.
     pub files: FileUses,
-    /// The timeline of each run for the HTML report: the number of the run, and its HTML section.
-    pub timelines: Vec<(usize, String)>,
+    /// The runs that the observations come from.
+    pub runs: ReportedRuns,
     /// The first seed of each simulated check.
     pub seed: u64,
     /// The selected checks.
@@ -82,22 +83,15 @@ pub fn test(mut models: Vec<Model>, options: &Options, progress: ProgressCallbac
         let behaviors = outcome.targets.iter().flat_map(|target| &target.behaviors);
         let observations = behaviors.flat_map(|behavior| behavior.observations.values());
         runner.keep_only(&observations.map(|observation| observation.evidence.run).collect());
-        test_opposite_guesses(&mut outcome.targets, options, &mut runner).await;
+        guesses::test_opposites(&mut outcome.targets, options, &mut runner).await;
         for target in &mut outcome.targets {
             target.findings = find(&target.model, &target.behaviors, options);
             outcome.warnings.extend(confirmation::confirm_checks(target, options, &mut runner).await);
-            withhold_hazardous_fixes(target, options);
+            fixes::withhold_hazardous_fixes(target, options);
             let warnings = mark_existing(target, options, &mut runner).await;
             outcome.warnings.extend(warnings.iter().map(|warning| format!("while testing the old version: {warning}")));
         }
-        let fixes = outcome.targets.iter().flat_map(|target| &target.findings).filter_map(Finding::fix).count();
-        if fixes > 0 {
-            progress(Progress::Verifying(fixes));
-        }
-        let mut warnings = BTreeSet::new();
-        for stage in [Stage::Alone, Stage::Together, Stage::Offered] {
-            warnings.extend(verify(stage, &mut outcome.targets, options, &mut runner).await);
-        }
+        let warnings = fixes::verify(&mut outcome.targets, options, &mut runner).await;
         outcome.warnings.extend(warnings.iter().map(|warning| format!("while verifying fixes: {warning}")));
         for target in &mut outcome.targets {
             confirmation::confirm_fixes(target, options, &mut runner).await;
@@ -106,7 +100,7 @@ pub fn test(mut models: Vec<Model>, options: &Options, progress: ProgressCallbac
             }
         }
         Outcome {
-            timelines: runner.timelines,
+            runs: runner.finish(),
             seed: options.seed,
             checks: options.checks.clone(),
             duration: start.elapsed(),
@@ -124,7 +118,7 @@ fn backend(model: &Model, options: &Options) -> Backend {
 
 fn subject<'a>(model: &'a Model, workloads: BTreeSet<usize>, checks: &'a [Check], options: &Options) -> Subject<'a> {
     let setup = Setup { variant: Variant::Usual, backend: backend(model, options) };
-    Subject { model, original: model, workloads, screened: BTreeSet::new(), checks, setup }
+    Subject { model, original: model, workloads, limits: SeedLimits::new(), checks, setup }
 }
 
 /// Runs the checks of subjects without fixes. Returns the behavior of each workload of each subject, and the warnings.
@@ -192,40 +186,6 @@ async fn observe(models: Vec<Model>, options: &Options, runner: &mut Runner<'_>)
     Outcome { targets, warnings, ..Outcome::default() }
 }
 
-/// Tests the workloads that a guess may spare a failure again with the opposite values, and records their errors. Only a
-/// note depends on these runs, so their problems leave the verdict certain.
-async fn test_opposite_guesses(targets: &mut [TargetOutcome], options: &Options, runner: &mut Runner<'_>) {
-    let mut opposites = Vec::new();
-    for (index, TargetOutcome { model, .. }) in
-        targets.iter().enumerate().filter(|(_, one)| one.model.programs.is_empty())
-    {
-        let Some((strict, workloads)) = model.without_lenient_guesses(&options.context) else { continue };
-        let is_needed = |check: &Check| {
-            let applies = |model: &Model, index: usize| check.applies(model, &model.workloads[index]);
-            matches!(check, Check::Rollout | Check::Drain)
-                || workloads.iter().any(|index| applies(&strict, *index) && !applies(model, *index))
-        };
-        let checks: Vec<Check> = options.checks.iter().copied().filter(is_needed).collect();
-        opposites.push((index, strict, workloads, checks));
-    }
-    let subjects: Vec<Subject<'_>> = (opposites.iter())
-        .map(|(_, strict, workloads, checks)| Subject {
-            screened: workloads.clone(),
-            setup: Setup::default(),
-            ..subject(strict, workloads.clone(), checks, options)
-        })
-        .collect();
-    let jobs = schedule::jobs(&subjects);
-    let behaviors = merge(&subjects, &jobs, runner.run(&jobs, Purpose::Verification).await);
-    for ((target, strict, workloads, _), behaviors) in opposites.iter().zip(behaviors) {
-        for error in find(strict, &behaviors, options).into_iter().filter(Finding::fails) {
-            if let Some(index) = error.workload.filter(|index| workloads.contains(index)) {
-                targets[*target].behaviors[index].errors_without_guesses.insert(error.rule.id, error.message);
-            }
-        }
-    }
-}
-
 /// Returns a job that repeats the death of a node with clients that retry, which shows how much an ingress can hide.
 fn with_retries<'a>(job: &Job<'a>) -> Option<Job<'a>> {
     let has_server = job.batch.observed.iter().any(|index| job.model.workloads[*index].role == Role::Server);
@@ -255,86 +215,4 @@ fn with_other_shutdowns<'a>(job: &Job<'a>) -> Vec<Job<'a>> {
         ..*job
     };
     Shutdown::ALTERNATIVES.map(repeat).into()
-}
-
-/// Turns each fix that would do harm if a guess were wrong into a decision.
-fn withhold_hazardous_fixes(TargetOutcome { model, findings, .. }: &mut TargetOutcome, options: &Options) {
-    for experiment in verification::experiments(Stage::Alone, model, findings) {
-        let fixed = Model::new(experiment.target(model, findings), &options.context);
-        // Verification reports a fix that makes a workload invalid.
-        if fixed.workloads.len() == model.workloads.len() {
-            for index in experiment.judged {
-                hazard::withhold_if_hazardous(&mut findings[index], model, &fixed);
-            }
-        }
-    }
-}
-
-/// Runs one stage of verification, and records the results in the fixes. Returns the warnings of the runs.
-async fn verify(
-    stage: Stage,
-    targets: &mut [TargetOutcome],
-    options: &Options,
-    runner: &mut Runner<'_>,
-) -> Vec<String> {
-    let mut experiments = Vec::new();
-    for (index, TargetOutcome { model, findings, .. }) in targets.iter().enumerate() {
-        for experiment in verification::experiments(stage, model, findings) {
-            let mut fixed = Model::new(experiment.target(model, findings), &options.context);
-            fixed.inherit_images(model);
-            upgrade::attach_like(&mut fixed, model, &options.context);
-            let is_valid = fixed.workloads.len() == model.workloads.len();
-            experiments.push((index, experiment, is_valid.then_some(fixed)));
-        }
-    }
-    let subjects: Vec<Subject<'_>> = (experiments.iter())
-        .map(|(index, experiment, fixed)| {
-            let TargetOutcome { model, findings, backend, .. } = &targets[*index];
-            Subject {
-                model: fixed.as_ref().unwrap_or(model),
-                original: model,
-                workloads: fixed.as_ref().map(|_| experiment.workloads(model, findings)).unwrap_or_default(),
-                screened: experiment.screened(model, findings),
-                checks: &options.checks,
-                setup: Setup { variant: experiment.variant(findings), backend: *backend },
-            }
-        })
-        .collect();
-    let jobs = schedule::jobs(&subjects);
-    let results = runner.run(&jobs, Purpose::Verification).await;
-    let warnings = results.iter().flat_map(|result| result.warnings.clone()).collect();
-    let behaviors = merge(&subjects, &jobs, results);
-    drop((jobs, subjects));
-    for ((index, experiment, fixed), after) in experiments.iter().zip(&behaviors) {
-        let TargetOutcome { model, behaviors: before, findings, .. } = &mut targets[*index];
-        let screened = &experiment.screened(model, findings);
-        let results =
-            Results { stage, checks: &options.checks, screened, original: model, before, fixed: fixed.as_ref(), after };
-        experiment.judged.iter().for_each(|finding| results.judge(&mut findings[*finding]));
-    }
-    warnings
-}
-
-/// Merges the results of jobs. Returns the behavior of each workload of each subject.
-fn merge(subjects: &[Subject<'_>], jobs: &[Job<'_>], results: Vec<RunResult>) -> Vec<Vec<Behavior>> {
-    let mut behaviors: Vec<Vec<Behavior>> =
-        subjects.iter().map(|subject| vec![Behavior::default(); subject.model.workloads.len()]).collect();
-    for (job, result) in jobs.iter().zip(results) {
-        for (workload, new) in result.behaviors {
-            let behavior = &mut behaviors[job.subject][workload];
-            match job.setup.variant {
-                Variant::Retries => behavior.with_retries.extend(new.observations),
-                Variant::Shutdown(shutdown) => {
-                    behavior
-                        .by_shutdown
-                        .extend(new.observations.into_values().map(|observation| (shutdown, observation)));
-                }
-                Variant::Usual | Variant::TaintedNode => {
-                    new.observations.into_iter().for_each(|(check, observation)| behavior.add(check, observation));
-                    behavior.start_failure = behavior.start_failure.take().or(new.start_failure);
-                }
-            }
-        }
-    }
-    behaviors
 }

@@ -50,6 +50,7 @@ pub fn worst_behaviors(model: &Model) -> Vec<Behavior> {
     let behaviors = model.workloads.iter().map(|workload| {
         let checks = Check::ALL.iter().filter(|check| check.applies(model, workload));
         Behavior {
+            errors_without_guesses: workload.profile.lenient_guesses().map(|_| ("any", String::new())).collect(),
             observations: checks.map(|check| (*check, worst(workload, *check))).collect(),
             ..Behavior::default()
         }

@@ -8,7 +8,8 @@
 //! 1. [`project`] reads `squall.yaml`, and [`squall_manifest_files`] turns its paths into targets.
 //! 2. [`squall_manifest_model`] validates the documents of a target and builds its typed model.
 //! 3. `schedule` splits the [`Check`]s into runs, and [`plan`] turns each into a scenario for the crash lab
-//!    (`squall_lab`). `runner` runs the scenario, and `observation` reads the record of the run.
+//!    (`squall_lab`). `runner` runs the scenario, and `observation` reads the record of the run. The [`Cache`] keeps
+//!    that result for later tests.
 //! 4. `rules` derives findings and proposes fixes, and `hazard` withholds those that a wrong guess makes harmful.
 //!    `verification` has all checks run again with the fixes applied, and `comparison` compares the results. `upgrade`
 //!    compares the target with another of its versions.
@@ -18,11 +19,12 @@
 //! On request, [`real_images`] gets the images of the containers, which the model then reads. They are measured before
 //! step 3, and `agreement` compares their real rollout with the simulated one.
 //!
-//! [`test()`] drives steps 3 and 4. Only `project`, `real_images`, `runner` and `edit` do any other I/O.
+//! [`test()`] drives steps 3 and 4. Only `project`, `real_images`, `runner`, `cache` and `edit` do any other I/O.
 //! [`manual`] renders the documentation of each check and rule.
 
 mod agreement;
 mod baseline;
+mod cache;
 mod check;
 mod comparison;
 mod edit;
@@ -51,12 +53,13 @@ mod upgrade;
 mod verification;
 
 pub use baseline::Baseline;
+pub use cache::Cache;
 pub use check::Check;
 pub use edit::Edits;
 pub use engine::{Outcome, test};
 pub use options::Options;
 pub use rule::{Declaration, Proof, Property, Rule};
-pub use runner::{Progress, journal};
+pub use runner::{Progress, ReportedRuns};
 pub use upgrade::attach as attach_upgrade;
 
 /// The assumptions about every simulated app. The user can override them with facts in the project file, `squall.yaml`.

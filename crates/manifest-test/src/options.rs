@@ -6,6 +6,7 @@ use squall_lab::runner::Backend;
 use squall_manifest_files::base::Base;
 use squall_manifest_model::Context;
 
+use crate::cache::Cache;
 use crate::check::Check;
 use crate::project::Ignore;
 
@@ -22,6 +23,10 @@ pub struct Options {
     pub clusters: Option<usize>,
     /// An existing directory for the files of the runs.
     pub directory: PathBuf,
+    /// Where the results of simulations are kept between tests; `None` to keep none.
+    pub cache: Option<Cache>,
+    /// Whether each fix runs alone in every check, even where no other fix could hide its harm.
+    pub verifies_exhaustively: bool,
     /// Whether to keep the timeline of each run for an HTML report.
     pub keeps_timelines: bool,
     /// The context that the models were built with.

@@ -1,17 +1,21 @@
 //! Splits a test into jobs. Each job runs one check with one seed on a fresh cluster, so no check can affect another.
 //! The split depends only on the manifests and the selected checks, never on the machine.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use squall_lab::runner::Backend;
 use squall_lab::scenario::WorkloadKind;
 use squall_manifest_model::{Model, Workload};
 
 use crate::check::Check;
-use crate::plan::{Batch, Setup, batches};
+use crate::observation::{Behavior, RunResult};
+use crate::plan::{Batch, Setup, Variant, batches};
 
 /// The number of seeds for a check whose result depends on where the pods run.
 const PLACEMENT_SEEDS: u64 = 3;
+
+/// The largest number of seeds for some checks of some workloads. With zero, the check does not run.
+pub type SeedLimits = BTreeMap<(usize, Check), u64>;
 
 /// One check to run on one cluster.
 pub struct Job<'a> {
@@ -34,8 +38,7 @@ pub struct Subject<'a> {
     pub original: &'a Model,
     /// The indexes of the workloads.
     pub workloads: BTreeSet<usize>,
-    /// The workloads that get only the first seed of each check, because a later run has all seeds.
-    pub screened: BTreeSet<usize>,
+    pub limits: SeedLimits,
     pub checks: &'a [Check],
     pub setup: Setup,
 }
@@ -61,11 +64,10 @@ impl<'a> Subject<'a> {
         let mut jobs = Vec::new();
         for group in [others, apart] {
             for trial in 0..PLACEMENT_SEEDS {
-                let takes_part = |index: &usize| match self.screened.contains(index) {
-                    true => trial == 0,
-                    false => [self.original, model]
-                        .iter()
-                        .any(|model| trial < seeds(check, &model.workloads[*index], self.setup)),
+                let takes_part = |index: &usize| {
+                    let has_seed = |model: &&Model| trial < seeds(check, &model.workloads[*index], self.setup);
+                    [self.original, model].iter().any(has_seed)
+                        && self.limits.get(&(*index, check)).is_none_or(|limit| trial < *limit)
                 };
                 let observed: BTreeSet<usize> = group.iter().copied().filter(takes_part).collect();
                 if !observed.is_empty() {
@@ -99,6 +101,26 @@ fn seeds(check: Check, workload: &Workload, setup: Setup) -> u64 {
     if may_differ && depends_on_placement && setup.backend == Backend::Simulation { PLACEMENT_SEEDS } else { 1 }
 }
 
+/// Merges the results of jobs. Returns the behavior of each workload of each subject.
+pub fn merge(subjects: &[Subject<'_>], jobs: &[Job<'_>], results: Vec<RunResult>) -> Vec<Vec<Behavior>> {
+    let mut behaviors: Vec<Vec<Behavior>> =
+        subjects.iter().map(|subject| vec![Behavior::default(); subject.model.workloads.len()]).collect();
+    for (job, result) in jobs.iter().zip(results) {
+        for (workload, new) in result.workloads {
+            let behavior = &mut behaviors[job.subject][workload];
+            match job.setup.variant {
+                Variant::Retries => behavior.with_retries.extend(new.observation.map(|one| (job.check, one))),
+                Variant::Shutdown(shutdown) => behavior.by_shutdown.extend(new.observation.map(|one| (shutdown, one))),
+                Variant::Usual | Variant::TaintedNode => {
+                    new.observation.into_iter().for_each(|observation| behavior.add(job.check, observation));
+                    behavior.start_failure = behavior.start_failure.take().or(new.start_failure);
+                }
+            }
+        }
+    }
+    behaviors
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -110,7 +132,7 @@ mod tests {
             model,
             original,
             workloads: [0].into(),
-            screened: [].into(),
+            limits: [].into(),
             checks: &checks,
             setup: Setup::default(),
         };

@@ -1,10 +1,13 @@
 //! Decides which sets of fixes to try, and judges each fix by the results.
 //!
-//! Each fix is first tried alone, where it must make nothing worse. The fixes that pass are then tried together, where
-//! again nothing may get worse. The symptom has to be gone only in that last run, because some fixes need each other: a
-//! second pod survives a drain only with a PodDisruptionBudget.
+//! A fix must make nothing worse, neither alone nor together with the other fixes. Its symptom has to be gone only when
+//! they are together, because some fixes need each other: a second pod survives a drain only with a
+//! PodDisruptionBudget.
+//!
+//! Most fixes are harmless, so all are tried at once first. Those that pass are [`Cleared`], and run alone only where
+//! another fix could have hidden their harm. The others go through every [`Stage`] in full.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use squall_manifest_files::change::{self, Change};
@@ -17,6 +20,7 @@ use crate::finding::{Finding, Fix, Remedy, Verification};
 use crate::observation::Behavior;
 use crate::plan::Variant;
 use crate::rule::Property;
+use crate::schedule::SeedLimits;
 
 /// Fixes that are applied to the same copy of the manifests. All numbers are indexes of findings.
 #[derive(Debug, PartialEq, Eq)]
@@ -25,19 +29,74 @@ pub struct Experiment {
     pub applied: Vec<usize>,
     /// The findings whose fixes are judged by the result.
     pub judged: Vec<usize>,
-    /// The judged findings whose fixes are tried again together with others.
-    pub preliminary: Vec<usize>,
 }
 
 /// The stages of verification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
+    /// All fixes are tried at once.
+    First,
     /// Each fix is tried without any fix that could affect the same pods.
     Alone,
     /// All fixes that did no harm alone are tried at once.
     Together,
     /// The verified fixes are tried without those that did not remove their symptom, because only they are offered.
     Offered,
+}
+
+/// The fixes that have done no harm in [`Stage::First`], and neither have any that they interact with. Each has its
+/// result from that stage, by the index of its finding.
+#[derive(Debug, Default)]
+pub struct Cleared(BTreeMap<usize, Verification>);
+
+impl Cleared {
+    /// Updates the cleared fixes after a stage has judged the findings.
+    pub fn update(&mut self, stage: Stage, model: &Model, findings: &mut [Finding]) {
+        let suspects = suspects(model, findings);
+        let results = findings.iter_mut().enumerate().filter_map(|(index, finding)| match &mut finding.remedy {
+            Remedy::Fix(fix) => Some((index, &mut fix.verification)),
+            Remedy::None | Remedy::Decision { .. } => None,
+        });
+        match stage {
+            Stage::First => self.0 = results.map(|(index, result)| (index, std::mem::take(result))).collect(),
+            Stage::Alone => {
+                for (index, result) in results.filter(|(index, _)| !suspects.contains(index)) {
+                    self.0.get(&index).into_iter().for_each(|together| result.clone_from(together));
+                }
+            }
+            Stage::Together | Stage::Offered => {}
+        }
+        self.0.retain(|index, _| !suspects.contains(index));
+    }
+
+    fn contains(&self, index: usize) -> bool {
+        self.0.contains_key(&index)
+    }
+}
+
+/// Returns the fixes that have done harm, and those that interact with them, directly or through others.
+fn suspects(model: &Model, findings: &[Finding]) -> BTreeSet<usize> {
+    let is_harmful = |index: &usize| findings[*index].fix().is_some_and(|fix| !fix.verification.is_harmless());
+    let mut pending: Vec<usize> = (0..findings.len()).filter(is_harmful).collect();
+    let mut suspects: BTreeSet<usize> = pending.iter().copied().collect();
+    while let Some(index) = pending.pop() {
+        pending.extend(company(model, findings, index).filter(|other| suspects.insert(*other)));
+    }
+    suspects
+}
+
+/// Returns the other findings whose fixes interact with that of a finding.
+fn company(model: &Model, findings: &[Finding], index: usize) -> impl Iterator<Item = usize> {
+    (0..findings.len())
+        .filter(move |other| *other != index && findings[*other].fix().is_some())
+        .filter(move |other| interact(model, &findings[index], &findings[*other]))
+}
+
+fn interact(model: &Model, first: &Finding, second: &Finding) -> bool {
+    first
+        .workload
+        .zip(second.workload)
+        .is_some_and(|(one, other)| affects(model, one, other) || affects(model, other, one))
 }
 
 /// Returns a target with some fixes applied. A copy of it with the next version number gets them too.
@@ -52,45 +111,33 @@ pub fn apply<'a>(target: &Target, fixes: impl IntoIterator<Item = &'a Fix>) -> T
 }
 
 /// Returns the experiments of a stage for the findings of one target.
-pub fn experiments(stage: Stage, model: &Model, findings: &[Finding]) -> Vec<Experiment> {
+pub fn experiments(stage: Stage, model: &Model, findings: &[Finding], cleared: &Cleared) -> Vec<Experiment> {
     let is_harmless = |index: &usize| findings[*index].fix().is_some_and(|fix| fix.verification.is_harmless());
     let is_verified = |index: &usize| findings[*index].fix().is_some_and(|fix| fix.verification.is_verified());
     let is_candidate = |index: &usize| if stage == Stage::Offered { is_verified(index) } else { is_harmless(index) };
     let candidates: Vec<usize> = (0..findings.len()).filter(is_candidate).collect();
-    let interact = |first: usize, second: usize| {
-        let workloads = findings[first].workload.zip(findings[second].workload);
-        workloads.is_some_and(|(one, other)| affects(model, one, other) || affects(model, other, one))
-    };
-    // For a fix that interacts with no other, the first stage gives the final result.
-    let has_company = |index: &usize| {
-        let counts = |other: &usize| match stage {
-            Stage::Alone | Stage::Together => findings[*other].fix().is_some(),
-            Stage::Offered => is_harmless(other) && !is_verified(other),
-        };
-        (0..findings.len()).any(|other| other != *index && counts(&other) && interact(*index, other))
-    };
-    let accompanied: Vec<usize> = candidates.iter().copied().filter(has_company).collect();
-    match stage {
-        Stage::Alone => {
-            let mut rounds: Vec<Vec<usize>> = Vec::new();
-            for index in candidates {
-                match rounds.iter_mut().find(|round| round.iter().all(|other| !interact(index, *other))) {
-                    Some(round) => round.push(index),
-                    None => rounds.push(vec![index]),
-                }
-            }
-            let experiment = |round: Vec<usize>| Experiment {
-                preliminary: round.iter().copied().filter(|index| accompanied.contains(index)).collect(),
-                judged: round.clone(),
-                applied: round,
-            };
-            rounds.into_iter().map(experiment).collect()
+    let is_judged = |index: &usize| {
+        let mut company = company(model, findings, *index);
+        match stage {
+            Stage::First => true,
+            Stage::Alone => !cleared.contains(*index) || company.next().is_some(),
+            Stage::Together => !cleared.contains(*index) && company.next().is_some(),
+            Stage::Offered => company.any(|other| is_harmless(&other) && !is_verified(&other)),
         }
-        Stage::Together | Stage::Offered if accompanied.is_empty() => Vec::new(),
-        Stage::Together | Stage::Offered => {
-            vec![Experiment { applied: candidates, judged: accompanied, preliminary: Vec::new() }]
+    };
+    let judged: Vec<usize> = candidates.iter().copied().filter(is_judged).collect();
+    if stage != Stage::Alone {
+        return Vec::from_iter((!judged.is_empty()).then_some(Experiment { applied: candidates, judged }));
+    }
+    let mut rounds: Vec<Vec<usize>> = Vec::new();
+    for index in judged {
+        let is_apart = |other: &usize| !interact(model, &findings[index], &findings[*other]);
+        match rounds.iter_mut().find(|round| round.iter().all(is_apart)) {
+            Some(round) => round.push(index),
+            None => rounds.push(vec![index]),
         }
     }
+    rounds.into_iter().map(|round| Experiment { judged: round.clone(), applied: round }).collect()
 }
 
 /// Whether a change to the workload `changed` can affect the workload `other`: they are the same, `other` calls
@@ -123,9 +170,29 @@ impl Experiment {
         self.judged.iter().flat_map(|index| affected(model, &findings[*index])).collect()
     }
 
-    /// Returns the workloads for which one seed is enough, because their fixes are tried again with all seeds.
-    pub fn screened(&self, model: &Model, findings: &[Finding]) -> BTreeSet<usize> {
-        self.preliminary.iter().flat_map(|index| affected(model, &findings[*index])).collect()
+    /// Returns the checks that need fewer seeds than they had without fixes. A workload that several fixes affect gets
+    /// what the most demanding one needs.
+    pub fn limits(&self, stage: Stage, model: &Model, findings: &[Finding], cleared: &Cleared) -> SeedLimits {
+        let mut limits = SeedLimits::new();
+        for index in self.judged.iter().copied() {
+            let company: Vec<&Finding> = company(model, findings, index).map(|other| &findings[other]).collect();
+            let affected = affected(model, &findings[index]);
+            for check in Check::ALL.iter().copied() {
+                let needed = match stage {
+                    Stage::First if check.is_node_failure() && !is_about_placement(&findings[index]) => 1,
+                    // The fix has all seeds together with the others.
+                    Stage::Alone if !company.is_empty() => {
+                        u64::from(!cleared.contains(index) || company.iter().any(|other| may_hide_harm(other, check)))
+                    }
+                    Stage::First | Stage::Alone | Stage::Together | Stage::Offered => u64::MAX,
+                };
+                for workload in &affected {
+                    let limit = limits.entry((*workload, check)).or_default();
+                    *limit = needed.max(*limit);
+                }
+            }
+        }
+        limits
     }
 
     /// Returns the kind of cluster. A wrong spread constraint does its harm only if a node is tainted.
@@ -137,13 +204,25 @@ impl Experiment {
     }
 }
 
+/// Whether only several placements of the pods can show that the fix of a finding works.
+fn is_about_placement(finding: &Finding) -> bool {
+    finding.rule.has(Property::DependsOnPlacement)
+        || (!finding.checks.is_empty() && finding.checks.iter().all(|check| check.is_node_failure()))
+}
+
+/// Whether the fix of a finding could hide the harm of another fix in a check. A fix removes one kind of failure, which
+/// shows in a rollout, in a drain, or in the check that has exposed it most directly. A fix that no check has asked for,
+/// such as the right port for a Service, may change any check.
+fn may_hide_harm(finding: &Finding, check: Check) -> bool {
+    matches!(check, Check::Rollout | Check::Drain) || finding.checks.first().is_none_or(|first| *first == check)
+}
+
 /// The result of an [`Experiment`].
 pub struct Results<'a> {
     pub stage: Stage,
     /// The selected checks.
     pub checks: &'a [Check],
-    /// The workloads that got only one seed.
-    pub screened: &'a BTreeSet<usize>,
+    pub limits: &'a SeedLimits,
     /// The model and the behavior of each workload without fixes.
     pub original: &'a Model,
     pub before: &'a [Behavior],
@@ -178,12 +257,13 @@ impl Results<'_> {
             let regressions = comparison::regressions(&self.before[other], reduced.as_ref().unwrap_or(after));
             verification.regressions.extend(regressions.iter().map(|text| format!("{whose}{text}{company}")));
             let is_unfinished = |check: &&Check| {
-                let seeds = if self.screened.contains(&other) { 1 } else { self.before[other].trials(**check).len() };
+                let limit = self.limits.get(&(other, **check)).copied().unwrap_or(u64::MAX);
+                let seeds = limit.min(self.before[other].trials(**check).len().max(1) as u64);
                 let has_no_old_pods = check.has_two_versions() && self.before[other].trials(**check).is_empty();
                 after.start_failure.is_none()
                     && !has_no_old_pods
                     && check.applies(fixed, workload)
-                    && after.trials(**check).len() < seeds.max(1)
+                    && (after.trials(**check).len() as u64) < seeds
             };
             verification.unfinished.extend(self.checks.iter().filter(is_unfinished));
         }
@@ -214,19 +294,20 @@ mod tests {
         vec![behavior([(Check::Drain, observation)]); 2]
     }
 
-    /// Runs both stages. `simulate` returns the behaviors for the rules whose fixes are applied.
+    /// Runs all stages. `simulate` returns the behaviors for the rules whose fixes are applied.
     fn verified(simulate: fn(&[Rule]) -> Vec<Behavior>) -> Vec<(Rule, bool)> {
         let (model, before) = two_lone_workloads();
         let mut findings = rules::find(&model, &before);
-        for stage in [Stage::Alone, Stage::Together, Stage::Offered] {
-            for experiment in experiments(stage, &model, &findings) {
+        let mut cleared = Cleared::default();
+        for stage in [Stage::First, Stage::Alone, Stage::Together, Stage::Offered] {
+            for experiment in experiments(stage, &model, &findings, &cleared) {
                 let applied: Vec<Rule> = experiment.applied.iter().map(|index| findings[*index].rule).collect();
                 let after = simulate(&applied);
                 let checks = &[Check::Drain];
                 let results = Results {
                     stage,
                     checks,
-                    screened: &BTreeSet::new(),
+                    limits: &experiment.limits(stage, &model, &findings, &cleared),
                     original: &model,
                     before: &before,
                     fixed: Some(&model),
@@ -234,6 +315,7 @@ mod tests {
                 };
                 experiment.judged.iter().for_each(|index| results.judge(&mut findings[*index]));
             }
+            cleared.update(stage, &model, &mut findings);
         }
         let own = findings.iter().filter(|finding| finding.workload == Some(0));
         own.filter_map(|finding| Some((finding.rule, finding.fix()?.verification.is_verified()))).collect()
@@ -244,7 +326,7 @@ mod tests {
         let (model, before) = two_lone_workloads();
         let findings = rules::find(&model, &before);
         let sizes = |stage| {
-            let experiments = experiments(stage, &model, &findings);
+            let experiments = experiments(stage, &model, &findings, &Cleared::default());
             experiments.iter().map(|experiment| experiment.applied.len()).collect::<Vec<_>>()
         };
         assert_eq!((sizes(Stage::Alone), sizes(Stage::Together)), (vec![2, 2], vec![4]));
@@ -269,6 +351,15 @@ mod tests {
             false => drained(losing(CauseKind::Gap, 0)),
         });
         assert_eq!(results, [(Rule::named("replicas"), false), (Rule::named("budget"), true)]);
+    }
+
+    #[test]
+    fn harm_that_another_fix_hides_is_found() {
+        let results = verified(|rules| {
+            let eviction_rejected = !rules.contains(&Rule::named("replicas"));
+            drained(Observation { eviction_rejected, ..losing(CauseKind::Gap, 0) })
+        });
+        assert_eq!(results, [(Rule::named("replicas"), true), (Rule::named("budget"), false)]);
     }
 
     #[test]

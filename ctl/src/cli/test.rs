@@ -75,6 +75,17 @@ pub struct TestArgs {
     /// the next two seeds.
     #[arg(long, default_value_t = 0)]
     pub seed: u64,
+    /// Neither use nor store the results of earlier simulations
+    ///
+    /// A simulation repeats exactly, so its result is kept in $XDG_CACHE_HOME/squall/runs, by default below ~/.cache.
+    #[arg(long, env = "SQUALL_NO_CACHE", hide_env_values = true, value_parser = FalseyValueParser::new())]
+    pub no_cache: bool,
+    /// Verify each fix alone in every check, and with every seed when nodes fail
+    ///
+    /// By default, a fix that is harmless together with the other fixes runs alone only in the checks in which they could
+    /// hide its harm.
+    #[arg(long)]
+    pub exhaustive: bool,
 
     #[command(flatten)]
     pub change: OldVersionArgs,

@@ -20,6 +20,7 @@ mod placement;
 mod real_images;
 mod repositories;
 mod rule_cases;
+mod run_cache;
 mod runs;
 mod scenarios;
 mod secrets;

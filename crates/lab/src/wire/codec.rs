@@ -15,6 +15,9 @@ pub trait Wire: Sized {
     /// Appends the encoding to `out`.
     fn put(&self, out: &mut Vec<u8>);
     /// Decodes a value from the start of `input`, and advances `input` past it.
+    ///
+    /// # Errors
+    /// If `input` does not start with such a value.
     fn take(input: &mut &[u8]) -> anyhow::Result<Self>;
 }
 
@@ -26,6 +29,9 @@ pub fn encode(value: &impl Wire) -> Vec<u8> {
 }
 
 /// Decodes a value that fills all of `bytes`.
+///
+/// # Errors
+/// If the bytes are not the encoding of such a value.
 pub fn decode<T: Wire>(mut bytes: &[u8]) -> anyhow::Result<T> {
     let value = T::take(&mut bytes)?;
     ensure!(bytes.is_empty(), "{} bytes follow the end of the message", bytes.len());
@@ -33,6 +39,7 @@ pub fn decode<T: Wire>(mut bytes: &[u8]) -> anyhow::Result<T> {
 }
 
 /// Implements [`Wire`] for structs, each given with all of its fields.
+#[macro_export]
 macro_rules! wire_struct {
     ($($type:ident { $($field:ident),* $(,)? })*) => {$(
         impl $crate::wire::Wire for $type {
@@ -48,6 +55,7 @@ macro_rules! wire_struct {
 }
 
 /// Implements [`Wire`] for enums, each given with all of its variants and a tag for each variant.
+#[macro_export]
 macro_rules! wire_enum {
     ($($type:ident { $($tag:literal => $variant:ident $(($item:ident))? $({ $field:ident })?),* $(,)? })*) => {$(
         impl $crate::wire::Wire for $type {
@@ -92,7 +100,7 @@ macro_rules! wire_json {
     )*};
 }
 
-pub(crate) use {wire_enum, wire_json, wire_struct};
+pub(crate) use wire_json;
 
 /// Appends bytes, preceded by their number.
 pub fn put_bytes(bytes: &[u8], out: &mut Vec<u8>) {
@@ -101,6 +109,9 @@ pub fn put_bytes(bytes: &[u8], out: &mut Vec<u8>) {
 }
 
 /// Reads what [`put_bytes`] wrote.
+///
+/// # Errors
+/// If `input` is too short.
 pub fn take_bytes<'a>(input: &mut &'a [u8]) -> anyhow::Result<&'a [u8]> {
     let count = usize::take(input)?;
     input.split_off(..count).context("the message is truncated")
@@ -183,6 +194,16 @@ impl<A: Wire, B: Wire> Wire for (A, B) {
 
     fn take(input: &mut &[u8]) -> anyhow::Result<Self> {
         Ok((A::take(input)?, B::take(input)?))
+    }
+}
+
+impl<T: Wire> Wire for [T; 2] {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.iter().for_each(|item| item.put(out));
+    }
+
+    fn take(input: &mut &[u8]) -> anyhow::Result<Self> {
+        Ok([T::take(input)?, T::take(input)?])
     }
 }
 

@@ -1,5 +1,5 @@
-//! A compact binary encoding for the messages between the runner and the simulator. Both are the same build, so the
-//! encoding has no versions and is never stored.
+//! A compact binary encoding for the messages between the runner and the simulator. The encoding has no versions,
+//! so only the build that wrote a message may read it.
 //!
 //! Unlike the JSON of reports, it keeps every field. The macros in `codec` list all fields and variants of a type, so
 //! one that is added later is a compile error until it is listed.
@@ -10,5 +10,7 @@
 mod codec;
 mod referee;
 
-pub use codec::{Wire, decode, encode};
-pub(crate) use codec::{wire_enum, wire_json, wire_struct};
+pub(crate) use codec::wire_json;
+pub use codec::{Wire, decode, encode, put_bytes, take_bytes};
+
+pub(crate) use crate::{wire_enum, wire_struct};

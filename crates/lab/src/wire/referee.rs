@@ -14,7 +14,8 @@ use squall_referee::invariants;
 use squall_referee::judge::{Judgement, ViolationRecord};
 use squall_referee::verdict::{Dip, Outage, Outcome, Reason, Verdict};
 
-use super::codec::{Wire, put_bytes, take_bytes, wire_enum, wire_struct};
+use super::codec::{Wire, put_bytes, take_bytes};
+use super::{wire_enum, wire_struct};
 
 wire_struct! {
     History { start, changes, time_divisor, revision_samples, authors }

@@ -255,15 +255,15 @@ async fn run(
     let job = Job { subject: 0, model, batch: Batch::of(model, workloads.clone()), check, setup, trial: 0 };
     let mut result = runner.run(&[job], purpose).await.pop().unwrap_or_default();
     let observe = |index: usize| {
-        let mut behavior = result.behaviors.remove(&index).unwrap_or_default();
-        let observation = match (behavior.start_failure, result.warnings.first()) {
+        let own = result.workloads.remove(&index).unwrap_or_default();
+        let observation = match (own.start_failure, result.warnings.first()) {
             (Some(StartFailure::NotReady(obstacle)), _) => {
                 let cause = obstacle.diagnosis.iter().take(2).next_back().unwrap_or(&obstacle.state);
                 Err(format!("its pods do not become ready ({cause})"))
             }
             (Some(StartFailure::NoResponse(error)), _) => Err(error),
             (None, Some(warning)) => Err(warning.clone()),
-            (None, None) => behavior.observations.remove(&check).ok_or_else(|| "it did not finish".to_owned()),
+            (None, None) => own.observation.ok_or_else(|| "it did not finish".to_owned()),
         };
         (index, observation)
     };

@@ -3,6 +3,7 @@
 //! Every check sends a *main stream* of requests to a workload's Service, each on a new connection. Some checks also
 //! run additional *clients*; see [`ClientKind`].
 
+mod encoding;
 #[cfg(test)]
 pub mod fixtures;
 pub mod reader;
@@ -151,12 +152,21 @@ pub struct Evidence {
 /// The result of one run.
 #[derive(Debug, Clone, Default)]
 pub struct RunResult {
-    /// The behavior of each observed workload, by index.
-    pub behaviors: BTreeMap<usize, Behavior>,
-    /// The time until each workload's Service first responded, by index.
-    pub serving_after: BTreeMap<usize, Duration>,
+    /// What happened to each observed workload, by index.
+    pub workloads: BTreeMap<usize, WorkloadResult>,
     /// What went wrong with the test cluster, as opposed to the manifests.
     pub warnings: Vec<String>,
+}
+
+/// What happened to a workload in one run.
+#[derive(Debug, Clone, Default)]
+pub struct WorkloadResult {
+    /// Why the workload never reached the check.
+    pub start_failure: Option<StartFailure>,
+    /// The time until its Service first responded.
+    pub serving_after: Option<Duration>,
+    /// What happened in the check; `None` if the check does not apply or did not finish.
+    pub observation: Option<Observation>,
 }
 
 impl Behavior {

@@ -14,7 +14,7 @@ use squall_referee::evidence::{ArmRecord, CauseKind, CpuSample, FailedRequest, F
 use squall_referee::history::Subject;
 use squall_referee::verdict::Outcome;
 
-use super::{Behavior, Cause, ClientObservation, Evidence, Observation, RunResult, StartFailure};
+use super::{Cause, ClientObservation, Evidence, Observation, RunResult, StartFailure, WorkloadResult};
 use crate::check::Check;
 use crate::plan::{ClientArm, Plan, Window, WorkloadArm, skipped_toleration};
 use crate::timeline::{PodState, Timeline};
@@ -25,7 +25,8 @@ const MIN_OUTAGE: Duration = Duration::from_secs(5);
 /// An app is overloaded if a quarter of its responses take this much longer than usual.
 const SLOW_RESPONSE: Duration = Duration::from_secs(1);
 
-/// Extracts the result from the record of run number `run`.
+/// Extracts the result from the record of run number `run`. The cache relies on the result of a simulation using
+/// nothing of the model that is not in the plan too.
 #[must_use]
 pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResult {
     let inconclusive = record.verdict.reasons.iter().filter(|reason| reason.outcome == Outcome::Inconclusive);
@@ -43,24 +44,22 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
         let arm = &record.arms[workload_arm.arm];
         let timeline = timelines.remove(workload.title.as_str()).unwrap_or_default();
         let reader = Reader { model, plan, record, index: workload_arm.workload, workload, arm, timeline, run };
-        let observations = workload_arm.window.and_then(|window| Some((plan.check, reader.observe(window)?)));
-        let is_spared = |(check, observation): &(Check, Observation)| {
-            *check == Check::NodeLost && workload.has_one_pod() && observation.surviving_pods > 0
-        };
-        if observations.as_ref().is_some_and(is_spared) {
+        let observation = workload_arm.window.and_then(|window| reader.observe(window));
+        let must_lose_pod = plan.check == Check::NodeLost && workload_arm.has_one_pod;
+        if must_lose_pod && observation.as_ref().is_some_and(|observation| observation.surviving_pods > 0) {
             result.warnings.push(format!("node-lost missed {}: its pod ran on another node", workload.title));
         }
-        result.serving_after.extend(arm.load.as_ref().map(|load| (workload_arm.workload, load.from)));
-        let mut behavior = Behavior { observations: observations.into_iter().collect(), ..Behavior::default() };
+        let serving_after = arm.load.as_ref().map(|load| load.from);
+        let mut own = WorkloadResult { start_failure: None, serving_after, observation };
         if let Some(problem) = &arm.stopped {
-            behavior.start_failure = start_failure(workload, workload_arm, arm).filter(|_| is_reliable);
-            if behavior.start_failure.is_none() {
+            own.start_failure = start_failure(workload, workload_arm, arm).filter(|_| is_reliable);
+            if own.start_failure.is_none() {
                 result.warnings.push(format!("some checks did not run for {}: {problem}", workload.title));
             }
             // An old version that does not start is not the new version's failure. The report lists the missing check.
-            behavior.start_failure.take_if(|_| plan.check.has_two_versions());
+            own.start_failure.take_if(|_| plan.check.has_two_versions());
         }
-        result.behaviors.insert(workload_arm.workload, behavior);
+        result.workloads.insert(workload_arm.workload, own);
     }
     result
 }

@@ -29,6 +29,8 @@ pub struct WorkloadArm {
     pub window: Option<Window>,
     /// The number of steps before the check.
     pub setup_steps: usize,
+    /// Whether the workload never has more than one pod outside a rollout.
+    pub has_one_pod: bool,
 }
 
 /// The range of steps in a [`WorkloadArm`] that belongs to the check. `start` and `end` are step indexes.

@@ -182,7 +182,13 @@ impl Script<'_> {
             steps.push(pause(AFTERMATH_SECONDS));
         }
         let window = applies.then_some(Window { start, end: steps.len() - 1 });
-        let workload_arm = WorkloadArm { workload: index, arm: position, window, setup_steps: start };
+        let workload_arm = WorkloadArm {
+            workload: index,
+            arm: position,
+            window,
+            setup_steps: start,
+            has_one_pod: workload.has_one_pod(),
+        };
         (arm(workload.title.clone(), &workload.object.namespace, steps), workload_arm)
     }
 }

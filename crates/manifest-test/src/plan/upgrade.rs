@@ -74,8 +74,13 @@ pub(super) fn parts(transition: &Transition<'_>, batch: &Batch, check: Check, se
         };
         let load = load.filter(|_| is_observed && was_reachable);
         let (steps, window) = builder.workload_steps(old, new, load);
-        let observed =
-            WorkloadArm { workload: index, arm: arms.len(), window: Some(window), setup_steps: window.start };
+        let observed = WorkloadArm {
+            workload: index,
+            arm: arms.len(),
+            window: Some(window),
+            setup_steps: window.start,
+            has_one_pod: new.has_one_pod(),
+        };
         workloads.extend(is_observed.then_some(observed));
         arms.push(arm(new.title.clone(), &new.object.namespace, steps));
     }

@@ -13,9 +13,9 @@ use crate::observation::Cause;
 
 const STYLE: &str = include_str!("style.css");
 
-/// Returns the page. Each item of `timelines` is the number of a run and its HTML section.
+/// Returns the page. `timelines` has the HTML section of each run, by its number.
 #[must_use]
-pub fn html(report: &Report, timelines: &[(usize, String)]) -> String {
+pub fn html(report: &Report, timelines: &BTreeMap<usize, String>) -> String {
     let review = Review::of(report);
     let body = html! {
         header.verdict.(report.verdict.label().to_lowercase()) {
@@ -161,7 +161,7 @@ fn causes(why: &str, causes: &[Cause]) -> Markup {
 }
 
 /// Renders each timeline collapsed. A browser expands a timeline when it follows a link into it.
-fn runs(report: &Report, timelines: &[(usize, String)]) -> Markup {
+fn runs(report: &Report, timelines: &BTreeMap<usize, String>) -> Markup {
     let mut rows_by_run: BTreeMap<usize, Vec<(&WorkloadReport, &Row)>> = BTreeMap::new();
     for workload in &report.workloads {
         workload.rows.iter().for_each(|row| rows_by_run.entry(row.evidence.run).or_default().push((workload, row)));

@@ -57,7 +57,7 @@ fn verdict_and_new_errors_come_before_everything_else() {
     };
     let order =
         ["FAIL", "origin/main", "Introduced", "new error", "the: patch", "new advice", "<details", "old error", "cart"];
-    for page in [markdown(&report), html(&report, &[])] {
+    for page in [markdown(&report), html(&report, &[].into())] {
         assert!(order.map(|text| page.find(text).expect(text)).is_sorted(), "{page}");
     }
 }
@@ -68,7 +68,7 @@ fn fix_is_shown_once_in_its_most_direct_form() {
     let edits = [vec![edit(Some("@@ -0,0 +1 @@\n+the: diff\n"))], vec![edit(None)], Vec::new()];
     for (edits, expected) in edits.into_iter().zip(forms) {
         let report = Report { findings: vec![error_with_edits(edits)], ..Report::default() };
-        for page in [markdown(&report), html(&report, &[])] {
+        for page in [markdown(&report), html(&report, &[].into())] {
             assert!(forms.into_iter().filter(|form| page.contains(form)).eq([expected]), "{page}");
         }
     }

@@ -48,7 +48,14 @@ fn report(outcome: &Outcome) -> Report {
 
 fn formats(report: &Report) -> [String; 6] {
     let sarif = sarif(report, &Repository::default()).to_string();
-    [text(report), markdown(report), junit(report), html(report, &[]), sarif, serde_json::to_string(report).unwrap()]
+    [
+        text(report),
+        markdown(report),
+        junit(report),
+        html(report, &[].into()),
+        sarif,
+        serde_json::to_string(report).unwrap(),
+    ]
 }
 
 #[test]
@@ -106,7 +113,7 @@ fn row_gives_the_share_the_outage_and_the_seeds() {
     outcome.targets[0].behaviors[0] =
         behavior([losing(CauseKind::Gap, 0), down, losing(CauseKind::Gap, 3)].map(|trial| (Check::Drain, trial)));
     let report = report(&outcome);
-    for format in [text(&report), markdown(&report), junit(&report), html(&report, &[])] {
+    for format in [text(&report), markdown(&report), junit(&report), html(&report, &[].into())] {
         assert!(format.contains("120 of 1000 requests (12.0%) at 10/s, 12 s outage, 2 of 3 seeds"), "{format}");
         assert!(format.contains("simulation with seed 0"), "{format}");
     }
@@ -118,7 +125,7 @@ fn losses_of_an_additional_client_are_shown_in_every_table_and_on_the_line_of_a_
     outcome.targets[0].behaviors[0] =
         behavior([(Check::Rollout, client_losing(ClientKind::Kept, CauseKind::CutShort, 2))]);
     let report = report(&outcome);
-    for format in [text(&report), markdown(&report), html(&report, &[])] {
+    for format in [text(&report), markdown(&report), html(&report, &[].into())] {
         assert!(format.contains("kept connections") && format.contains("2 of 1000 requests"), "{format}");
     }
     let row = serde_json::to_value(&report.workloads[0].rows[0]).unwrap();

@@ -19,7 +19,7 @@ use outputs::Outputs;
 use real_images::Shortfalls;
 use squall_cluster::own_name;
 use squall_lab::runner::Backend;
-use squall_manifest_files::boundary::NamedPaths;
+use squall_manifest_files::boundary::{Boundary, NamedPaths};
 use squall_manifest_files::files::FileUses;
 use squall_manifest_files::repository::Repository;
 use squall_manifest_files::sources::{self, HelmOptions, Request};
@@ -27,7 +27,7 @@ use squall_manifest_files::target::Skipped;
 use squall_manifest_model::{ANY_NAMESPACE, Context, Model, ProgramPolicy};
 use squall_manifest_test::project::{self, Project};
 use squall_manifest_test::report::{FindingReport, Report, Verdict, visible};
-use squall_manifest_test::{Check, Edits, Options, Progress};
+use squall_manifest_test::{Cache, Check, Edits, Options, Progress};
 use squall_objects::escape::shell_word;
 
 use crate::cli::{FailOn, Global, TestArgs, TestBackend};
@@ -120,6 +120,8 @@ async fn test(global: &Global, args: &TestArgs) -> Result<(), Failure> {
                 seed: args.seed,
                 clusters: args.clusters.map(usize::from),
                 directory: PathBuf::new(),
+                cache: open_cache(args, &request.boundary),
+                verifies_exhaustively: args.exhaustive,
                 keeps_timelines: args.report.is_some(),
                 context,
                 ignores: project.ignore,
@@ -128,6 +130,12 @@ async fn test(global: &Global, args: &TestArgs) -> Result<(), Failure> {
             run_checks(models, &found.skipped, found.files, shortfalls, options, &outputs, &repository).await
         }
     }
+}
+
+/// Opens the cache of results. A test without it is only slower.
+fn open_cache(args: &TestArgs, boundary: &Boundary) -> Option<Cache> {
+    let is_wanted = !args.no_cache && args.backend != TestBackend::Processes && squall_lab::simulator::is_available();
+    is_wanted.then(|| Cache::of_user(boundary))?.inspect_err(|error| show_progress(Progress::CacheFailed(error))).ok()
 }
 
 /// Returns the backend for the targets without real programs.
@@ -180,16 +188,18 @@ async fn run_checks(
     edits.add_to(&mut report);
     let rows = report.workloads.iter().flat_map(|workload| &workload.rows);
     if let Some(worst) = rows.max_by_key(|row| (row.is_bad, row.lost)).filter(|_| report.verdict != Verdict::Pass) {
-        let kept_dir = directory.keep();
-        let journal = squall_manifest_test::journal(&kept_dir, worst.evidence.run);
-        line_error(&visible(&format!("the runs are in {}", kept_dir.display())));
-        line_error(&format!(
-            "see \"{}\": {} ui {} --revision {}",
-            worst.title,
-            own_name(),
-            shell_word(&journal.to_string_lossy()),
-            worst.evidence.revisions[0]
-        ));
+        let journal = outcome.runs.journal(worst.evidence.run, &options).await;
+        line_error(&visible(&format!("the runs are in {}", directory.keep().display())));
+        line_error(&match journal {
+            Ok(journal) => format!(
+                "see \"{}\": {} ui {} --revision {}",
+                worst.title,
+                own_name(),
+                shell_word(&journal.to_string_lossy()),
+                worst.evidence.revisions[0]
+            ),
+            Err(error) => visible(&format!("warning: creating the journal of \"{}\": {error:#}", worst.title)),
+        });
     }
     outputs.write(&report, &outcome, repository)?;
     match fixes::finish(outputs.args, &edits, report)? {
@@ -286,6 +296,11 @@ fn show_progress(progress: Progress<'_>) {
         Progress::Measuring(workloads) => format!("measuring the real containers of {workloads}"),
         Progress::Confirming(check) => format!("repeating the {check} with real containers"),
         Progress::ConfirmingFixes => "trying the fixes for the rollout with real containers".to_owned(),
+        Progress::CacheFailed(error) => {
+            format!(
+                "note: results are not cached: {error:#}; set XDG_CACHE_HOME to another directory, or add --no-cache"
+            )
+        }
         Progress::Verifying(1) => "verifying 1 fix".to_owned(),
         Progress::Verifying(fixes) => format!("verifying {fixes} fixes"),
     }));

@@ -90,7 +90,7 @@ impl<'a> Outputs<'a> {
         let fixed =
             || format!("{FIXED_MARK} --fixed\", which replaces this file.\n{}", report::fixed_manifests(outcome));
         let files = [
-            args.report.as_ref().map(|path| (path, Ok(report::html(report, &outcome.timelines)))),
+            args.report.as_ref().map(|path| (path, Ok(report::html(report, &outcome.runs.timelines)))),
             args.junit.as_ref().map(|path| (path, render(TestOutput::Junit))),
             args.sarif.as_ref().map(|path| (path, render(TestOutput::Sarif))),
             args.markdown.as_ref().map(|path| (path, render(TestOutput::Markdown))),

@@ -10,7 +10,7 @@ mod snapshot;
 use std::collections::BTreeSet;
 
 use anyhow::{Context, ensure};
-use futures_util::{StreamExt, stream};
+use futures_util::{StreamExt, TryStreamExt, stream};
 use squall_tests::Ctl;
 
 use self::case::{Case, RULES_DIR, Run};
@@ -38,6 +38,28 @@ async fn cases_match_their_headers_and_snapshots() -> anyhow::Result<()> {
         failures.iter().map(String::as_str).collect::<String>(),
     );
     Ok(())
+}
+
+#[tokio::test]
+async fn exhaustive_verification_gives_the_same_snapshots() -> anyhow::Result<()> {
+    let _serial = SERIAL.lock().await;
+    let mut cases = Vec::new();
+    for case in Case::all()? {
+        // A single fix has the same runs both ways, unless nodes fail.
+        let snapshot = std::fs::read_to_string(&case.snapshot)?;
+        let fixes = snapshot.lines().filter(|line| line.starts_with("  fix:")).count();
+        let has_failing_nodes = case.flags.iter().any(|flag| flag.contains("node-") || flag.contains("zone"));
+        cases.extend((fixes > 1 || (fixes == 1 && has_failing_nodes)).then_some(case));
+    }
+    ensure!(!cases.is_empty(), "no case has several fixes");
+    let results = stream::iter(&cases).map(|case| async move {
+        let mut exhaustive = case.clone();
+        exhaustive.flags.push("--exhaustive".to_owned());
+        let actual = snapshot::render(case, &exhaustive.run("simulation").await?)?;
+        ensure!(actual == std::fs::read_to_string(&case.snapshot)?, "{} differs with --exhaustive:\n{actual}", case.id);
+        Ok(())
+    });
+    results.buffer_unordered(std::thread::available_parallelism()?.get()).try_collect().await
 }
 
 #[tokio::test]

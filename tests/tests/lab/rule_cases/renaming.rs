@@ -1,6 +1,6 @@
 //! Tests that names decide no verdict. Every workload, image and port of each case gets a name without a meaning. No
 //! error may appear or disappear, unless the profile of the original reports a well-known image. A port
-//! that is named for metrics gets no requests, so the errors that the note `wrong-guess` names count as errors here.
+//! that is named for metrics gets no requests, so an error that the note `wrong-guess` has announced may appear.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -55,10 +55,12 @@ async fn violation(case: &Case, scope: Scope) -> anyhow::Result<Option<String>> 
     let mut before: Vec<&str> =
         snapshot.lines().filter_map(|line| line.strip_prefix("ERROR ")?.split(':').next()).collect();
     let conditional = snapshot.lines().filter(|line| line.starts_with("NOTE wrong-guess: "));
-    before.extend(conditional.filter_map(|line| line.rsplit(": ").next()).flat_map(|rules| rules.split(", ")));
+    let announced: Vec<&str> =
+        conditional.filter_map(|line| line.rsplit(": ").next()).flat_map(|rules| rules.split(", ")).collect();
     let run = renamed.run("simulation").await?;
     let errors = run.list("findings").filter(|finding| finding["severity"] == "error");
     let mut after: Vec<&str> = errors.filter_map(|error| error["rule"].as_str()).collect();
+    after.retain(|rule| before.contains(rule) || !announced.contains(rule));
     before.sort_unstable();
     after.sort_unstable();
     Ok((before != after).then(|| format!("{}: {before:?} became {after:?}", case.id)))

@@ -70,7 +70,8 @@ impl RemoteChart {
     async fn get_through_cache(&self, request: &Request, workspace: &Workspace) -> anyhow::Result<PathBuf> {
         let arguments = self.arguments()?;
         let directory = workspace.directory()?;
-        let cached = cache_directory().map(|cache| cache.join(self.cache_key()));
+        let cached =
+            crate::user_cache::user_cache().map(|cache| cache.join("charts")).map(|cache| cache.join(self.cache_key()));
         let copy = directory.join("chart.tgz");
         let is_usable = |file: &&PathBuf| {
             self.is_pinned() || request.boundary.is_offline || age(file).is_some_and(|age| age < RANGE_LIFETIME)
@@ -136,11 +137,6 @@ impl RemoteChart {
 async fn pull(arguments: Vec<String>, directory: &Path) -> anyhow::Result<()> {
     let command = Invocation::new(Tool::Helm, Network::Allowed).args(["pull", "--destination"]).arg(directory);
     command.args(arguments).output().await.map(drop)
-}
-
-fn cache_directory() -> Option<PathBuf> {
-    let configured = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
-    Some(configured.or_else(|| Some(std::env::home_dir()?.join(".cache")))?.join("squall/charts"))
 }
 
 fn age(file: &Path) -> Option<Duration> {

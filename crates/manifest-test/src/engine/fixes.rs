@@ -1,0 +1,91 @@
+//! Runs the checks with the fixes. [`crate::verification`] chooses the runs and judges their results.
+
+use std::collections::BTreeSet;
+
+use squall_manifest_model::Model;
+
+use super::TargetOutcome;
+use crate::finding::Finding;
+use crate::options::Options;
+use crate::plan::Setup;
+use crate::runner::{Progress, Purpose, Runner};
+use crate::schedule::{self, Subject, merge};
+use crate::verification::{self, Cleared, Results, Stage};
+use crate::{hazard, upgrade};
+
+/// Verifies the fixes of all targets, and records the results in them. Returns the warnings of the runs.
+pub async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &mut Runner<'_>) -> BTreeSet<String> {
+    let fixes = targets.iter().flat_map(|target| &target.findings).filter_map(Finding::fix).count();
+    if fixes > 0 {
+        (runner.progress)(Progress::Verifying(fixes));
+    }
+    let mut cleared: Vec<Cleared> = targets.iter().map(|_| Cleared::default()).collect();
+    let mut warnings = BTreeSet::new();
+    let first = (!options.verifies_exhaustively).then_some(Stage::First);
+    for stage in first.into_iter().chain([Stage::Alone, Stage::Together, Stage::Offered]) {
+        warnings.extend(run_stage(stage, targets, &cleared, options, runner).await);
+        for (target, cleared) in targets.iter_mut().zip(&mut cleared) {
+            cleared.update(stage, &target.model, &mut target.findings);
+        }
+    }
+    warnings
+}
+
+/// Turns each fix that would do harm if a guess were wrong into a decision.
+pub fn withhold_hazardous_fixes(TargetOutcome { model, findings, .. }: &mut TargetOutcome, options: &Options) {
+    for experiment in verification::experiments(Stage::Alone, model, findings, &Cleared::default()) {
+        let fixed = Model::new(experiment.target(model, findings), &options.context);
+        // Verification reports a fix that makes a workload invalid.
+        if fixed.workloads.len() == model.workloads.len() {
+            for index in experiment.judged {
+                hazard::withhold_if_hazardous(&mut findings[index], model, &fixed);
+            }
+        }
+    }
+}
+
+/// Runs one stage of verification, and records the results in the fixes. Returns the warnings of the runs.
+async fn run_stage(
+    stage: Stage,
+    targets: &mut [TargetOutcome],
+    cleared: &[Cleared],
+    options: &Options,
+    runner: &mut Runner<'_>,
+) -> Vec<String> {
+    let mut experiments = Vec::new();
+    for (index, TargetOutcome { model, findings, .. }) in targets.iter().enumerate() {
+        for experiment in verification::experiments(stage, model, findings, &cleared[index]) {
+            let mut fixed = Model::new(experiment.target(model, findings), &options.context);
+            fixed.inherit_images(model);
+            upgrade::attach_like(&mut fixed, model, &options.context);
+            let is_valid = fixed.workloads.len() == model.workloads.len();
+            experiments.push((index, experiment, is_valid.then_some(fixed)));
+        }
+    }
+    let subjects: Vec<Subject<'_>> = (experiments.iter())
+        .map(|(index, experiment, fixed)| {
+            let TargetOutcome { model, findings, backend, .. } = &targets[*index];
+            Subject {
+                model: fixed.as_ref().unwrap_or(model),
+                original: model,
+                workloads: fixed.as_ref().map(|_| experiment.workloads(model, findings)).unwrap_or_default(),
+                limits: experiment.limits(stage, model, findings, &cleared[*index]),
+                checks: &options.checks,
+                setup: Setup { variant: experiment.variant(findings), backend: *backend },
+            }
+        })
+        .collect();
+    let jobs = schedule::jobs(&subjects);
+    let results = runner.run(&jobs, Purpose::Verification).await;
+    let warnings = results.iter().flat_map(|result| result.warnings.clone()).collect();
+    let behaviors = merge(&subjects, &jobs, results);
+    drop((jobs, subjects));
+    for ((index, experiment, fixed), after) in experiments.iter().zip(&behaviors) {
+        let TargetOutcome { model, behaviors: before, findings, .. } = &mut targets[*index];
+        let limits = &experiment.limits(stage, model, findings, &cleared[*index]);
+        let results =
+            Results { stage, checks: &options.checks, limits, original: model, before, fixed: fixed.as_ref(), after };
+        experiment.judged.iter().for_each(|finding| results.judge(&mut findings[*finding]));
+    }
+    warnings
+}

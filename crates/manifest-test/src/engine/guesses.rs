@@ -1,0 +1,45 @@
+//! Runs the checks with the opposite of the guesses that could hide a failure.
+
+use squall_manifest_model::Model;
+
+use super::{TargetOutcome, find, subject};
+use crate::check::Check;
+use crate::finding::Finding;
+use crate::options::Options;
+use crate::plan::Setup;
+use crate::runner::{Purpose, Runner};
+use crate::schedule::{self, Subject, merge};
+
+/// Tests the workloads that a guess may spare a failure again with the opposite values, and records their errors. Only a
+/// note depends on these runs, so their problems leave the verdict certain.
+pub async fn test_opposites(targets: &mut [TargetOutcome], options: &Options, runner: &mut Runner<'_>) {
+    let mut opposites = Vec::new();
+    for (index, TargetOutcome { model, .. }) in
+        targets.iter().enumerate().filter(|(_, one)| one.model.programs.is_empty())
+    {
+        let Some((strict, workloads)) = model.without_lenient_guesses(&options.context) else { continue };
+        let is_needed = |check: &Check| {
+            let applies = |model: &Model, index: usize| check.applies(model, &model.workloads[index]);
+            matches!(check, Check::Rollout | Check::Drain)
+                || workloads.iter().any(|index| applies(&strict, *index) && !applies(model, *index))
+        };
+        let checks: Vec<Check> = options.checks.iter().copied().filter(is_needed).collect();
+        opposites.push((index, strict, workloads, checks));
+    }
+    let subjects: Vec<Subject<'_>> = (opposites.iter())
+        .map(|(_, strict, workloads, checks)| Subject {
+            limits: workloads.iter().flat_map(|index| checks.iter().map(|check| ((*index, *check), 1))).collect(),
+            setup: Setup::default(),
+            ..subject(strict, workloads.clone(), checks, options)
+        })
+        .collect();
+    let jobs = schedule::jobs(&subjects);
+    let behaviors = merge(&subjects, &jobs, runner.run(&jobs, Purpose::Verification).await);
+    for ((target, strict, workloads, _), behaviors) in opposites.iter().zip(behaviors) {
+        for error in find(strict, &behaviors, options).into_iter().filter(Finding::fails) {
+            if let Some(index) = error.workload.filter(|index| workloads.contains(index)) {
+                targets[*target].behaviors[index].errors_without_guesses.insert(error.rule.id, error.message);
+            }
+        }
+    }
+}

@@ -1,0 +1,218 @@
+//! Runs plans on several clusters in parallel. This is the only module that starts clusters.
+//!
+//! `run` is one run, and `files` its directory. `results` keeps a simulation from running twice. `progress` defines what
+//! the user sees meanwhile.
+
+mod files;
+mod progress;
+mod results;
+mod run;
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use anyhow::Context as _;
+use futures_util::stream::{self, StreamExt};
+pub use progress::{Progress, ProgressCallback};
+use squall_lab::report::Summary;
+use squall_lab::runner::Backend;
+use squall_lab::runner::measurement::{Measurements, measure};
+
+use self::files::{JOURNAL, SPACE_TO_FINISH, SPACE_TO_START, ensure_space, remove_run, run_directory};
+use self::results::{FinishedRun, Results};
+use self::run::{Run, run_options};
+use crate::check::Check;
+use crate::observation::{self, RunResult};
+use crate::options::Options;
+use crate::plan::{Batch, MeasurementPlan, Plan, Variant};
+use crate::redaction::SecretValues;
+use crate::schedule::Job;
+
+/// The default number of clusters of real processes for each CPU. They mostly wait, so several fit on one CPU.
+const PROCESS_CLUSTERS_PER_CPU: usize = 4;
+const MAX_PROCESS_CLUSTERS: usize = 16;
+
+/// What the results of jobs are needed for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Purpose {
+    /// The report shows the results, and refers to the files of the runs.
+    Report,
+    /// The results are only compared with earlier ones.
+    Verification,
+}
+
+/// Runs jobs, and numbers the runs of a whole test.
+pub struct Runner<'a> {
+    options: &'a Options,
+    pub progress: ProgressCallback,
+    /// The number of runs so far.
+    runs: usize,
+    reported: ReportedRuns,
+    results: Results<'a>,
+}
+
+/// The runs that a report can refer to, by their numbers.
+#[derive(Debug, Default)]
+pub struct ReportedRuns {
+    runs: BTreeMap<usize, Run>,
+    /// The HTML section of each run, if a report needs them.
+    pub timelines: BTreeMap<usize, String>,
+}
+
+impl ReportedRuns {
+    /// Returns the path of a run's journal, which is created if the result of the run was reused.
+    ///
+    /// # Errors
+    /// If the run is unknown, or its journal cannot be created.
+    pub async fn journal(&self, number: usize, options: &Options) -> anyhow::Result<PathBuf> {
+        let run = self.runs.get(&number).with_context(|| format!("there is no run {number}"))?;
+        let path = run.plan.scenario.dir.join(JOURNAL);
+        run.provide_journal(&path, options).await.map(|()| path)
+    }
+}
+
+impl<'a> Runner<'a> {
+    pub fn new(options: &'a Options, progress: ProgressCallback) -> Self {
+        let results = Results::new(options.cache.as_ref(), progress);
+        Self { options, progress, runs: 0, reported: ReportedRuns::default(), results }
+    }
+
+    /// Ends the test.
+    pub fn finish(self) -> ReportedRuns {
+        self.results.finish();
+        self.reported
+    }
+
+    /// Runs jobs, and returns their results in the same order. A run that fails has a warning and no workloads.
+    pub async fn run(&mut self, jobs: &[Job<'_>], purpose: Purpose) -> Vec<RunResult> {
+        let first_number = self.runs + 1;
+        self.runs += jobs.len();
+        let (runner, options) = (&*self, self.options);
+        let is_reported = |job: &Job<'_>| purpose == Purpose::Report && job.setup.variant == Variant::Usual;
+        let mut finished = BTreeMap::new();
+        let mut reported = BTreeMap::new();
+        // The workloads that did not start in real time, each with its subject. Later jobs do not wait for them again.
+        let broken = &RefCell::new(BTreeSet::new());
+        // The backends take turns, because simulations use all CPUs and would disturb the timing of real processes.
+        for backend in [Backend::Simulation, Backend::Processes] {
+            let own = jobs.iter().zip(first_number..).filter(|(job, _)| job.setup.backend == backend);
+            let mut unannounced = own.clone().filter(|(job, _)| is_reported(job)).peekable();
+            let runs = own.map(|(job, number)| async move {
+                let batch = without_broken(job, &broken.borrow());
+                if batch.observed.is_empty() {
+                    return (number, None, FinishedRun::default());
+                }
+                let run =
+                    Run::new(Plan::new(job.model, &batch, job.check, job.setup), number, seed(options, job), options);
+                let finished = runner.result_of(job, &run, is_reported(job) && options.keeps_timelines).await;
+                if backend == Backend::Processes {
+                    let failed = finished.result.workloads.iter().filter(|(_, result)| result.start_failure.is_some());
+                    broken.borrow_mut().extend(failed.map(|(workload, _)| (job.subject, *workload)));
+                }
+                if !is_reported(job) {
+                    remove_run(&options.directory, number);
+                }
+                (number, is_reported(job).then_some(run), finished)
+            });
+            let mut runs = stream::iter(runs).buffer_unordered(parallelism(options, backend));
+            while let Some((number, run, result)) = runs.next().await {
+                reported.extend(run.map(|run| (number, run)));
+                finished.insert(number, result);
+                while let Some((job, number)) = unannounced.next_if(|(_, number)| finished.contains_key(number)) {
+                    runner.announce(job, &finished[&number].result);
+                }
+            }
+        }
+        self.reported.runs.extend(reported);
+        let mut results = Vec::new();
+        for (number, run) in finished {
+            self.reported.timelines.extend(run.timeline.map(|timeline| (number, timeline)));
+            results.push(run.result);
+        }
+        results
+    }
+
+    /// Returns the result of a run. A simulation repeats exactly, so it runs only if no equal one has.
+    async fn result_of(&self, job: &Job<'_>, run: &Run, needs_timeline: bool) -> FinishedRun {
+        let fresh = async {
+            let mut record = run.record(self.options).await?;
+            // Only real containers get the values, and they never run in a simulation.
+            if job.setup.backend == Backend::Processes {
+                SecretValues::of([job.model]).redact_record(&mut record);
+            }
+            Ok(FinishedRun {
+                result: observation::reader::read(job.model, &run.plan, &record, run.number),
+                timeline: needs_timeline.then(|| Summary::from_record(&record).section),
+            })
+        };
+        let is_enough = |earlier: &FinishedRun| !needs_timeline || earlier.timeline.is_some();
+        let finished = match run.key {
+            Some(key) => self.results.get_or_run(key, is_enough, fresh).await,
+            None => fresh.await,
+        };
+        let mut finished = finished.unwrap_or_else(|error| {
+            let warnings = vec![format!("the test cluster failed: {error:#}")];
+            FinishedRun { result: RunResult { warnings, ..RunResult::default() }, timeline: None }
+        });
+        let observations = finished.result.workloads.values_mut().filter_map(|result| result.observation.as_mut());
+        observations.for_each(|observation| observation.evidence.run = run.number);
+        FinishedRun { timeline: finished.timeline.filter(|_| needs_timeline), ..finished }
+    }
+
+    /// Measures real containers. Returns a result for each subject of the plan.
+    pub async fn measure(&mut self, measured: &MeasurementPlan) -> anyhow::Result<Measurements> {
+        ensure_space(&self.options.directory, SPACE_TO_START)?;
+        self.runs += 1;
+        let mut plan = measured.plan.clone();
+        plan.scenario.dir = run_directory(&self.options.directory, self.runs);
+        plan.write_files(&plan.scenario.dir)?;
+        let results = measure(&plan.scenario, &run_options(self.options, &plan), &measured.subjects).await;
+        ensure_space(&self.options.directory, SPACE_TO_FINISH)?;
+        let mut results = results?;
+        measured.secrets.redact_measurements(&mut results);
+        Ok(results)
+    }
+
+    /// Removes the files and the timelines of all runs but those with the given numbers.
+    pub fn keep_only(&mut self, numbers: &BTreeSet<usize>) {
+        self.reported.timelines.retain(|number, _| numbers.contains(number));
+        self.reported.runs.retain(|number, _| numbers.contains(number));
+        let others = (1..=self.runs).filter(|number| !numbers.contains(number));
+        others.for_each(|number| remove_run(&self.options.directory, number));
+    }
+
+    fn announce(&self, job: &Job<'_>, result: &RunResult) {
+        let further_seed = (job.trial > 0).then(|| seed(self.options, job));
+        for (index, result) in &result.workloads {
+            let workload = &job.model.workloads[*index].title;
+            if let Some(after) = result.serving_after.filter(|_| job.check == Check::Rollout) {
+                (self.progress)(Progress::Serving { workload, after });
+            }
+            if let Some(observation) = &result.observation {
+                (self.progress)(Progress::Observed { workload, check: job.check, further_seed, observation });
+            }
+        }
+    }
+}
+
+/// Returns the batch of a job without the workloads that are known not to start.
+fn without_broken(job: &Job<'_>, broken: &BTreeSet<(usize, usize)>) -> Batch {
+    let working = |workloads: &BTreeSet<usize>| {
+        workloads.iter().copied().filter(|workload| !broken.contains(&(job.subject, *workload))).collect()
+    };
+    Batch { observed: working(&job.batch.observed), deployed: working(&job.batch.deployed) }
+}
+
+fn parallelism(options: &Options, backend: Backend) -> usize {
+    let cpus = std::thread::available_parallelism().map_or(1, usize::from);
+    let default = match backend {
+        Backend::Simulation => cpus,
+        Backend::Processes => cpus.saturating_mul(PROCESS_CLUSTERS_PER_CPU).min(MAX_PROCESS_CLUSTERS),
+    };
+    options.clusters.unwrap_or(default).max(1)
+}
+
+fn seed(options: &Options, job: &Job<'_>) -> u64 {
+    options.seed.wrapping_add(job.trial)
+}

@@ -1,0 +1,81 @@
+//! The results of the simulations so far, in this test and in the cache.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use squall_lab::wire::{decode, encode};
+use squall_lab::wire_struct;
+use tokio::sync::Mutex;
+
+use super::progress::{Progress, ProgressCallback};
+use crate::cache::{Cache, Key};
+use crate::observation::RunResult;
+
+/// What remains of a run after its record has been read.
+#[derive(Debug, Clone, Default)]
+pub struct FinishedRun {
+    pub result: RunResult,
+    /// The section of the HTML report, if one was needed.
+    pub timeline: Option<String>,
+}
+
+wire_struct!(FinishedRun { result, timeline });
+
+/// Remembers simulations by their keys.
+pub struct Results<'a> {
+    cache: Option<&'a Cache>,
+    progress: ProgressCallback,
+    /// A run holds the lock of its key, so that an equal run waits for its result.
+    known: RefCell<BTreeMap<Key, Rc<Mutex<Option<FinishedRun>>>>>,
+    state: Cell<CacheState>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum CacheState {
+    Unchanged,
+    Grown,
+    /// Writing has failed, and is not tried again.
+    Failed,
+}
+
+impl<'a> Results<'a> {
+    pub fn new(cache: Option<&'a Cache>, progress: ProgressCallback) -> Self {
+        Self { cache, progress, known: RefCell::default(), state: Cell::new(CacheState::Unchanged) }
+    }
+
+    /// Returns an earlier result that `is_enough`, or else awaits `run` and remembers its result.
+    pub async fn get_or_run(
+        &self,
+        key: Key,
+        is_enough: impl Fn(&FinishedRun) -> bool,
+        run: impl Future<Output = anyhow::Result<FinishedRun>>,
+    ) -> anyhow::Result<FinishedRun> {
+        let slot = self.known.borrow_mut().entry(key).or_default().clone();
+        let mut slot = slot.lock().await;
+        let cached = || decode(&self.cache?.get(key)?).ok().filter(&is_enough);
+        if let Some(earlier) = slot.clone().filter(&is_enough).or_else(cached) {
+            return Ok(earlier);
+        }
+        let finished = run.await?;
+        // A warning may be due to this machine, for example to a lack of file descriptors.
+        if finished.result.warnings.is_empty() {
+            self.write(|cache| cache.put(key, &encode(&finished)));
+        }
+        *slot = Some(finished.clone());
+        Ok(finished)
+    }
+
+    /// Brings the cache back within its limit.
+    pub fn finish(&self) {
+        if self.state.get() == CacheState::Grown {
+            self.write(Cache::trim);
+        }
+    }
+
+    fn write(&self, write: impl FnOnce(&Cache) -> anyhow::Result<()>) {
+        let Some(cache) = self.cache.filter(|_| self.state.get() != CacheState::Failed) else { return };
+        let result = write(cache).inspect_err(|error| (self.progress)(Progress::CacheFailed(error)));
+        self.state.set(if result.is_ok() { CacheState::Grown } else { CacheState::Failed });
+    }
+}
