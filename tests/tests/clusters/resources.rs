@@ -138,13 +138,21 @@ impl Harness {
     }
 }
 
-/// Polls `/livez` on new connections, as a kubelet does, and returns the highest latency.
+/// Polls `/livez` on new connections, as a kubelet does, and returns the longest time until a response.
+///
+/// The apiserver closes the oldest anonymous connection when there are too many. During a flood, that can be the
+/// connection of a probe, so a failed probe is repeated, and the time of all attempts counts.
 async fn longest_stall(raw: RawClient, done: Arc<AtomicBool>) -> Duration {
     let mut longest = Duration::ZERO;
     let mut ticker = interval(POLL_INTERVAL);
     while !done.load(Ordering::Relaxed) {
         let started = Instant::now();
-        let (code, _) = raw.request(Identity::Anonymous, "GET", "/livez", "", b"").await.unwrap();
+        let (code, _) = loop {
+            match raw.request(Identity::Anonymous, "GET", "/livez", "", b"").await {
+                Ok(response) => break response,
+                Err(error) => assert!(started.elapsed() < MAX_STALL, "/livez keeps failing: {error}"),
+            }
+        };
         assert_eq!(code, 200);
         longest = longest.max(started.elapsed());
         ticker.tick().await;
