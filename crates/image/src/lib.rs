@@ -42,7 +42,6 @@ pub use config::{Config, Port};
 pub use error::{Error, ErrorKind, Result};
 pub use image::{DEFAULT_PATH, Image};
 pub use metadata::{Capabilities, FileMetadata};
-pub use name::NameParts;
 pub use progress::{Progress, ProgressCallback, format_bytes};
 pub use selection::Selection;
 pub use store::{Loaded, PullPolicy, Pulled, Store};

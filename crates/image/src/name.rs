@@ -3,11 +3,10 @@
 use std::fmt;
 
 use oci_spec::image::Digest;
+use squall_names::image::{DOCKER_HUB, NameParts};
 
 use crate::error::{Error, Result, excerpt};
 
-/// The registry of a name that has none.
-pub const DOCKER_HUB: &str = "docker.io";
 const MAX_NAME_BYTES: usize = 255;
 const MAX_TAG_BYTES: usize = 128;
 
@@ -23,48 +22,10 @@ pub struct Name {
     pub digest: Option<Digest>,
 }
 
-/// The parts of an image name as they are written. They need not be valid, so a name with a placeholder has parts too.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct NameParts<'a> {
-    /// Everything before the tag and the digest.
-    name: &'a str,
-    /// The registry; `docker.io` if the name has none.
-    pub registry: &'a str,
-    /// The path in the registry. `library/` is not added.
-    pub repository: &'a str,
-    pub tag: Option<&'a str>,
-    pub digest: Option<&'a str>,
-}
-
-impl<'a> NameParts<'a> {
-    /// Splits an image name.
-    #[must_use]
-    pub fn split(text: &'a str) -> Self {
-        let (rest, digest) = text.split_once('@').map_or((text, None), |(rest, digest)| (rest, Some(digest)));
-        let (name, tag) = match rest.rsplit_once(':') {
-            Some((name, tag)) if !tag.contains('/') => (name, Some(tag)),
-            _ => (rest, None),
-        };
-        let (registry, repository) = match name.split_once('/') {
-            Some(("index.docker.io", repository)) => (DOCKER_HUB, repository),
-            Some((host, repository)) if looks_like_host(host) => (host, repository),
-            _ => (DOCKER_HUB, name),
-        };
-        Self { name, registry, repository, tag, digest }
-    }
-
-    /// Returns the name of one of Docker Hub's official images; `None` for any other image.
-    #[must_use]
-    pub fn official(&self) -> Option<&'a str> {
-        let name = self.repository.strip_prefix("library/").unwrap_or(self.repository);
-        (self.registry == DOCKER_HUB && !name.contains('/')).then_some(name)
-    }
-}
-
 impl Name {
     pub fn parse(text: &str) -> Result<Self> {
         let invalid = |reason| Error::invalid(format!("invalid image name \"{}\": {reason}", excerpt(text)));
-        let NameParts { name, registry, repository, tag, digest } = NameParts::split(text);
+        let NameParts { name, registry, repository, tag, digest, .. } = NameParts::split(text);
         let digest = digest.map(str::parse::<Digest>).transpose().map_err(|_| invalid("the digest is malformed"))?;
         let tag = tag.or(digest.is_none().then_some("latest"));
         if name.len() > MAX_NAME_BYTES {
@@ -102,7 +63,7 @@ impl Name {
         let mut spellings = Vec::new();
         for repository in [self.repository.as_str()].into_iter().chain(official) {
             spellings.extend([format!("index.docker.io/{repository}"), format!("docker.io/{repository}")]);
-            if !repository.split_once('/').is_some_and(|(first, _)| looks_like_host(first)) {
+            if NameParts::split(repository).repository == repository {
                 spellings.push(repository.to_owned());
             }
         }
@@ -115,10 +76,6 @@ impl fmt::Display for Name {
         let separator = if self.digest.is_some() { '@' } else { ':' };
         write!(f, "{}{separator}{}", self.spellings().pop().unwrap_or_default(), self.reference())
     }
-}
-
-fn looks_like_host(first_component: &str) -> bool {
-    first_component.contains(['.', ':']) || first_component == "localhost"
 }
 
 fn is_registry(text: &str) -> bool {

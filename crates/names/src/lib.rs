@@ -1,8 +1,10 @@
-//! The syntax of names, label keys and label values, with Kubernetes' own messages.
+//! The syntax of names, label keys and label values, with Kubernetes' own messages, and that of image names.
 
 #![warn(missing_docs)]
 // This crate reads untrusted input, so unchecked arithmetic is allowed only in tests.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
+
+pub mod image;
 
 use std::net::IpAddr;
 

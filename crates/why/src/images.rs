@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use serde_json::Value;
+use squall_api::names::image::{DOCKER_HUB, NameParts};
 use squall_api::{manifest, spelling};
 
 const CATALOG: &str = include_str!("../../../examples/images.yaml");
@@ -17,7 +18,7 @@ fn read_catalog() -> BTreeMap<String, Vec<String>> {
     let mut known: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for image in catalog["images"].as_array().into_iter().flatten() {
         let name = image["name"].as_str().unwrap_or_default();
-        if let Some((repository, tag)) = name.rsplit_once(':') {
+        if let NameParts { name: repository, tag: Some(tag), .. } = NameParts::split(name) {
             let tags = known.entry(repository.to_owned()).or_default();
             tags.extend((tag != "*" && image["missing"] != Value::Bool(true)).then(|| tag.to_owned()));
         }
@@ -27,11 +28,9 @@ fn read_catalog() -> BTreeMap<String, Vec<String>> {
 
 /// Splits `nginx:1.27` into the repository and the tag, and strips Docker's default registry.
 fn parts(image: &str) -> (&str, &str) {
-    let name = image.strip_prefix("docker.io/").unwrap_or(image);
-    let name = name.strip_prefix("library/").unwrap_or(name);
-    let end = name.rfind('/').unwrap_or(0);
-    let at = name.get(end..).and_then(|last| last.find([':', '@'])).map(|at| end.saturating_add(at));
-    at.and_then(|at| name.split_at_checked(at)).unwrap_or((name, ""))
+    let parts = NameParts::split(image);
+    let on_docker_hub = (parts.registry == DOCKER_HUB).then_some(parts.repository);
+    (parts.official().or(on_docker_hub).unwrap_or(parts.name), parts.suffix)
 }
 
 /// Returns the likely correction of a misspelled image, like `nginx:1.27` for `ngnix:1.27`.

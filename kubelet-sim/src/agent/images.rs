@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use squall_api::duration;
 use squall_api::event_record::{EventRecord, EventType, ObjectId};
+use squall_api::names::image::NameParts;
 use squall_client::events::Recorder;
 use squall_proto::squall::cri::v1 as cri;
 use tokio::time::Instant;
@@ -100,20 +101,14 @@ impl Puller {
 
 /// Returns the Kubernetes error message for an invalid image name, or `None` if the name is valid.
 fn image_name_error(image: &str) -> Option<String> {
-    let repository = image.split('@').next().unwrap_or(image);
-    let (path, tag) = match repository.rsplit_once(':') {
-        Some((path, tag)) if !tag.contains('/') => (path, tag),
-        _ => (repository, "latest"),
-    };
-    // The first component may be a registry host, which can contain a port and upper-case letters.
-    let parts: Vec<&str> = path.split('/').collect();
-    let host = parts.len() > 1 && parts[0].contains(['.', ':']);
+    let NameParts { name: path, repository, tag, .. } = NameParts::split(image);
+    let tag = tag.unwrap_or("latest");
     let is_invalid = |part: &&str| {
         let is_invalid_char = |c: char| !(c.is_ascii_lowercase() || c.is_ascii_digit() || "._-".contains(c));
         part.is_empty() || part.contains(is_invalid_char)
     };
     let bad_tag = tag.is_empty() || tag.contains(|c: char| !(c.is_ascii_alphanumeric() || "._-".contains(c)));
-    let problem = match parts.iter().skip(usize::from(host)).find(|part| is_invalid(part)) {
+    let problem = match repository.split('/').find(is_invalid) {
         Some(part) if part.contains(|c: char| c.is_ascii_uppercase()) => {
             format!("invalid reference format: repository name ({path}) must be lowercase")
         }

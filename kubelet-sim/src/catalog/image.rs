@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use squall_api::duration;
+use squall_api::names::image::NameParts;
 
 use super::process::{Process, path_and_tag};
 use super::real::RealField;
@@ -139,7 +140,7 @@ impl Image {
     /// program at that path. Any other image is a small server that responds with its tag.
     pub(super) fn fallback(name: &str) -> Self {
         let process = path_and_tag(name).map(|(path, _)| Box::new(Process::at(path)));
-        let tag = name.rsplit('/').next().and_then(|last| last.split_once([':', '@'])).map_or("latest", |(_, tag)| tag);
+        let tag = NameParts::split(name).suffix.get(1..).unwrap_or("latest");
         Self {
             name: name.to_owned(),
             like: None,

@@ -1,5 +1,7 @@
 //! Image IDs, which also tell the kubelet whether a container is real or simulated.
 
+use squall_api::names::image::NameParts;
+
 use super::process::PROCESS_PREFIX;
 
 /// What runs in the containers of an image.
@@ -40,7 +42,7 @@ impl ImageKind {
 /// Makes up the ID of a simulated image.
 #[must_use]
 pub fn simulated_image_id(name: &str) -> String {
-    let repository = name.split(':').next().unwrap_or(name);
+    let repository = NameParts::split(name).name;
     format!("docker.io/{repository}@sha256:{:064x}", fnv(name))
 }
 

@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use anyhow::{Context, anyhow, ensure};
 use serde::Deserialize;
 use squall_api::manifest;
+use squall_api::names::image::NameParts;
 use squall_client::files;
 use squall_image::Selection;
 
@@ -194,10 +195,8 @@ fn entry_matches(entry: &str, image: &str) -> bool {
 
 /// Splits an image name into its repository and its tag or digest, which keeps the separator.
 fn split_tag(name: &str) -> (&str, &str) {
-    let dir = name.rfind('/').map_or(0, |slash| slash.saturating_add(1));
-    let tag = name.get(dir..).and_then(|last| last.find([':', '@'])).map(|at| dir.saturating_add(at));
-    let (repository, tag) = name.split_at(tag.unwrap_or(name.len()));
-    (repository, if tag.is_empty() { ":latest" } else { tag })
+    let NameParts { name, suffix, .. } = NameParts::split(name);
+    (name, if suffix.is_empty() { ":latest" } else { suffix })
 }
 
 #[cfg(test)]

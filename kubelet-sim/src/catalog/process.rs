@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use serde::Deserialize;
 use serde_json::Value;
 
+pub use squall_api::names::image::{PROCESS_PREFIX, process_path_and_tag as path_and_tag};
+
 use super::stop_signal::StopSignal;
 
-/// The prefix of the name and ID of a process image.
-pub const PROCESS_PREFIX: &str = "process:";
 /// The default `PATH` of a container.
 pub const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
@@ -62,13 +62,6 @@ pub struct ResolvedProcess {
     pub root: Option<PathBuf>,
     /// The signal that asks the program to stop.
     pub stop_signal: StopSignal,
-}
-
-/// Splits `process:PATH:TAG` into the path and the tag, which may be empty. Returns `None` for other image names.
-#[must_use]
-pub fn path_and_tag(image: &str) -> Option<(&str, &str)> {
-    let rest = image.strip_prefix(PROCESS_PREFIX)?;
-    Some(rest.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).unwrap_or((rest, "")))
 }
 
 impl Process {

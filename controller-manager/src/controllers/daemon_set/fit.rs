@@ -1,8 +1,8 @@
 //! Decides which nodes should run a DaemonSet's pod.
 
-use squall_api::core::v1::{Node, PodSpec, Taint};
-use squall_api::kinds::covers;
+use squall_api::core::v1::{Node, PodSpec};
 use squall_api::node_affinity;
+use squall_scheduling::taints;
 
 /// Whether a node should run the pod of a DaemonSet (Kubernetes: `NodeShouldRunDaemonPod`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,9 +24,7 @@ pub fn fit(spec: &PodSpec, node: &Node) -> Fit {
     if !name_matches || !node_affinity::allows(spec, node) {
         return Fit::Ineligible;
     }
-    let is_tolerated = |taint: &Taint| spec.tolerations.iter().any(|toleration| covers(toleration, taint));
-    let has_untolerated_taint =
-        |effect: &str| node.spec.taints.iter().any(|taint| taint.effect == effect && !is_tolerated(taint));
+    let has_untolerated_taint = |effect: &str| taints::untolerated(spec, node).any(|taint| taint.effect == effect);
     match (has_untolerated_taint("NoExecute"), has_untolerated_taint("NoSchedule")) {
         (true, _) => Fit::Ineligible,
         (false, true) => Fit::KeepExisting,

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use docker_credential::{CredentialRetrievalError, DockerCredential, get_credential_from_reader};
 use serde_json::Value;
+use squall_names::image::DOCKER_HUB;
 
 use crate::error::{Error, FileResult, Result};
-use crate::name::{DOCKER_HUB, Name};
+use crate::name::Name;
 use crate::settings::Settings;
 
 /// The key under which Docker stores the login for Docker Hub.

@@ -6,6 +6,7 @@ use parking_lot::Mutex;
 use reqwest::header::{ACCEPT, AUTHORIZATION, HeaderValue};
 use reqwest::{StatusCode, Url};
 use serde_json::Value;
+use squall_names::image::DOCKER_HUB;
 
 use super::failure::{Attempt, Failure};
 use super::login::Login;
@@ -13,7 +14,7 @@ use super::token;
 use super::transport::{Request, Response, Transport, parse_url};
 use crate::error::{Error, ErrorKind, Result};
 use crate::manifest::Endpoint;
-use crate::name::{DOCKER_HUB, Name};
+use crate::name::Name;
 use crate::progress::{Progress, ProgressCallback};
 use crate::settings::Settings;
 

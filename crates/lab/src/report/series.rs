@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use squall_api::kinds::{is_pod_active, is_pod_ready};
+use squall_api::names::image::NameParts;
 
 use squall_referee::history::{History, Subject, World};
 
@@ -42,7 +43,7 @@ fn point(world: &World, namespace: &str, at: Duration) -> Point {
     let mut point = Point { at, ready: BTreeMap::new(), active: 0, available: 0 };
     for pod in world.pods().filter(|pod| pod.metadata.namespace == namespace && is_pod_active(pod)) {
         let image = pod.spec.containers.first().map_or("", |container| container.image.as_str());
-        let version = image.rsplit_once(':').map_or(image, |(_, tag)| tag).to_owned();
+        let version = NameParts::split(image).version().to_owned();
         point.active += 1;
         *point.ready.entry(version).or_default() += usize::from(is_pod_ready(pod));
     }

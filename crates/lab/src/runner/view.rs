@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use squall_api::kinds::{is_pod_active, is_pod_ready};
+use squall_api::names::image::NameParts;
 use squall_referee::history::World;
 
 /// The pod counts of one version.
@@ -34,7 +35,7 @@ pub fn pods_by_version(world: &World) -> BTreeMap<String, VersionPods> {
     let mut pods: BTreeMap<String, VersionPods> = BTreeMap::new();
     for pod in world.pods().filter(|pod| is_pod_active(pod)) {
         let image = pod.spec.containers.first().map_or("", |container| container.image.as_str());
-        let version = image.rsplit_once(':').map_or(image, |(_, tag)| tag);
+        let version = NameParts::split(image).version();
         let counts = pods.entry(version.to_owned()).or_default();
         counts.active += 1;
         counts.ready += usize::from(is_pod_ready(pod));

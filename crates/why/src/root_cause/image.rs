@@ -1,6 +1,7 @@
 //! Diagnoses an image that cannot be pulled.
 
 use squall_api::core::v1::{Container, ContainerStateWaiting, LocalObjectReference, Pod};
+use squall_api::names::image::NameParts;
 use squall_api::{Kind, Object};
 
 use super::config::similar_name;
@@ -90,9 +91,9 @@ fn corrected(image: &str, old_image: Option<&str>) -> Option<String> {
     if cleaned != image {
         return Some(cleaned.to_owned());
     }
-    let (repository, tag) = image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/'))?;
-    let similar = similar_name(repository, [old_image?.rsplit_once(':')?.0].into_iter())?;
-    Some(format!("{similar}:{tag}"))
+    let NameParts { name, tag, .. } = NameParts::split(image);
+    let similar = similar_name(name, [NameParts::split(old_image?).name].into_iter())?;
+    Some(format!("{similar}:{}", tag?))
 }
 
 /// Finds a pull secret that the pod should have: from its service account, the previous revision, or the namespace.

@@ -1,16 +1,17 @@
 //! Reads an image name, as far as the default pull policy depends on it.
 
+use squall_names::image::NameParts;
+
 const MAX_REPOSITORY_BYTES: usize = 255;
 
 /// Returns whether an image name is valid and has the tag `latest`. A name without a tag or digest implies that tag.
 pub(super) fn is_latest(image: &str) -> bool {
-    let name = match image.split_once('@') {
-        Some((name, digest)) => name.strip_suffix(":latest").filter(|_| is_digest(digest)),
-        // 64 hexadecimal digits are an image ID.
-        None if is_hex(image, 64) => None,
-        None => Some(image.strip_suffix(":latest").unwrap_or(image)),
-    };
-    let Some(name) = name else { return false };
+    let NameParts { name, tag, digest, .. } = NameParts::split(image);
+    // 64 hexadecimal digits are an image ID.
+    let has_tag = tag.map_or(digest.is_none() && !is_hex(image, 64), |tag| tag == "latest");
+    if !has_tag || !digest.is_none_or(is_digest) {
+        return false;
+    }
     let (repository, implied_prefix) = match name.split_once('/') {
         Some((registry, repository)) if is_registry(registry) => (repository, ""),
         Some(_) => (name, ""),

@@ -2,9 +2,10 @@
 
 mod agnhost;
 
+use squall_api::names::image::NameParts;
 use squall_proto::squall::cri::v1 as cri;
 use squall_sim_shell::shell::{is_shell, names_shell, survey, unwrap_command};
-use squall_sim_shell::tools::{self, base_name, waits};
+use squall_sim_shell::tools::{self, waits};
 
 use super::site::Site;
 use crate::catalog::{Image, ProgramKind};
@@ -111,7 +112,7 @@ fn command_line(image: &Image, request: &cri::StartContainerRequest) -> Vec<Stri
     if names_shell(first) || tools::simulates(args) || waits::parse_wait(args).is_some() {
         return args.clone();
     }
-    let repository = image.name.split([':', '@']).next().map_or("", base_name);
+    let repository = NameParts::split(&image.name).base_name();
     let entry_point = ENTRY_POINTS.iter().find(|name| **name == repository && !image.is_server());
     entry_point.map_or_else(Vec::new, |name| std::iter::once((*name).to_owned()).chain(args.iter().cloned()).collect())
 }
