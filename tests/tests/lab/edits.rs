@@ -76,3 +76,20 @@ async fn switch_of_a_chart_is_preferred_to_a_raw_object_even_if_it_needs_a_revie
     let output = ctl.run("test . --only drain").await.unwrap();
     assert!(output.stdout.contains("of ConfigMap copy):\n      pdbEnabled: true\n"), "{output:?}");
 }
+
+#[tokio::test]
+async fn chart_with_a_hook_of_argo_cd_is_tested_as_argo_cd_deploys_it() {
+    let _serial = SERIAL.lock().await;
+    let job = "{apiVersion: batch/v1, kind: Job,
+  metadata: {name: migrate, annotations: {argocd.argoproj.io/hook: PreSync}},
+  spec: {template: {spec: {restartPolicy: Never, containers: [{name: a, image: 'a:{{ .Chart.Version }}'}]} } } }";
+    let (_directory, ctl) = repository(&[
+        ("chart/Chart.yaml", CHART),
+        ("chart/templates/web.yaml", WEB),
+        ("chart/templates/job.yaml", job),
+    ]);
+    for (flags, is_rejected) in [("", false), ("--deploy-tool helm", true)] {
+        let output = ctl.run(&format!("test . --only rollout {flags}")).await.unwrap();
+        assert_eq!(output.stdout.contains("every upgrade fails"), is_rejected, "{output:?}");
+    }
+}

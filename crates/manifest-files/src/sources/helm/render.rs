@@ -15,7 +15,7 @@ use crate::sources::request::{Request, Role};
 use crate::sources::tool::Outcome;
 use crate::sources::workspace::Workspace;
 use crate::sources::{background, paths};
-use crate::target::{ChartInput, Input, Location, OtherVersion, ReadError, Skipped, Target, TargetKind};
+use crate::target::{ChartInput, Document, Input, Location, OtherVersion, ReadError, Skipped, Target, TargetKind};
 
 /// Returns whether a directory is a chart.
 pub fn is_chart(directory: &Path) -> bool {
@@ -54,7 +54,7 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
         Err(error) if is_dangling_link(&error) => return Ok(broken(target, location, &format!("{error:#}"))),
         Err(error) => return Ok(Rendered::Skipped(skipped(format!("{error:#}")))),
     };
-    let mut request = request.clone();
+    let (given, mut request) = (request, request.clone());
     match schema::obstacle(&copy.unpacked, &request.boundary) {
         Err(problem) => return Ok(broken(target, location, &problem)),
         Ok(None) => {}
@@ -88,6 +88,10 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
                 target
             };
             let mut target = background::run(read).await?;
+            if given.tool.is_none() && target.documents.iter().any(is_hook_only_for_argo) {
+                let request = Request { tool: Some(DeployTool::Argocd), ..given.clone() };
+                return Box::pin(render(chart, &request, role, workspace)).await;
+            }
             if role == Role::Only {
                 match async { next::render(&target, copy.unpacked?, &request, workspace).await }.await {
                     Ok(next) => target.other_version = Some(OtherVersion::Next(Arc::new(next))),
@@ -113,6 +117,12 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
         }
         Outcome::Aborted(reason) => Rendered::Skipped(skipped(reason)),
     })
+}
+
+/// Returns whether an object is a hook of Argo CD that Helm would treat as an ordinary object. Its chart is then
+/// written for Argo CD.
+fn is_hook_only_for_argo(document: &Document) -> bool {
+    DeployTool::Argocd.is_hook(document) && !DeployTool::Helm.is_hook(document)
 }
 
 /// Returns whether a chart cannot be read because a file is missing, on which Helm fails too.
