@@ -223,7 +223,10 @@ impl<'a> Slot<'a> {
         let is_off = |switch: &String| {
             let pointer = format!("{}{switch}", self.pointer);
             let value = self.catalog.values.pointer(&pointer);
-            self.catalog.pointers.contains(&pointer) && value.is_none_or(|value| *value == false || value.is_null())
+            let is_read = self.catalog.pointers.contains(&pointer)
+                || (self.current.is_null()
+                    && self.catalog.relative_paths.contains(&format!("/{}{switch}", key_of(self.pointer))));
+            is_read && value.is_none_or(|value| *value == false || value.is_null())
         };
         let switches = SWITCHES.iter().map(|name| format!("/{name}")).chain(["Enabled".to_owned()]);
         switches.filter(is_off).map(|switch| self.set(&switch, true.into())).collect()

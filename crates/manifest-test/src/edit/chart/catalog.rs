@@ -27,6 +27,8 @@ pub struct Catalog {
     pub templates: BTreeMap<String, Template>,
     /// The fields that templates read from a variable or from the dot, such as `lifecycle` in `$app.lifecycle`.
     pub relative_fields: BTreeSet<String>,
+    /// The whole paths of those reads as JSON pointers, such as `/pdb/enabled` for `$app.pdb.enabled`.
+    pub relative_paths: BTreeSet<String>,
     charts: usize,
 }
 
@@ -49,6 +51,13 @@ impl Catalog {
         catalog.add_values(user_values, "");
         merge(&mut values, user_values);
         Self { values, ..catalog }
+    }
+
+    /// Returns the key of a value, or the name of an item of a list.
+    pub fn name_of<'a>(&'a self, pointer: &'a str) -> &'a str {
+        let (parent, key) = pointer.rsplit_once('/').unwrap_or_default();
+        let is_item = self.values.pointer(parent).is_some_and(Value::is_array);
+        self.values.pointer(pointer).filter(|_| is_item).map_or(key, |item| text(item, "/name"))
     }
 
     /// Adds a chart, and returns its default values.
@@ -78,8 +87,12 @@ impl Catalog {
     }
 
     fn add_values(&mut self, values: &Value, parent: &str) {
-        for (name, value) in values.as_object().into_iter().flatten().filter(|_| parent.len() < MAX_POINTER_BYTES) {
-            let pointer = format!("{parent}/{}", escape(name));
+        let fields = values.as_object().into_iter().flatten().map(|(name, value)| (escape(name), value));
+        // A list often has one item for each workload.
+        let named_items = items(values, "").enumerate().filter(|(_, item)| item["name"].is_string());
+        let children = fields.chain(named_items.map(|(index, item)| (index.to_string(), item)));
+        for (key, value) in children.filter(|_| parent.len() < MAX_POINTER_BYTES) {
+            let pointer = format!("{parent}/{key}");
             self.add_values(value, &pointer);
             self.pointers.insert(pointer);
         }
@@ -110,6 +123,7 @@ impl Catalog {
             for word in words.filter(|word| word.len() < MAX_POINTER_BYTES) {
                 let Some((_, path)) = word.split_once(".Values.") else {
                     self.relative_fields.extend(word.split('.').skip(1).map(str::to_owned));
+                    self.relative_paths.extend(word.find('.').map(|start| word[start..].replace('.', "/")));
                     continue;
                 };
                 let mut pointer = scope.to_owned();

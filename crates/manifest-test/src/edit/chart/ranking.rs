@@ -93,7 +93,8 @@ impl Clues<'_> {
     /// Whether a template may put a value into a variable, and read the settings of the object from there.
     fn may_be_component(&self, pointer: &str) -> bool {
         let value = self.catalog.values.pointer(pointer).unwrap_or(&Value::Null);
-        value.is_object() && (value.get("image").is_some() || words(key_of(pointer)).is_subset(&self.names))
+        value.is_object()
+            && (value.get("image").is_some() || words(self.catalog.name_of(pointer)).is_subset(&self.names))
     }
 
     fn score(&self, pointer: &str, rendered: &Value) -> i32 {
@@ -119,7 +120,9 @@ impl Clues<'_> {
             };
         let mut parents = pointer.match_indices('/').filter_map(|(end, _)| values.pointer(&pointer[..end]));
         let state = if parents.any(|parent| parent["enabled"] == false) { DISABLED } else { 0 };
-        usage + equality + state + words(&pointer[self.scope.len()..]).iter().map(word_score).sum::<i32>()
+        let ends = pointer.match_indices('/').map(|(end, _)| end).chain([pointer.len()]);
+        let keys = ends.filter(|end| *end > self.scope.len()).map(|end| self.catalog.name_of(&pointer[..end]));
+        usage + equality + state + keys.flat_map(words).collect::<BTreeSet<_>>().iter().map(word_score).sum::<i32>()
     }
 }
 

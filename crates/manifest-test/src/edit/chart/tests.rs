@@ -78,6 +78,18 @@ fn first_candidate_follows_the_conventions_of_the_chart() {
             "{pdb: {create: true, maxUnavailable: 1, minAvailable: null}}",
         ),
         ("{pdb: {api: {}, web: {}}}", "", &budget, "{pdb: {web: {maxUnavailable: 1}}}"),
+        (
+            "{apps: [{name: api}, {name: web}], extraDeploy: []}",
+            "{{ range $app := .Values.apps }}{{ if $app.pdb.enabled }}kind: PodDisruptionBudget",
+            &budget,
+            "{apps: [{name: api}, {name: web, pdb: {enabled: true, maxUnavailable: 1}}]}",
+        ),
+        (
+            "{apps: [{name: api, replicas: 1}, {name: web, replicas: 1}]}",
+            "",
+            &replicas,
+            "{apps: [{name: api, replicas: 1}, {name: web, replicas: 2}]}",
+        ),
         ("{extraDeploy: []}", "", &budget, "{extraDeploy: [{kind: PodDisruptionBudget, spec: {maxUnavailable: 1}}]}"),
     ] {
         assert_eq!(first(&chart(values, template), TEMPLATE, change), yaml(expected), "{values}");
