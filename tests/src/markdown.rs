@@ -1,4 +1,4 @@
-//! Extracts the links, anchors and code of a Markdown file, so that `tests/tidy.rs` can check them.
+//! Extracts the links, anchors and code of a Markdown file, so that `tests/tidy` can check them.
 
 use std::collections::BTreeSet;
 

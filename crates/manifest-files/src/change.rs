@@ -75,6 +75,12 @@ impl Change {
         if let Self::Add(object) = self { Some(object) } else { None }
     }
 
+    /// Whether the change adds an object of a kind.
+    #[must_use]
+    pub fn adds(&self, kind: &str) -> bool {
+        self.added().is_some_and(|object| object["kind"] == kind)
+    }
+
     /// Returns the same change for the document at another index.
     #[must_use]
     pub fn for_document(&self, index: usize) -> Self {

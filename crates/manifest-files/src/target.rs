@@ -180,6 +180,24 @@ impl Document {
         self.json.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
     }
 
+    /// Whether the user has written a field. A null counts as absent.
+    #[must_use]
+    pub fn has(&self, pointer: &str) -> bool {
+        self.json.pointer(pointer).is_some_and(|value| !value.is_null())
+    }
+
+    /// Returns the whole number at a JSON pointer.
+    #[must_use]
+    pub fn number(&self, pointer: &str) -> Option<i64> {
+        self.json.pointer(pointer)?.as_i64()
+    }
+
+    /// Returns `spec.replicas`.
+    #[must_use]
+    pub fn replicas(&self) -> Option<i64> {
+        self.number("/spec/replicas")
+    }
+
     /// Returns the identity of the object. `default_namespace` applies if the object specifies none.
     #[must_use]
     pub fn id(&self, default_namespace: &str) -> ObjectId {

@@ -12,15 +12,16 @@ use super::cluster::shape::ClusterShape;
 use super::context::Context;
 use super::edge::Edge;
 use super::image_inspection::ImageSet;
-use super::links::{self, Budget, Service, Webhook};
+use super::links::{self, Budget, Service};
 use super::manifests::Manifests;
 use super::pod_security::{self, NamespacePolicy};
 use super::profile::app::App;
 use super::profile::container_analysis::Analyzer;
 use super::profile::{apps, old_version};
+use super::reading::{custom_validation, validation};
 use super::route_references::{self, DanglingBackend};
 use super::workload::Workload;
-use super::{collection, custom_validation, edge_choice, programs, validation};
+use super::{collection, edge_choice, programs};
 
 /// The typed model of a target. It dereferences to its [`Manifests`].
 #[derive(Debug, Clone, Default)]
@@ -35,8 +36,6 @@ pub struct Model {
     pub dangling_backends: Vec<DanglingBackend>,
     /// The PodDisruptionBudgets.
     pub budgets: Vec<Budget>,
-    /// The admission webhooks.
-    pub webhooks: Vec<Webhook>,
     /// The namespaces that have a ResourceQuota.
     pub quota_namespaces: BTreeSet<String>,
     /// The Pod Security policies, by namespace.
@@ -102,7 +101,6 @@ impl Model {
             dangling_backends: route_references::dangling(&manifests, &links, &references),
             services: links.services,
             budgets: links.budgets,
-            webhooks: links::webhooks(&manifests),
             quota_namespaces: manifests.objects_of("ResourceQuota").map(|quota| quota.namespace.clone()).collect(),
             images: None,
             failed_jobs: Vec::new(),

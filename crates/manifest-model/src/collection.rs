@@ -2,18 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use squall_api::core::v1::PodTemplateSpec;
 use squall_lab::scenario::WorkloadKind;
 
-use super::autoscalers::{self, Autoscaler, Autoscalers};
 use super::custom::Custom;
 use super::facts::Facts;
 use super::manifests::{MAX_WORKLOADS, Manifests};
 use super::object::Object;
 use super::probes::probe_port;
+use super::reading::autoscalers::{self, Autoscaler, Autoscalers};
+use super::reading::content::Details;
+use super::reading::pod_template::Unusable;
+use super::reading::stand_in::{self, StandIn};
 use super::spec::{Strategy, WorkloadSpec};
-use super::stand_in::{self, StandIn};
-use crate::pod_template::Unusable;
 
 /// The maximum length of a title. Titles become parts of file names.
 const MAX_TITLE_LEN: usize = 100;
@@ -26,7 +26,7 @@ pub fn collect(manifests: &mut Manifests, stated: &BTreeMap<String, Facts>) -> V
     let mut add = |manifests: &mut Manifests, object: Object, kind, custom| {
         let document = object.document;
         match read(manifests, object, kind, custom, stated, &autoscalers) {
-            Ok(spec) if spec.object.field("/spec/paused") => manifests.skip(document, "it is paused"),
+            Ok(spec) if spec.fields.is_paused => manifests.skip(document, "it is paused"),
             Ok(spec) if spec.pod().containers.is_empty() => manifests.skip(document, "it has no containers"),
             Ok(spec) => specs.push(spec),
             Err(message) => manifests.reject(document, "/spec/template/metadata/annotations", message),
@@ -73,7 +73,7 @@ fn tested_kind(object: &Object) -> Option<WorkloadKind> {
 fn set_aside(manifests: &mut Manifests, source: usize, rollout: usize) {
     let (document, rollout) = (manifests.document(source), manifests.document(rollout));
     let is_scaled_down = ["onsuccess", "progressively"].contains(&rollout.text("/spec/workloadRef/scaleDown"));
-    if is_scaled_down || document.json["spec"]["replicas"] == 0 || document.kind() == "PodTemplate" {
+    if is_scaled_down || document.replicas() == Some(0) || document.kind() == "PodTemplate" {
         manifests.template_sources.insert(source);
     } else {
         let reason =
@@ -91,12 +91,15 @@ fn read(
     stated: &BTreeMap<String, Facts>,
     autoscalers: &Autoscalers,
 ) -> Result<WorkloadSpec, String> {
-    let template: PodTemplateSpec = object.field("/spec/template");
+    let (Details::Workload(fields), Some(pods)) = (&object.content.details, &object.content.pods) else {
+        return Err("it has no pod template".to_owned());
+    };
+    let template = pods.template.clone();
     let stated = stated.get(&format!("{}/{}", object.namespace, object.name)).or_else(|| stated.get(&object.name));
     let facts = stated.cloned().unwrap_or_default().or(Facts::from_annotations(&template.metadata.annotations)?);
     let pointer = format!("{}/replicas", custom.as_ref().map_or("/spec", |custom| &custom.spec));
-    let declared = manifests.document(object.document).json.pointer(&pointer).filter(|value| !value.is_null());
-    let replicas = object.field::<Option<i32>>("/spec/replicas").unwrap_or(1);
+    let is_declared = manifests.document(object.document).has(&pointer);
+    let replicas = fields.replicas.unwrap_or(1);
     let kind_name = custom.as_ref().map_or(object.kind_name(), |custom| &custom.kind);
     // A HorizontalPodAutoscaler ignores a workload with 0 replicas, but KEDA starts its first pod.
     let acts = |scaler: &&Autoscaler| replicas > 0 || manifests.document(scaler.document).kind() == "ScaledObject";
@@ -105,12 +108,10 @@ fn read(
         title: object.name.chars().take(MAX_TITLE_LEN).collect::<String>().trim_end_matches(['-', '.']).to_owned(),
         kind,
         replicas: autoscaler.map_or(replicas, |autoscaler| autoscaler.min),
-        declared_replicas: declared.map(|_| replicas),
-        selector: object.field("/spec/selector"),
+        declared_replicas: is_declared.then_some(replicas),
         template,
-        strategy: Strategy::of(&object, kind),
-        min_ready_seconds: object.field("/spec/minReadySeconds"),
-        progress_deadline_seconds: object.field("/spec/progressDeadlineSeconds"),
+        strategy: Strategy::of(&fields.update, kind),
+        fields: (**fields).clone(),
         facts,
         autoscaler: autoscaler.cloned(),
         object,

@@ -1,10 +1,7 @@
-//! Finds the ConfigMaps and Secrets that a pod reads, and their entries as text.
+//! Finds the ConfigMaps and Secrets that a pod reads.
 
-use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use base64::prelude::{BASE64_STANDARD, Engine};
-use squall_api::Kind;
 use squall_api::core::v1::PodSpec;
 use squall_objects::{PodReference, Usage, pod_references};
 
@@ -15,21 +12,6 @@ use super::object::Object;
 pub fn objects(manifests: &Manifests) -> impl Iterator<Item = ([&str; 3], &Object)> {
     let objects = manifests.objects_of("ConfigMap").chain(manifests.objects_of("Secret"));
     objects.map(|object| ([object.kind_name(), &*object.namespace, &*object.name], object))
-}
-
-/// Returns the keys and values of a ConfigMap or a Secret. A binary value is left out.
-pub fn entries(object: &Object) -> impl Iterator<Item = (&str, Cow<'_, str>)> {
-    let field = |name: &str| {
-        let entries = object.json[name].as_object().into_iter().flatten();
-        entries.filter_map(|(key, value)| Some((key.as_str(), value.as_str()?)))
-    };
-    // In a Secret, `stringData` replaces the entries of `data`.
-    let data = field("data").filter(|(key, _)| object.json["stringData"].get(key).is_none());
-    let decoded = data.filter_map(|(key, value)| match object.kind == Kind::Secret {
-        true => Some((key, String::from_utf8(BASE64_STANDARD.decode(value).ok()?).ok()?.into())),
-        false => Some((key, value.into())),
-    });
-    decoded.chain(field("stringData").map(|(key, value)| (key, value.into())))
 }
 
 /// Returns the kind and the name of each ConfigMap and Secret of which any container of a pod reads anything.

@@ -5,7 +5,6 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use serde_json::Value;
 use squall_edge::{Layer, Profile, ProfileName, Settings, Targets};
 
 use super::edge::{Edge, PolicyBlock};
@@ -17,6 +16,7 @@ use super::profile::app::App;
 use super::profile::knowledge::INFRASTRUCTURE;
 use super::profile::state;
 use super::profile::traffic::Entry;
+use super::reading::edge::EdgeObjects;
 use super::rollout::Rollout;
 use super::route_references::{FaultKind, Reference, RouteFault};
 
@@ -24,17 +24,6 @@ use super::route_references::{FaultKind, Reference, RouteFault};
 pub const GATE_LABEL: &str = "elbv2.k8s.aws/pod-readiness-gate-inject";
 /// The label that has the same effect in EKS Auto Mode.
 pub const AUTO_MODE_GATE_LABEL: &str = "eks.amazonaws.com/pod-readiness-gate-inject";
-/// The kinds that describe the controller of a route or configure a load balancer.
-const RELATED_KINDS: [&str; 8] = [
-    "BackendConfig",
-    "BackendTrafficPolicy",
-    "GCPBackendPolicy",
-    "Gateway",
-    "GatewayClass",
-    "IngressClass",
-    "Middleware",
-    "TargetGroupBinding",
-];
 
 /// Returns the edge of each app. `project` holds what the project file states about every edge.
 pub fn choose(
@@ -48,11 +37,9 @@ pub fn choose(
     for reference in references {
         by_service.entry(reference.service).or_default().push(reference.clone());
     }
-    let documents = manifests.objects.iter().map(|object| object.document).chain(manifests.custom.iter().copied());
-    let related = documents.map(|index| manifests.document(index)).filter(|one| RELATED_KINDS.contains(&one.kind()));
-    let related = related.map(|document| &document.json).collect();
+    let objects = EdgeObjects::new(manifests);
     let policies = Policies::new(manifests, apps);
-    let finder = Finder { manifests, services, project, references: by_service, related, policies };
+    let finder = Finder { manifests, services, project, references: by_service, objects, policies };
     apps.iter().map(|app| finder.edge(app)).collect()
 }
 
@@ -63,7 +50,7 @@ struct Finder<'a> {
     project: &'a Settings,
     /// The backends of all routes, by the index of their Service.
     references: BTreeMap<usize, Vec<Reference>>,
-    related: Vec<&'a Value>,
+    objects: EdgeObjects<'a>,
     policies: Policies<'a>,
 }
 
@@ -125,7 +112,7 @@ impl Finder<'_> {
             || edge.block.as_ref().is_some_and(PolicyBlock::is_certain);
         // A pod gets a gate only for the Services that select it when it is created.
         let is_switched = workload.rollout().is_some_and(Rollout::switches_service);
-        if workload.rollout().is_some_and(|rollout| rollout.options["pingPong"].is_object()) {
+        if workload.rollout().is_some_and(|rollout| rollout.options.has_ping_pong) {
             // With ping-pong, the pods stay in the target group that has registered them.
             edge.settings.registration_delay = Some(Duration::ZERO);
             edge.profile.registration_delay = Duration::ZERO;
@@ -155,7 +142,7 @@ impl Finder<'_> {
         let mut candidates: Vec<Candidate<'_>> =
             routes.filter_map(|reference| self.candidate(workload, entry.service, Some(reference))).collect();
         let service = &self.services[entry.service];
-        let balancer = squall_edge::detect(None, &service.object.json, &self.related);
+        let balancer = self.objects.detect(None, &service.object);
         let stated = self.stated(workload);
         let local = node_checks::find(workload, service, balancer.as_ref()).filter(|_| stated.profile.is_none());
         // The apiserver does not go through the project's edge, and an HTTP proxy cannot be in front of a data store.
@@ -197,7 +184,7 @@ impl Finder<'_> {
     fn candidate<'r>(&self, workload: &App, service: usize, reference: Option<&'r Reference>) -> Option<Candidate<'r>> {
         let service = &self.services[service].object;
         let route = reference.map(|reference| self.manifests.document(reference.document));
-        let detected = squall_edge::detect(route.map(|route| &route.json), &service.json, &self.related);
+        let detected = self.objects.detect(reference.map(|reference| reference.document), service);
         let stated = self.stated(workload);
         let object = route.unwrap_or(self.manifests.document(service.document)).title();
         let is_assumed = stated.profile.is_none() && detected.is_none() && route.is_some();
@@ -288,8 +275,9 @@ impl Finder<'_> {
             let namespace = self.manifests.namespace(&workload.object.namespace);
             matches!(profile.name, ProfileName::AwsAlb | ProfileName::AwsNlb)
                 && namespace.is_some_and(|namespace| {
-                    let labels = &namespace.json["metadata"]["labels"];
-                    labels[GATE_LABEL] == "enabled" || labels[AUTO_MODE_GATE_LABEL] == "enabled"
+                    let labels = &namespace.content.metadata.labels;
+                    let mut values = [GATE_LABEL, AUTO_MODE_GATE_LABEL].into_iter().filter_map(|key| labels.get(key));
+                    values.any(|value| value == "enabled")
                 })
         };
         profile.targets == Targets::Pods && (profile.readiness_gates || is_declared || is_injected())

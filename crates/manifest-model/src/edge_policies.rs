@@ -3,16 +3,17 @@
 //! The manifests rarely say where an ingress controller runs or which labels it has. Whatever is unknown is therefore
 //! assumed to be what a policy asks for.
 
-use serde_json::Value;
+use squall_api::metav1::v1::LabelSelector;
 use squall_edge::{ProfileName, Targets};
 use squall_network_policy::{Direction, Labels, Peer, PodView, Policy, blocks_ingress};
 
 use super::edge::{BlockReason, Edge, PolicyBlock};
 use super::manifests::Manifests;
-use super::object::{Object, items, text};
+use super::object::Object;
 use super::profile::app::App;
 use super::profile::knowledge::{INFRASTRUCTURE, ProxyKind, proxies};
 use super::profile::traffic::Entry;
+use super::reading::network_policy::PolicyPeer;
 
 /// The label in which the apiserver repeats the name of each namespace.
 pub const NAMESPACE_NAME_LABEL: &str = "kubernetes.io/metadata.name";
@@ -34,7 +35,8 @@ impl<'a> Policies<'a> {
     /// Reads the policies of a target.
     pub fn new(manifests: &'a Manifests, apps: &'a [App]) -> Self {
         let objects: Vec<&Object> = manifests.objects_of("NetworkPolicy").collect();
-        let parsed = objects.iter().map(|object| Policy::from_json(&object.json, &object.namespace)).collect();
+        let parsed =
+            objects.iter().filter_map(|object| Some(object.content.network_policy()?.policy.clone())).collect();
         let has_other_kinds =
             manifests.custom.iter().any(|index| manifests.document(*index).kind().ends_with("NetworkPolicy"));
         Self { manifests, apps, objects, parsed, has_other_kinds }
@@ -46,9 +48,10 @@ impl<'a> Policies<'a> {
         let pod = self.view(workload);
         let all = self.objects.iter().zip(&self.parsed);
         let isolating = all.filter(|(_, policy)| policy.isolates(&pod, Direction::Ingress)).map(|(object, _)| *object);
-        let peers: Vec<(&Object, &Value)> = isolating
+        let peers: Vec<(&Object, &PolicyPeer)> = isolating
             .flat_map(|object| {
-                items(&object.json, "/spec/ingress").flat_map(|rule| items(rule, "/from")).map(move |one| (object, one))
+                let rules = object.content.network_policy().into_iter().flat_map(|policy| &policy.ingress);
+                rules.flat_map(|rule| &rule.from).map(move |peer| (object, peer))
             })
             .collect();
         if peers.len() > MAX_PEERS {
@@ -88,18 +91,17 @@ impl<'a> Policies<'a> {
     }
 
     /// Returns a block if each of the `peers` that selects namespaces names some that suggest no ingress controller.
-    fn other_namespaces(&self, edge: &Edge, peers: &[(&Object, &Value)]) -> Option<PolicyBlock> {
-        let route = edge.route_document.map(|index| &self.manifests.document(index).json);
-        let parents = route.into_iter().flat_map(|route| items(route, "/spec/parentRefs"));
-        let of_gateways: Vec<&str> = parents.filter_map(|parent| parent["namespace"].as_str()).collect();
-        let is_unrelated = |peer: &Value| {
-            let (wanted, written) = (wanted(&peer["namespaceSelector"]), peer.to_string());
+    fn other_namespaces(&self, edge: &Edge, peers: &[(&Object, &PolicyPeer)]) -> Option<PolicyBlock> {
+        let route = edge.route_document.and_then(|index| self.manifests.content(index).route());
+        let of_gateways = || route.into_iter().flat_map(|route| route.gateway_namespaces.iter().flatten());
+        let is_unrelated = |peer: &PolicyPeer| {
+            let wanted = wanted(peer.namespace_selector.as_ref());
             let mut words = proxies(ProxyKind::Ingress).chain(INFRASTRUCTURE.controller_peers.iter());
             (wanted.contains_key(NAMESPACE_NAME_LABEL) || wanted.contains_key("name"))
-                && !words.any(|word| written.contains(word))
-                && !of_gateways.iter().any(|word| written.contains(word))
+                && !words.any(|word| peer_mentions(peer, word))
+                && !of_gateways().any(|word| peer_mentions(peer, word))
         };
-        let mut selecting = peers.iter().filter(|(_, peer)| peer["namespaceSelector"].is_object());
+        let mut selecting = peers.iter().filter(|(_, peer)| peer.namespace_selector.is_some());
         let document = selecting.clone().next()?.0.document;
         let condition = Some("the controller of the route runs in none of the namespaces that the policy names");
         selecting.all(|(_, peer)| is_unrelated(peer)).then_some(PolicyBlock {
@@ -121,23 +123,22 @@ impl<'a> Policies<'a> {
 
     /// Returns the labels of a namespace; `None` if the target does not define it.
     fn namespace_labels(&self, name: &str) -> Option<Labels> {
-        let namespace = self.manifests.objects_of("Namespace").find(|namespace| namespace.name == name)?;
-        Some(labels(&namespace.json["metadata"]["labels"]))
+        Some(self.manifests.namespace(name)?.content.metadata.labels.clone())
     }
 
     /// Returns what the pods of an ingress controller may look like to the policies that have these `peers`.
-    fn places(&self, workload: &App, edge: &Edge, peers: &[(&Object, &Value)]) -> Vec<Peer> {
+    fn places(&self, workload: &App, edge: &Edge, peers: &[(&Object, &PolicyPeer)]) -> Vec<Peer> {
         let peers = peers.iter().map(|(_, peer)| *peer);
         if let Some(namespace) = &edge.settings.namespace {
             let known = edge.settings.labels.clone().unwrap_or_default();
             let defined = self.namespace_labels(namespace);
-            let place = |peer: &Value| {
-                let mut namespace_labels = defined.clone().unwrap_or_else(|| wanted(&peer["namespaceSelector"]));
+            let place = |peer: &PolicyPeer| {
+                let mut namespace_labels = defined.clone().unwrap_or_else(|| wanted(peer.namespace_selector.as_ref()));
                 namespace_labels.remove(NAMESPACE_NAME_LABEL);
-                let labels = wanted(&peer["podSelector"]).into_iter().chain(known.clone()).collect();
+                let labels = wanted(peer.pod_selector.as_ref()).into_iter().chain(known.clone()).collect();
                 Peer::Pod(PodView { namespace: namespace.clone(), namespace_labels, labels, ..PodView::default() })
             };
-            return peers.chain([&Value::Null]).map(place).collect();
+            return peers.chain([&PolicyPeer::default()]).map(place).collect();
         }
         let is_controller = |other: &&App| {
             other.object.namespace == workload.object.namespace
@@ -146,19 +147,19 @@ impl<'a> Policies<'a> {
         let controllers = self.apps.iter().filter(is_controller).take(MAX_PEERS).map(|one| self.view(one));
         // Some controllers run the pods of a Gateway in the Gateway's namespace.
         let has_local_gateway = self.has_local_gateway(workload, edge);
-        let gateways = peers.filter(|peer| has_local_gateway && peer["podSelector"].to_string().contains("gateway"));
-        let gateways = gateways.map(|peer| PodView { labels: wanted(&peer["podSelector"]), ..self.view(workload) });
+        let gateways = peers.filter(|peer| has_local_gateway && mentions(peer.pod_selector.as_ref(), "gateway"));
+        let gateways =
+            gateways.map(|peer| PodView { labels: wanted(peer.pod_selector.as_ref()), ..self.view(workload) });
         [Peer::AnyPodElsewhere].into_iter().chain(controllers.chain(gateways).map(Peer::Pod)).collect()
     }
 
     /// Whether the route of an edge is attached to a Gateway in the workload's namespace.
     fn has_local_gateway(&self, workload: &App, edge: &Edge) -> bool {
         let route = edge.route_document.filter(|_| edge.settings.namespace.is_none() && !is_outside(edge));
-        route.map(|index| self.manifests.document(index)).is_some_and(|route| {
-            items(&route.json, "/spec/parentRefs").any(|parent| {
-                let own = route.namespace_or(&self.manifests.target.namespace);
-                parent["namespace"].as_str().unwrap_or(own) == workload.object.namespace
-            })
+        route.is_some_and(|index| {
+            let own = self.manifests.document(index).namespace_or(&self.manifests.target.namespace);
+            let mut gateways = self.manifests.content(index).route().into_iter().flat_map(|it| &it.gateway_namespaces);
+            gateways.any(|namespace| namespace.as_deref().unwrap_or(own) == workload.object.namespace)
         })
     }
 }
@@ -169,16 +170,15 @@ fn is_outside(edge: &Edge) -> bool {
 }
 
 /// Returns a block if the `peers` name the usual namespace of another controller, and none may mean that of `profile`.
-fn other_controller(profile: ProfileName, peers: &[(&Object, &Value)]) -> Option<PolicyBlock> {
-    let named = |peer: &Value| {
-        let wanted = wanted(&peer["namespaceSelector"]);
+fn other_controller(profile: ProfileName, peers: &[(&Object, &PolicyPeer)]) -> Option<PolicyBlock> {
+    let named = |peer: &PolicyPeer| {
+        let wanted = wanted(peer.namespace_selector.as_ref());
         usual_namespaces().find(|(_, name)| wanted.values().any(|value| value == name))
     };
-    let may_mean_own = |peer: &Value| {
-        let written = peer.to_string();
+    let may_mean_own = |peer: &PolicyPeer| {
         let mut own = usual_namespaces().filter(|(owner, _)| *owner == profile);
-        let is_for_any_pod = wanted(&peer["namespaceSelector"]).is_empty() && peer["namespaceSelector"].is_object();
-        is_for_any_pod || written.contains("kube-system") || own.any(|(_, name)| written.contains(name))
+        let is_for_any_pod = peer.namespace_selector.is_some() && wanted(peer.namespace_selector.as_ref()).is_empty();
+        is_for_any_pod || peer_mentions(peer, "kube-system") || own.any(|(_, name)| peer_mentions(peer, name))
     };
     if peers.iter().any(|(_, peer)| may_mean_own(peer)) {
         return None;
@@ -191,16 +191,24 @@ fn other_controller(profile: ProfileName, peers: &[(&Object, &Value)]) -> Option
 }
 
 /// Returns labels that satisfy a label selector.
-fn wanted(selector: &Value) -> Labels {
-    let expressions = items(selector, "/matchExpressions");
-    let positive = expressions.filter(|expression| ["Exists", "In"].contains(&text(expression, "/operator")));
-    let pairs = positive.map(|expression| (text(expression, "/key").into(), text(expression, "/values/0").into()));
-    pairs.chain(labels(&selector["matchLabels"])).collect()
+fn wanted(selector: Option<&LabelSelector>) -> Labels {
+    let Some(selector) = selector else { return Labels::new() };
+    let positive = selector.match_expressions.iter().filter(|one| ["Exists", "In"].contains(&one.operator.as_str()));
+    let pairs = positive.map(|one| (one.key.clone(), one.values.first().cloned().unwrap_or_default()));
+    pairs.chain(selector.match_labels.clone()).collect()
 }
 
-fn labels(map: &Value) -> Labels {
-    let entries = map.as_object().into_iter().flatten();
-    entries.map(|(key, value)| (key.clone(), value.as_str().unwrap_or_default().to_owned())).collect()
+fn peer_mentions(peer: &PolicyPeer, word: &str) -> bool {
+    mentions(peer.namespace_selector.as_ref(), word) || mentions(peer.pod_selector.as_ref(), word)
+}
+
+/// Whether a word occurs in a key or a value of a selector.
+fn mentions(selector: Option<&LabelSelector>, word: &str) -> bool {
+    selector.is_some_and(|selector| {
+        let expressions = selector.match_expressions.iter().flat_map(|one| one.values.iter().chain([&one.key]));
+        let labels = selector.match_labels.iter().flat_map(<[&String; 2]>::from);
+        labels.chain(expressions).any(|text| text.contains(word))
+    })
 }
 
 /// Returns the namespaces into which ingress controllers are usually installed.

@@ -10,12 +10,12 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::Value;
 use squall_api::manifest;
+pub use squall_api::names::image::PROCESS_PREFIX as PROCESS_IMAGE;
+use squall_api::names::image::process_path_and_tag;
 
 use super::durations::{duration_schema, parse_duration, read_duration};
 use super::requests::Traffic;
 
-/// The prefix of an image name that refers to a real program on the host, for example `process:./web`.
-pub const PROCESS_IMAGE: &str = "process:";
 /// The signals with which a real program can be stopped.
 pub const STOP_SIGNALS: [&str; 9] =
     ["SIGTERM", "SIGQUIT", "SIGINT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGWINCH", "SIGABRT", "SIGKILL"];
@@ -184,10 +184,7 @@ impl Program {
     /// Returns the program that an image `process:PATH[:TAG]` names; `None` for any other image.
     #[must_use]
     pub fn from_image(image: &str) -> Option<Self> {
-        let rest = image.strip_prefix(PROCESS_IMAGE)?;
-        Some(Self::from_path(
-            rest.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(rest, |(path, _)| path),
-        ))
+        process_path_and_tag(image).map(|(path, _)| Self::from_path(path))
     }
 
     /// Returns the path or the name of the executable.

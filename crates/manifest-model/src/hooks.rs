@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use squall_api::core::v1::{Container, LifecycleHandler};
-use squall_image::NameParts;
+use squall_api::names::image::NameParts;
 
 use super::profile::knowledge::{COMMANDS, IMAGES};
 
@@ -168,7 +168,7 @@ pub fn exits_at_once(container: &Container) -> bool {
 /// Returns the last part of an image's repository, for example `redis` for `docker.io/bitnami/redis:7`.
 #[must_use]
 pub fn repository_name(image: &str) -> &str {
-    base_name(NameParts::split(image).repository)
+    NameParts::split(image).base_name()
 }
 
 /// Returns the last part of a path.

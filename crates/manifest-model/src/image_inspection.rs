@@ -108,7 +108,7 @@ fn command_line(config: &Config, container: &Container) -> Vec<String> {
 /// Whether a ConfigMap or a Secret has the key `PATH`.
 fn defines_path(manifests: &Manifests) -> bool {
     let mut objects = manifests.objects_of("ConfigMap").chain(manifests.objects_of("Secret"));
-    objects.any(|object| ["data", "stringData"].iter().any(|field| object.json[field].get("PATH").is_some()))
+    objects.any(|object| object.content.data().contains_key("PATH"))
 }
 
 /// Returns the usual name of the signal that a Dockerfile's `STOPSIGNAL` gives by name or by number.

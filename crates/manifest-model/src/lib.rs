@@ -4,10 +4,11 @@
 //! [`Model::new`] in `assembly` builds it in layers. Each layer is complete when it is built, and knows only those
 //! before it:
 //!
-//! 1. [`Manifests`]: `validation`, `api_versions` and `custom_validation` decide which objects a cluster accepts.
-//! 2. [`WorkloadSpec`]: `collection` reads each workload with its autoscaler and the `facts` that the user states.
-//!    `stand_in` gives a workload of a custom kind a built-in one with the same pods, and `custom` maps its fields back.
-//!    `rollout` reads the strategy of an Argo Rollout, and `programs` decides which real programs may run.
+//! 1. [`Manifests`]: `reading`, the only code that sees JSON, decides which objects a cluster accepts, and turns each
+//!    document into its [`Content`].
+//! 2. [`WorkloadSpec`]: `collection` takes each workload with its autoscaler and the `facts` that the user states. A
+//!    workload of a custom kind gets a built-in stand-in with the same pods, and `custom` maps its fields back.
+//!    `rollout` is the strategy of an Argo Rollout, and `programs` decides which real programs may run.
 //! 3. [`LinkedWorkload`]: `links` adds the Services, budgets and `permissions`, and `cluster` the nodes and disks.
 //! 4. [`App`]: `profile`, the only code that guesses what an app is and does, finds its users and dependencies.
 //!    `image_set` adds what `image_inspection` reads in its real images, and what was `measured` when they ran.
@@ -17,16 +18,13 @@
 //!
 //! `queries` holds the questions about several objects at once.
 
-mod api_versions;
 mod assembly;
-mod autoscalers;
 mod chain;
 mod cluster;
 mod collection;
 mod configuration;
 mod context;
 mod custom;
-mod custom_validation;
 mod durations;
 mod edge;
 mod edge_choice;
@@ -46,25 +44,21 @@ mod node_checks;
 mod object;
 mod permissions;
 mod pod_security;
-mod pod_template;
 mod probes;
 pub(crate) mod profile;
 mod programs;
 mod queries;
+mod reading;
 mod requests;
 mod rollout;
-mod rollout_validation;
 mod route_references;
 mod routes;
 mod spec;
-mod stand_in;
 #[cfg(test)]
 mod tests;
-mod validation;
 mod workload;
 
 pub use assembly::{Model, Upgrade};
-pub use autoscalers::Autoscaler;
 pub use chain::{Chain, Member, Position};
 pub use cluster::block::replace_cluster_block;
 pub use cluster::constraints::{Exclusion, Pin, SurgeConflict, is_zone_label};
@@ -85,12 +79,12 @@ pub use hooks::{MalformedSleep, MissingProgram, PreStop, exits_at_once, reposito
 pub use image::defects::Defect;
 pub use image::first_process::FirstProcess;
 pub use image_inspection::{ImageSet, Inspection, SelectedImage};
-pub use links::{Budget, LinkedWorkload, Service, Webhook};
+pub use links::{Budget, LinkedWorkload, Service};
 pub use manifests::{MAX_WORKLOADS, Manifests, Problem, ProblemKind};
 pub use measured::{Measured, Measurement, stop_timeout};
 pub use mesh::{CONSUL_GRACE, CONSUL_LIFECYCLE, ISTIO_CONFIG, KUMA_DRAIN, LINKERD_WAIT, Mesh, MeshKind};
 pub use node_checks::NodeChecks;
-pub use object::{Object, items, text};
+pub use object::Object;
 pub use pod_security::{ANY_NAMESPACE, NamespacePolicy};
 pub use probes::{probe_port, probes};
 pub use profile::app::App;
@@ -104,10 +98,23 @@ pub use profile::role::{Role, Singleton};
 pub use profile::service_selection::IntrudingJob;
 pub use profile::summary::{ContainerProfile, Profile};
 pub use profile::traffic::Entry;
-pub use programs::{ProgramPolicy, SIMULATED_PROGRAM, images};
+pub use programs::{ProgramPolicy, SIMULATED_PROGRAM};
 pub use queries::UnreadyAddresses;
+pub use reading::autoscalers::Autoscaler;
+pub use reading::content::{Content, Details};
+pub use reading::data::{Data, DataEntry, secret_forms};
+pub use reading::definition::KindDefinition;
+pub use reading::json::{items, text};
+pub use reading::network_policy::{IngressRule, NetworkPolicy, PolicyPeer, PolicyPort};
+pub use reading::pods::{Pods, images};
+pub use reading::routes::{ReferenceGrant, Route, RoutedService};
+pub use reading::storage::{Claim, StorageClass, Volume, VolumeSource};
+pub use reading::webhooks::{AdmissionRequest, Webhook};
+pub use reading::workload::{UpdateFields, WorkloadFields};
 pub use requests::{MAX_GRPC_STATUS, Traffic};
-pub use rollout::{CanaryStep, Exposure, GATEWAY_PLUGIN, Gate, Method, ROLLOUT_HASH_LABEL, Rollout};
+pub use rollout::{
+    CanaryScale, CanaryStep, Exposure, GATEWAY_PLUGIN, Gate, Method, ROLLOUT_HASH_LABEL, Rollout, RolloutOptions,
+};
 pub use route_references::{DanglingBackend, FaultKind, RouteFault, name_stem};
 pub use spec::{Strategy, WorkloadSpec};
 pub use workload::Workload;

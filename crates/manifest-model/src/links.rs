@@ -3,24 +3,21 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Deref;
 
-use serde_json::Value;
 use squall_api::core::v1::ServiceSpec;
 use squall_api::labels::{Labels, Selector};
 use squall_api::limits::rounded_up;
 use squall_api::policy::v1::PodDisruptionBudgetSpec;
-use squall_manifest_files::target::Document;
 
 use super::cluster::constraints::Pin;
 use super::cluster::placement::Placement;
 use super::cluster::volumes::Disk;
 use super::manifests::Manifests;
-use super::object::{Object, items};
+use super::object::Object;
 use super::permissions::{self, Permissions};
-use super::rollout::{ROLLOUT_HASH_LABEL, Rollout};
+use super::reading::content::{Content, Details};
+use super::rollout::ROLLOUT_HASH_LABEL;
 use super::spec::WorkloadSpec;
 
-/// The JSON pointers of the pod labels in the various kinds of objects.
-const POD_LABELS: [&str; 2] = ["/spec/template/metadata/labels", "/spec/jobTemplate/spec/template/metadata/labels"];
 /// The labels that the StatefulSet controller adds to each pod.
 const ORDINAL_LABELS: [&str; 2] = ["apps.kubernetes.io/pod-index", "statefulset.kubernetes.io/pod-name"];
 
@@ -75,17 +72,6 @@ pub struct Budget {
     pub pods: i32,
     /// Whether the budget also covers an unknown number of long-running pods that are not tested.
     pub covers_untested: bool,
-}
-
-/// An admission webhook.
-#[derive(Debug, Clone)]
-pub struct Webhook {
-    /// The index of the document with the webhook configuration.
-    pub document: usize,
-    /// The index of the webhook in that configuration.
-    pub index: usize,
-    /// The webhook's fields, with Kubernetes' defaults.
-    pub json: Value,
 }
 
 impl Deref for LinkedWorkload {
@@ -151,13 +137,15 @@ impl PodIndex {
         let has_pods =
             |number: &usize| !manifests.superseded.contains(number) && !manifests.template_sources.contains(number);
         for (number, document) in documents.filter(|(number, _)| has_pods(number)) {
-            let Some(labels) = tested.get(&number).copied().cloned().or_else(|| pod_labels(document)) else { continue };
+            let Some(labels) = tested.get(&number).copied().or_else(|| pod_labels(manifests.content(number))) else {
+                continue;
+            };
             let namespace = document.namespace_or(&manifests.target.namespace);
             index.by_namespace.entry(namespace.to_owned()).or_default().push(number);
-            for (key, value) in &labels {
+            for (key, value) in labels {
                 index.by_label.entry([namespace, key, value].map(str::to_owned)).or_default().push(number);
             }
-            index.labels.insert(number, labels);
+            index.labels.insert(number, labels.clone());
         }
         index
     }
@@ -173,10 +161,8 @@ impl PodIndex {
 }
 
 /// Returns the labels of the pods of any kind of object.
-pub fn pod_labels(document: &Document) -> Option<Labels> {
-    let pointers: &[&str] = if document.kind() == "Pod" { &["/metadata/labels"] } else { &POD_LABELS };
-    let labels = pointers.iter().find_map(|pointer| document.json.pointer(pointer)?.as_object())?;
-    Some(labels.iter().filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect())
+pub fn pod_labels(content: &Content) -> Option<&Labels> {
+    Some(&content.pods.as_ref()?.template.metadata.labels).filter(|labels| !labels.is_empty())
 }
 
 /// Connects each workload to its Services and budgets.
@@ -186,11 +172,12 @@ pub fn connect(manifests: &Manifests, placed: Vec<(WorkloadSpec, Placement)>) ->
     let (services, budgets) = (services(manifests, &specs, &pods), budgets(manifests, &specs, &pods));
     let accounts = permissions::by_account(manifests);
     let link = |(index, (spec, placement)): (usize, (WorkloadSpec, Placement))| {
-        let selector = Selector::from_label_selector(Some(&spec.selector)).unwrap_or_else(Selector::everything);
+        let selector = Selector::from_label_selector(Some(&spec.fields.selector)).unwrap_or_else(Selector::everything);
         let account = Some(spec.pod().service_account_name.as_str()).filter(|name| !name.is_empty());
         let account = [&spec.object.namespace, account.unwrap_or("default")].map(str::to_owned);
         LinkedWorkload {
-            shares_selector: pods.select(&spec.object.namespace, &spec.selector.match_labels, &selector).len() > 1,
+            shares_selector: pods.select(&spec.object.namespace, &spec.fields.selector.match_labels, &selector).len()
+                > 1,
             services: (0..services.len())
                 .filter(|service| services[*service].workloads.binary_search(&index).is_ok())
                 .collect(),
@@ -206,21 +193,12 @@ pub fn connect(manifests: &Manifests, placed: Vec<(WorkloadSpec, Placement)>) ->
     Links { workloads, services, budgets }
 }
 
-/// Returns the admission webhooks.
-pub fn webhooks(manifests: &Manifests) -> Vec<Webhook> {
-    let webhooks = manifests.webhook_configurations().flat_map(|object| {
-        let webhooks = items(&object.json, "/webhooks").cloned().enumerate();
-        webhooks.map(|(index, json)| Webhook { document: object.document, index, json })
-    });
-    webhooks.collect()
-}
-
 fn services(manifests: &Manifests, specs: &[WorkloadSpec], pods: &PodIndex) -> Vec<Service> {
     let generated = specs.iter().filter_map(|one| one.custom.as_ref()?.service.as_ref());
-    let phase_labels = specs.iter().filter_map(WorkloadSpec::rollout).flat_map(Rollout::phase_labels);
-    let runtime_labels: BTreeSet<&str> = phase_labels.chain(ORDINAL_LABELS).collect();
+    let phase_labels = specs.iter().filter_map(WorkloadSpec::rollout).flat_map(|it| &it.options.phase_labels);
+    let runtime_labels: BTreeSet<&str> = phase_labels.map(String::as_str).chain(ORDINAL_LABELS).collect();
     let service = |object: &Object| {
-        let mut spec: ServiceSpec = object.field("/spec");
+        let mut spec = object.content.service()?.clone();
         // A Service that was read from a cluster selects the version that ran there.
         spec.selector.remove(ROLLOUT_HASH_LABEL);
         if spec.selector.is_empty() || spec.r#type == "ExternalName" {
@@ -238,7 +216,7 @@ fn services(manifests: &Manifests, specs: &[WorkloadSpec], pods: &PodIndex) -> V
 
 fn budgets(manifests: &Manifests, specs: &[WorkloadSpec], pods: &PodIndex) -> Vec<Budget> {
     let budget = |object: &Object| {
-        let spec: PodDisruptionBudgetSpec = object.field("/spec");
+        let Details::Budget(spec) = &object.content.details else { return None };
         let selector = Selector::from_label_selector(spec.selector.as_ref())?;
         let required = spec.selector.as_ref().map(|selector| selector.match_labels.clone()).unwrap_or_default();
         let documents = pods.select(&object.namespace, &required, &selector);
@@ -246,7 +224,7 @@ fn budgets(manifests: &Manifests, specs: &[WorkloadSpec], pods: &PodIndex) -> Ve
         let is_long_running = |index: &&usize| !["Job", "CronJob"].contains(&manifests.document(**index).kind());
         let covers_untested = documents.iter().filter(is_long_running).count() > workloads.len();
         let pods = workloads.iter().fold(0, |sum: i32, index| sum.saturating_add(specs[*index].replicas));
-        Some(Budget { object: object.clone(), spec, workloads, pods, covers_untested })
+        Some(Budget { object: object.clone(), spec: (**spec).clone(), workloads, pods, covers_untested })
     };
     manifests.objects_of("PodDisruptionBudget").filter_map(budget).collect()
 }

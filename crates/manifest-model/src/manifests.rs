@@ -1,11 +1,13 @@
 //! The documents of a target, sorted into what a cluster accepts, rejects and leaves to other controllers.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use serde_json::Value;
 use squall_manifest_files::target::{Document, Location, Skipped, Target};
 
-use super::object::{Object, items, text};
+use super::object::Object;
+use super::reading::content::{Content, Details};
+use super::reading::webhooks::Webhook;
 
 /// The maximum number of workloads in one target.
 pub const MAX_WORKLOADS: usize = 500;
@@ -15,6 +17,8 @@ pub const MAX_WORKLOADS: usize = 500;
 pub struct Manifests {
     /// The documents as the user wrote them. The other fields refer to a document by its index.
     pub target: Target,
+    /// The content of each document.
+    pub(crate) contents: Vec<Arc<Content>>,
     /// The built-in objects that a cluster accepts, in the order of their documents.
     pub objects: Vec<Object>,
     /// The indexes of the documents that have custom kinds.
@@ -65,6 +69,17 @@ impl Manifests {
         &self.target.documents[index]
     }
 
+    /// Returns the content of a document, with Kubernetes' defaults if it is an accepted object.
+    #[must_use]
+    pub fn content(&self, index: usize) -> &Content {
+        &self.contents[index]
+    }
+
+    /// Returns the indexes of the documents that a cluster accepts: the built-in objects, and then the custom ones.
+    pub fn accepted(&self) -> impl Iterator<Item = usize> {
+        self.objects.iter().map(|object| object.document).chain(self.custom.iter().copied())
+    }
+
     /// Returns the accepted objects of a kind.
     pub fn objects_of<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = &'a Object> {
         self.objects.iter().filter(move |object| object.kind_name() == kind)
@@ -75,17 +90,26 @@ impl Manifests {
         self.objects_of("MutatingWebhookConfiguration").chain(self.objects_of("ValidatingWebhookConfiguration"))
     }
 
+    /// Returns each admission webhook with its configuration, and its index in that configuration.
+    pub fn webhooks(&self) -> impl Iterator<Item = (&Object, usize, &Webhook)> {
+        self.webhook_configurations().flat_map(|object| {
+            object.content.webhooks().iter().enumerate().map(move |(index, webhook)| (object, index, webhook))
+        })
+    }
+
     /// Returns the namespace and the name of each Service to which the apiserver sends requests, for an admission
     /// webhook or an aggregated API.
     pub(super) fn apiserver_callees(&self) -> impl Iterator<Item = [&str; 2]> {
-        let webhooks = self.webhook_configurations().flat_map(|object| items(&object.json, "/webhooks"));
-        let apis = self.objects_of("APIService").map(|object| &self.document(object.document).json["spec"]["service"]);
-        let services = webhooks.map(|webhook| &webhook["clientConfig"]["service"]).chain(apis);
-        services.map(|service: &Value| [text(service, "/namespace"), text(service, "/name")])
+        let apis = self.objects.iter().filter_map(|object| {
+            let Details::ApiService(service) = &object.content.details else { return None };
+            Some([&*service.namespace, &service.name])
+        });
+        self.webhooks().map(|(.., webhook)| webhook.service.each_ref().map(String::as_str)).chain(apis)
     }
 
     /// Returns a Namespace, if the target defines it.
-    pub(super) fn namespace(&self, name: &str) -> Option<&Object> {
+    #[must_use]
+    pub fn namespace(&self, name: &str) -> Option<&Object> {
         self.objects_of("Namespace").find(|namespace| namespace.name == name)
     }
 

@@ -3,14 +3,15 @@
 
 use std::time::Duration;
 
+use squall_api::duration;
 use squall_api::kinds::pod_spec::is_sidecar;
 use squall_api::metav1::v1::ObjectMeta;
-use squall_api::{duration, manifest};
 
 use super::facts::{ContainerRole, Shutdown};
 use super::hooks::PreStop;
 use super::profile::app::App;
 use super::profile::known_shutdown::KnownShutdown;
+use super::reading::mesh::IstioConfig;
 
 /// The pod annotation with the settings of Istio's proxy, as YAML.
 pub const ISTIO_CONFIG: &str = "proxy.istio.io/config";
@@ -207,10 +208,6 @@ fn is_istio_injected(workload: &App, namespace: &ObjectMeta) -> bool {
 
 /// Returns how long Istio's proxy drains, and whether the app waits for it to start.
 fn istio_settings(annotation: Option<&String>) -> (Option<Duration>, Option<bool>) {
-    let config = annotation.and_then(|text| manifest::parse(text).ok()).unwrap_or_default();
-    let on_zero = &config["proxyMetadata"]["EXIT_ON_ZERO_ACTIVE_CONNECTIONS"];
-    let waits_for_connections = on_zero.as_bool() == Some(true) || on_zero.as_str() == Some("true");
-    let drain = config["terminationDrainDuration"].as_str().and_then(|text| duration::parse(text).ok());
-    let drain = (!waits_for_connections).then_some(drain.unwrap_or(ISTIO_DRAIN));
-    (drain, config["holdApplicationUntilProxyStarts"].as_bool())
+    let config = annotation.map(|text| IstioConfig::read(text)).unwrap_or_default();
+    ((!config.waits_for_connections).then_some(config.drain.unwrap_or(ISTIO_DRAIN)), config.holds_app)
 }

@@ -8,7 +8,6 @@ use squall_edge::{ProfileName, Settings, Targets};
 use squall_lab::scenario::WorkloadKind;
 
 use super::links::{LinkedWorkload, Service};
-use super::object::text;
 use super::profile::knowledge::INFRASTRUCTURE;
 
 /// The prefix of the annotations for the load balancers of AWS.
@@ -35,12 +34,10 @@ pub fn find(
     service: &Service,
     detected: Option<&Settings>,
 ) -> Option<(Settings, NodeChecks)> {
-    let json = &service.object.json;
-    let annotations = &json["metadata"]["annotations"];
-    let keys = annotations.as_object().into_iter().flatten().map(|(key, _)| key.as_str());
-    let mut hints = keys.chain([text(json, "/spec/loadBalancerClass")]);
+    let annotations = &service.object.content.metadata.annotations;
+    let mut hints = annotations.keys().chain(&service.spec.load_balancer_class);
     let checks_nodes = service.spec.r#type == "LoadBalancer"
-        && text(json, "/spec/externalTrafficPolicy") == "Local"
+        && service.spec.external_traffic_policy == "Local"
         && detected.is_none_or(|settings| settings.targets == Some(Targets::Service))
         && !hints.any(|hint| INFRASTRUCTURE.watching_balancers.occurs_in(hint));
     let is_replaced_on_node =
@@ -48,7 +45,7 @@ pub fn find(
     if !checks_nodes || is_replaced_on_node {
         return None;
     }
-    let option = |name| annotations[format!("{AWS_PREFIX}{name}")].as_str()?.parse::<u16>().ok().map(u64::from);
+    let option = |name| annotations.get(&format!("{AWS_PREFIX}{name}"))?.parse::<u16>().ok().map(u64::from);
     let (seconds, checks) = match (detected, option("healthcheck-interval"), option("healthcheck-unhealthy-threshold"))
     {
         (None, None, None) => (ASSUMED_SECONDS, NodeChecks::Assumed),

@@ -3,11 +3,11 @@
 
 use std::collections::HashMap;
 
-use serde_json::Value;
+use squall_api::rbac::v1::PolicyRule;
 
 use super::manifests::Manifests;
-use super::object::{items, text};
 use super::profile::knowledge::NAMES;
+use super::reading::content::Details;
 
 /// What a service account may do with the Kubernetes API.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -21,10 +21,10 @@ pub struct Permissions {
 }
 
 impl Permissions {
-    fn from_rule(rule: &Value) -> Self {
-        let allows = |verbs: &[&str]| items(rule, "/verbs").any(|verb| verbs.iter().any(|known| verb == known));
+    fn from_rule(rule: &PolicyRule) -> Self {
+        let allows = |verbs: &[&str]| rule.verbs.iter().any(|verb| verbs.contains(&verb.as_str()));
         let writes = allows(&["*", "update", "patch", "delete"]);
-        let mut resources = items(rule, "/resources");
+        let mut resources = rule.resources.iter();
         Self {
             watches: allows(&["*", "watch"]),
             holds_leases: writes && resources.clone().any(|resource| resource == "leases"),
@@ -43,17 +43,17 @@ impl Permissions {
 
 /// Returns the permissions of each service account, by namespace and name.
 pub fn by_account(manifests: &Manifests) -> HashMap<[String; 2], Permissions> {
-    let roles: HashMap<[&str; 2], Permissions> =
-        (manifests.objects_of("Role").chain(manifests.objects_of("ClusterRole")))
-            .map(|role| {
-                let rules = items(&role.json, "/rules").map(Permissions::from_rule);
-                ([&*role.namespace, &role.name], rules.fold(Permissions::default(), Permissions::union))
-            })
-            .collect();
+    let roles = manifests.objects.iter().filter_map(|role| {
+        let Details::Role(rules) = &role.content.details else { return None };
+        let all = rules.iter().map(Permissions::from_rule).fold(Permissions::default(), Permissions::union);
+        Some(([&*role.namespace, &role.name], all))
+    });
+    let roles: HashMap<[&str; 2], Permissions> = roles.collect();
     let mut accounts: HashMap<[String; 2], Permissions> = HashMap::new();
-    for binding in manifests.objects_of("RoleBinding").chain(manifests.objects_of("ClusterRoleBinding")) {
-        let role_namespace = if text(&binding.json, "/roleRef/kind") == "Role" { &binding.namespace } else { "" };
-        let name = text(&binding.json, "/roleRef/name");
+    for binding in &manifests.objects {
+        let Details::Binding { role, subjects } = &binding.content.details else { continue };
+        let role_namespace = if role.kind == "Role" { &binding.namespace } else { "" };
+        let name = role.name.as_str();
         // If the manifests do not define the role (for example `edit`), assume that it allows writes, unless its name
         // suggests otherwise.
         let is_read_only = NAMES.read_only_roles.contains(name)
@@ -63,9 +63,9 @@ pub fn by_account(manifests: &Manifests) -> HashMap<[String; 2], Permissions> {
             .get(&[role_namespace, name])
             .copied()
             .unwrap_or(Permissions { writes: !is_read_only, ..Permissions::default() });
-        for subject in items(&binding.json, "/subjects").filter(|subject| subject["kind"] == "ServiceAccount") {
-            let namespace = Some(text(subject, "/namespace")).filter(|name| !name.is_empty());
-            let key = [namespace.unwrap_or(&binding.namespace), text(subject, "/name")].map(str::to_owned);
+        for subject in subjects.iter().filter(|subject| subject.kind == "ServiceAccount") {
+            let namespace = if subject.namespace.is_empty() { &binding.namespace } else { &subject.namespace };
+            let key = [namespace.clone(), subject.name.clone()];
             let permissions = accounts.entry(key).or_default();
             *permissions = permissions.union(granted);
         }

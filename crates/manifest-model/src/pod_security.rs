@@ -2,20 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
-use serde_json::Value;
+use squall_api::labels::Labels;
 use squall_api::pod_security::{ENFORCE_LABEL, LABEL_PREFIX, Policy, Standard};
-use squall_manifest_files::target::{Document, Input, Target};
+use squall_manifest_files::target::{Input, Target};
 
 use super::context::Context;
 use super::links::LinkedWorkload;
 use super::manifests::Manifests;
+use super::reading::content::namespace_labels_of_application;
 
 /// The key of a stated level that applies to all other namespaces.
 pub const ANY_NAMESPACE: &str = "*";
-const LABELS: &str = "/metadata/labels";
-/// Where an Argo CD `Application` has the labels of the namespace that it creates.
-const MANAGED_LABELS: &str = "/spec/syncPolicy/managedNamespaceMetadata/labels";
 
 /// The policy of a namespace.
 #[derive(Debug, Clone)]
@@ -26,21 +23,18 @@ pub struct NamespacePolicy {
     pub is_stated: bool,
 }
 
-type Labels = BTreeMap<String, String>;
-
 /// Returns the policy of each namespace that has objects or workloads.
 pub fn policies(
     manifests: &Manifests,
     workloads: &[LinkedWorkload],
     context: &Context,
 ) -> BTreeMap<String, NamespacePolicy> {
-    let own: BTreeMap<&String, &Value> = manifests.objects_of("Namespace").map(|one| (&one.name, &one.json)).collect();
+    let own: BTreeMap<&String, &Labels> =
+        manifests.objects_of("Namespace").map(|one| (&one.name, &one.content.metadata.labels)).collect();
     let policy = |name: &String| {
-        let of_release = || {
-            let managed = labels_at(&release_object(&manifests.target)?.json, MANAGED_LABELS);
-            managed.filter(|_| *name == manifests.target.namespace)
-        };
-        let labels = own.get(name).map_or_else(of_release, |json| labels_at(json, LABELS)).unwrap_or_default();
+        let of_release = || managed_labels(&manifests.target).filter(|_| *name == manifests.target.namespace);
+        let mut labels = own.get(name).copied().cloned().or_else(of_release).unwrap_or_default();
+        labels.retain(|key, _| key.starts_with(LABEL_PREFIX));
         let labelled = Policy::from_labels(&labels);
         let stated = context.pod_security.get(name).or_else(|| context.pod_security.get(ANY_NAMESPACE));
         let stated = stated.copied().filter(|_| !labels.contains_key(ENFORCE_LABEL));
@@ -57,13 +51,8 @@ pub fn policies(
     all
 }
 
-fn release_object(target: &Target) -> Option<&Document> {
+/// Returns the labels of the namespace that the release of a chart creates.
+fn managed_labels(target: &Target) -> Option<Labels> {
     let Input::Chart(chart) = &target.input else { return None };
-    chart.release_object.as_ref()
-}
-
-fn labels_at(json: &Value, pointer: &str) -> Option<Labels> {
-    let mut labels = Labels::deserialize(json.pointer(pointer)?).ok()?;
-    labels.retain(|key, _| key.starts_with(LABEL_PREFIX));
-    Some(labels)
+    chart.release_object.as_ref().map(namespace_labels_of_application)
 }

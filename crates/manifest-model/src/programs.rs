@@ -4,12 +4,11 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use serde_json::Value;
 use squall_cluster::ProcessImages;
 
 use super::facts::Program;
 use super::manifests::Manifests;
-use super::object::{items, text};
+use super::reading::pods::Pods;
 use super::spec::WorkloadSpec;
 
 /// The image that replaces a program which may not run.
@@ -18,8 +17,6 @@ pub const SIMULATED_PROGRAM: &str = "simulated";
 const SYSTEM_DIRECTORIES: [&str; 5] = ["/bin", "/lib", "/lib64", "/sbin", "/usr"];
 /// The directory with the keys of a local cluster.
 const CLUSTER_DIRECTORY: &str = ".squall";
-/// The JSON pointers of the pod spec in the various kinds of objects.
-const POD_SPECS: [&str; 3] = ["/spec", "/spec/template/spec", "/spec/jobTemplate/spec/template/spec"];
 
 /// Which real programs may run.
 #[derive(Debug, Clone, Default)]
@@ -41,7 +38,8 @@ pub fn check(manifests: &mut Manifests, specs: Vec<WorkloadSpec>, policy: &Progr
     let stated = specs.iter().filter_map(|workload| Some((workload.object.document, workload.facts.process.clone()?)));
     let stand_ins = specs.iter().filter(|spec| spec.custom.is_some()).map(|spec| &spec.object);
     let images = manifests.objects.iter().chain(stand_ins).flat_map(|object| {
-        images(&object.json).filter_map(|image| Some((object.document, Program::from_image(image)?)))
+        let images = object.content.pods.iter().flat_map(Pods::images);
+        images.filter_map(|image| Some((object.document, Program::from_image(image)?)))
     });
     let mut rejected = BTreeSet::new();
     for (index, program) in stated.chain(images).collect::<Vec<_>>() {
@@ -81,13 +79,6 @@ fn simulate_all(manifests: &mut Manifests, mut specs: Vec<WorkloadSpec>) -> Vec<
         }
     }
     specs
-}
-
-/// Returns the images of an object's pods.
-pub fn images(object: &Value) -> impl Iterator<Item = &str> {
-    let pods = POD_SPECS.iter().filter_map(|pointer| object.pointer(pointer));
-    let containers = pods.flat_map(|pod| items(pod, "/containers").chain(items(pod, "/initContainers")));
-    containers.map(|container| text(container, "/image"))
 }
 
 impl ProgramPolicy {

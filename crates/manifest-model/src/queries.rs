@@ -9,7 +9,7 @@ use squall_manifest_files::target::Document;
 
 use super::assembly::{Model, Upgrade};
 use super::links::{Budget, Service, pod_labels};
-use super::object::{Object, items};
+use super::object::Object;
 use super::profile::service_selection::{self, IntrudingJob};
 use super::profile::settings;
 use super::profile::traffic::Entry;
@@ -49,7 +49,7 @@ impl Model {
             index != workload.field("/spec/template").document
                 && !self.superseded.contains(&index)
                 && document.namespace_or(&self.target.namespace) == workload.object.namespace
-                && pod_labels(document).is_some_and(|labels| selector.matches(&labels))
+                && pod_labels(self.content(index)).is_some_and(|labels| selector.matches(labels))
         })
     }
 
@@ -58,7 +58,7 @@ impl Model {
     pub fn is_claim_shareable(&self, workload: &Workload, name: &str) -> Option<bool> {
         let mut claims = self.objects_of("PersistentVolumeClaim");
         let claim = claims.find(|claim| claim.name == name && claim.namespace == workload.object.namespace)?;
-        Some(items(&claim.json, "/spec/accessModes").any(|mode| mode == "ReadWriteMany" || mode == "ReadOnlyMany"))
+        Some(claim.content.claim()?.is_shareable())
     }
 
     /// Returns a budget that allows no eviction of the workload's pods. Drains do not evict the pods of a DaemonSet.

@@ -5,18 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
-use serde_json::Value;
 use squall_api::core::v1::ServicePort;
 use squall_edge::Settings;
-use squall_edge::routes::{self, Backend, BackendPort, RouteKind, Rule};
+use squall_edge::routes::{Backend, BackendPort, RouteKind, Rule};
 use squall_manifest_files::target::Document;
 
 use super::links::{Links, Service};
 use super::manifests::Manifests;
-use super::object::{items, text};
 use super::profile::knowledge::NAMES;
+use super::reading::content::Details;
+use super::reading::routes::ReferenceGrant;
 
-const GATEWAY_GROUP: &str = "gateway.networking.k8s.io";
 /// The maximum number of unknown Service names that are compared with the names of all Services.
 const MAX_UNKNOWN_NAMES: usize = 100;
 /// Words shorter than this are one letter apart without being typos, such as `api` and `app`, or `eu` and `ea`.
@@ -116,9 +115,7 @@ impl Reference {
             return Settings::default();
         }
         let rule = self.backend.pointer.split("/backendRefs").next().unwrap_or_default();
-        let retry =
-            manifests.document(self.document).json.pointer(&format!("{rule}/retry")).filter(|one| one.is_object());
-        let retries = retry.and_then(|retry| u32::try_from(retry["attempts"].as_u64().unwrap_or(1)).ok());
+        let retries = manifests.content(self.document).route().and_then(|route| route.retries.get(rule));
         Settings {
             request_timeout: self.rule.timeout_pointer.as_ref().map(|_| self.rule.timeout.unwrap_or_default()),
             tries: retries.map(|retries| retries.saturating_add(1)),
@@ -215,17 +212,8 @@ fn key(backend: &Backend) -> [&str; 2] {
 
 /// Returns the rules of all routes, each with the index of its document.
 fn rules(manifests: &Manifests) -> Vec<(usize, Rc<Rule>)> {
-    let ingresses = manifests.objects_of("Ingress").map(|object| (object.document, &object.json, &*object.namespace));
-    let custom = manifests.custom.iter().map(|index| (*index, manifests.document(*index)));
-    let routes = custom.filter(|(_, document)| {
-        document.group() == GATEWAY_GROUP && ["GRPCRoute", "HTTPRoute"].contains(&document.kind())
-    });
-    let routes =
-        routes.map(|(index, document)| (index, &document.json, document.namespace_or(&manifests.target.namespace)));
-    let parsed = ingresses.chain(routes).flat_map(|(document, json, namespace)| {
-        routes::parse(json, namespace).into_iter().map(move |rule| (document, Rc::new(rule)))
-    });
-    parsed.collect()
+    let routes = manifests.accepted().filter_map(|index| Some((index, manifests.content(index).route()?)));
+    routes.flat_map(|(index, route)| route.rules.iter().map(move |rule| (index, Rc::new(rule.clone())))).collect()
 }
 
 fn is_named(port: &ServicePort, named: &BackendPort) -> bool {
@@ -290,16 +278,20 @@ fn is_typo(written: &str, name: &str) -> bool {
         && strsim::damerau_levenshtein(written, name) == 1
 }
 
-/// The specifications of the ReferenceGrants in each namespace that the target defines or has a grant in.
-struct Grants<'a>(BTreeMap<&'a str, Vec<&'a Value>>);
+/// The ReferenceGrants in each namespace that the target defines or has a grant in.
+struct Grants<'a>(BTreeMap<&'a str, Vec<&'a ReferenceGrant>>);
 
 impl<'a> Grants<'a> {
     fn new(manifests: &'a Manifests) -> Self {
-        let mut grants: BTreeMap<&str, Vec<&Value>> =
+        let mut grants: BTreeMap<&str, Vec<&ReferenceGrant>> =
             manifests.objects_of("Namespace").map(|namespace| (&*namespace.name, Vec::new())).collect();
-        let documents = manifests.custom.iter().map(|index| manifests.document(*index));
-        for grant in documents.filter(|document| document.kind() == "ReferenceGrant") {
-            grants.entry(grant.namespace_or(&manifests.target.namespace)).or_default().push(&grant.json["spec"]);
+        for index in &manifests.custom {
+            if let Details::Grant(grant) = &manifests.content(*index).details {
+                grants
+                    .entry(manifests.document(*index).namespace_or(&manifests.target.namespace))
+                    .or_default()
+                    .push(grant);
+            }
         }
         Self(grants)
     }
@@ -310,11 +302,7 @@ impl<'a> Grants<'a> {
         if namespace == backend.namespace {
             return None;
         }
-        let allows = |grant: &&Value| {
-            items(grant, "/from").any(|from| from["kind"] == route.kind() && from["namespace"] == namespace)
-                && items(grant, "/to")
-                    .any(|to| to["kind"] == "Service" && ["", &backend.service].contains(&text(to, "/name")))
-        };
+        let allows = |grant: &&ReferenceGrant| grant.allows(route.kind(), namespace, &backend.service);
         let grants = self.0.get(backend.namespace.as_str());
         let is_allowed = grants.is_some_and(|grants| grants.iter().any(allows));
         (!is_allowed).then_some(FaultKind::Grant { has_all_grants: grants.is_some() })

@@ -2,10 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use serde_json::Value;
-
 use super::manifests::Manifests;
-use super::profile::knowledge::INFRASTRUCTURE;
 use super::route_references::Reference;
 
 /// How traffic from outside reaches the Services.
@@ -24,27 +21,6 @@ pub fn routes(manifests: &Manifests, references: &[Reference]) -> Routes {
         routes.references.entry(reference.service).or_default().push(reference.clone());
     }
     routes.mentioned.extend(manifests.apiserver_callees().map(|callee| callee.map(str::to_owned)));
-    let apis = manifests.objects_of("APIService").map(|object| manifests.document(object.document));
-    for document in manifests.custom.iter().map(|index| manifests.document(*index)).chain(apis) {
-        let mut names = Vec::new();
-        if INFRASTRUCTURE.route_kinds.contains(document.kind()) {
-            collect_names(&document.json["spec"], &mut names);
-        }
-        let namespace = Some(document.text("/spec/service/namespace")).filter(|name| !name.is_empty());
-        let namespace = namespace.unwrap_or(document.namespace_or(&manifests.target.namespace));
-        routes.mentioned.extend(names.into_iter().map(|name| [namespace, name].map(str::to_owned)));
-    }
+    routes.mentioned.extend(manifests.accepted().flat_map(|index| manifests.content(index).mentioned_services.clone()));
     routes
-}
-
-/// Collects the strings in a route's spec that may be Service names.
-fn collect_names<'a>(value: &'a Value, names: &mut Vec<&'a str>) {
-    match value {
-        Value::Array(items) => items.iter().for_each(|item| collect_names(item, names)),
-        Value::Object(fields) => {
-            names.extend(["name", "host"].iter().filter_map(|field| fields.get(*field)?.as_str()?.split('.').next()));
-            fields.values().for_each(|field| collect_names(field, names));
-        }
-        _ => {}
-    }
 }

@@ -3,7 +3,6 @@
 use std::path::Path;
 use std::time::Duration;
 
-use serde_json::Value;
 use squall_api::core::v1::{Container, PodSpec, PodTemplateSpec};
 use squall_api::intstr::IntOrString;
 use squall_api::kinds::pod_spec::is_sidecar;
@@ -12,12 +11,13 @@ use squall_api::limits::Limits;
 use squall_api::metav1::v1::LabelSelector;
 use squall_lab::scenario::WorkloadKind;
 
-use super::autoscalers::Autoscaler;
 use super::custom::{Custom, Dialect, Field};
 use super::facts::Facts;
-use super::object::{Object, items, text};
+use super::object::Object;
 use super::probes::{probe_port, probes};
 use super::profile::knowledge::NAMES;
+use super::reading::autoscalers::Autoscaler;
+use super::reading::workload::{UpdateFields, WorkloadFields};
 use super::rollout::{ROLLOUT_HASH_LABEL, Rollout};
 
 /// A response time from which every request counts as a long one.
@@ -38,16 +38,12 @@ pub struct WorkloadSpec {
     pub replicas: i32,
     /// `spec.replicas`, if the manifest sets it.
     pub declared_replicas: Option<i32>,
-    /// `spec.selector`.
-    pub selector: LabelSelector,
     /// `spec.template`.
     pub template: PodTemplateSpec,
     /// How a new version replaces the pods.
     pub strategy: Strategy,
-    /// `spec.minReadySeconds`.
-    pub min_ready_seconds: i32,
-    /// `spec.progressDeadlineSeconds` of a Deployment.
-    pub progress_deadline_seconds: Option<i32>,
+    /// The other fields of `spec`.
+    pub fields: WorkloadFields,
     /// The facts that the user has stated.
     pub facts: Facts,
     /// The autoscaler that targets the workload.
@@ -122,23 +118,10 @@ impl WorkloadSpec {
     /// directory.
     #[must_use]
     pub fn has_inline_disk(&self) -> bool {
-        items(&self.object.json, "/spec/template/spec/volumes").filter_map(Value::as_object).flatten().any(
-            |(kind, source)| match kind.as_str() {
-                "name"
-                | "configMap"
-                | "downwardAPI"
-                | "emptyDir"
-                | "ephemeral"
-                | "image"
-                | "persistentVolumeClaim"
-                | "projected"
-                | "secret" => false,
-                "hostPath" => {
-                    !NAMES.node_system_paths.iter().any(|system| Path::new(text(source, "/path")).starts_with(system))
-                }
-                _ => source["readOnly"] != true,
-            },
-        )
+        let mut directories = self.pod().volumes.iter().filter_map(|volume| volume.volume_source.host_path.as_ref());
+        let is_system = |path: &str| NAMES.node_system_paths.iter().any(|system| Path::new(path).starts_with(system));
+        self.object.content.pods.as_ref().is_some_and(|pods| pods.has_inline_disk)
+            || directories.any(|directory| !is_system(&directory.path))
     }
 
     /// Whether the workload runs a single pod in the whole cluster.
@@ -209,15 +192,13 @@ impl WorkloadSpec {
 }
 
 impl Strategy {
-    pub(super) fn of(object: &Object, kind: WorkloadKind) -> Self {
-        let partition: i32 = object.field("/spec/updateStrategy/rollingUpdate/partition");
+    pub(super) fn of(update: &UpdateFields, kind: WorkloadKind) -> Self {
         match kind {
-            WorkloadKind::Deployment if text(&object.json, "/spec/strategy/type") == "Recreate" => Self::Recreate,
-            WorkloadKind::Deployment => Self::Rolling {
-                max_surge: object.field("/spec/strategy/rollingUpdate/maxSurge"),
-                max_unavailable: object.field("/spec/strategy/rollingUpdate/maxUnavailable"),
-            },
-            _ if partition > 0 || text(&object.json, "/spec/updateStrategy/type") == "OnDelete" => Self::Manual,
+            WorkloadKind::Deployment if update.method == "Recreate" => Self::Recreate,
+            WorkloadKind::Deployment => {
+                Self::Rolling { max_surge: update.max_surge.clone(), max_unavailable: update.max_unavailable.clone() }
+            }
+            _ if update.partition > 0 || update.method == "OnDelete" => Self::Manual,
             WorkloadKind::StatefulSet | WorkloadKind::DaemonSet => Self::InPlace,
         }
     }

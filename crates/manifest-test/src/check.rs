@@ -6,11 +6,10 @@ use std::str::FromStr;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Serialize, Serializer};
-use serde_json::Value;
-use squall_api::labels::{Labels, Selector};
-use squall_api::metav1::v1::LabelSelector;
 use squall_lab::scenario::WorkloadKind;
-use squall_manifest_model::{Amounts, Hang, Model, NAMESPACE_NAME_LABEL, Role, Strategy, Workload, items};
+use squall_manifest_model::{
+    AdmissionRequest, Amounts, Hang, Model, NAMESPACE_NAME_LABEL, Role, Strategy, Webhook, Workload,
+};
 
 /// Declares [`Check`] with the name, title and description of each variant.
 macro_rules! checks {
@@ -140,7 +139,7 @@ impl Check {
             }
             Self::Zone => has_users && model.cluster.failing_nodes().count() < model.cluster.node_count(),
             Self::BackEnd => !workload.dependencies.is_empty(),
-            Self::Webhook => rolls && model.webhooks.iter().any(|webhook| intercepts(&webhook.json, model, workload)),
+            Self::Webhook => rolls && model.webhooks().any(|(.., webhook)| intercepts(webhook, model, workload)),
             Self::Quota => rolls && model.quota_namespaces.contains(&workload.object.namespace),
             Self::Autoscaler => workload.autoscaler.is_some() && workload.contended_disk().is_none(),
         }
@@ -192,37 +191,20 @@ fn depends_on_room(model: &Model, workload: &Workload) -> bool {
 
 /// Whether an admission webhook sees a request of a rollout: the update of a workload, or the creation of its pods.
 #[must_use]
-pub fn intercepts(webhook: &Value, model: &Model, workload: &Workload) -> bool {
-    let selects = |field: &str, labels: &Labels| {
-        let selector: Option<LabelSelector> = serde_json::from_value(webhook[field].clone()).unwrap_or_default();
-        selector.is_none() || Selector::from_label_selector(selector.as_ref()).is_some_and(|it| it.matches(labels))
-    };
-    let mut namespace: Labels =
-        model.namespace_of(workload).map(|namespace| namespace.field("/metadata/labels")).unwrap_or_default();
-    namespace.insert(NAMESPACE_NAME_LABEL.to_owned(), workload.object.namespace.clone());
-    let (own, of_pods): (Labels, _) = (workload.object.field("/metadata/labels"), &workload.template.metadata.labels);
+pub fn intercepts(webhook: &Webhook, model: &Model, workload: &Workload) -> bool {
+    let mut namespace_labels =
+        model.namespace_of(workload).map(|namespace| namespace.content.metadata.labels.clone()).unwrap_or_default();
+    namespace_labels.insert(NAMESPACE_NAME_LABEL.to_owned(), workload.object.namespace.clone());
+    let (own, of_pods) = (&workload.object.content.metadata.labels, &workload.template.metadata.labels);
+    let revisions = if workload.kind == WorkloadKind::Deployment { "replicasets" } else { "controllerrevisions" };
     let requests = [
         ("CREATE", "", "pods", of_pods),
-        (
-            "CREATE",
-            "apps",
-            if workload.kind == WorkloadKind::Deployment { "replicasets" } else { "controllerrevisions" },
-            of_pods,
-        ),
-        ("UPDATE", "apps", workload.object.kind.info().plural, &own),
+        ("CREATE", "apps", revisions, of_pods),
+        ("UPDATE", "apps", workload.object.kind.info().plural, own),
     ];
-    let is_covered = |rule: &Value| {
-        let has = |list: &str, name: &str| {
-            items(rule, list).filter_map(Value::as_str).any(|item| ["*", name].contains(&item.trim_end_matches("/*")))
-        };
-        requests.iter().any(|(operation, group, resource, labels)| {
-            has("/operations", operation)
-                && has("/apiGroups", group)
-                && has("/resources", resource)
-                && selects("objectSelector", labels)
-        })
-    };
-    selects("namespaceSelector", &namespace) && items(webhook, "/rules").any(is_covered)
+    requests.into_iter().any(|(operation, group, resource, labels)| {
+        webhook.sees(&AdmissionRequest { operation, group, resource, labels, namespace_labels: &namespace_labels })
+    })
 }
 
 impl Display for Check {

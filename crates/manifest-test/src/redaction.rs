@@ -4,12 +4,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use base64::prelude::{BASE64_STANDARD, Engine};
-use serde_json::Value;
 use squall_lab::runner::Record;
 use squall_lab::runner::measurement::Measurements;
 use squall_manifest_files::quoted_input::REDACTED;
-use squall_manifest_model::{Model, images};
+use squall_manifest_model::{Model, Pods, secret_forms};
 
 /// The least length of a value that is redacted. Shorter values, such as `true` or a port, occur in any text.
 const MIN_VALUE_LEN: usize = 6;
@@ -26,10 +24,12 @@ impl SecretValues {
         for model in models.into_iter().flat_map(versions).flatten() {
             let documents = &model.target.documents;
             // A value such as `postgres` is no secret if it is also a name, and messages need their names.
-            let names = documents.iter().flat_map(|document| images(&document.json).chain([document.name()]));
+            let names = documents.iter().enumerate().flat_map(|(index, document)| {
+                model.content(index).pods.iter().flat_map(Pods::images).chain([document.name()])
+            });
             let names = names.collect::<Vec<_>>().join("\n");
             let secrets = documents.iter().filter(|document| document.kind() == "Secret");
-            for text in secrets.flat_map(|secret| forms_of_values(&secret.json)) {
+            for text in secrets.flat_map(secret_forms) {
                 // A line that ends in a colon is only a key of a YAML file.
                 let lines = text.lines().map(str::trim).filter(|line| !line.ends_with(':'));
                 all.extend(
@@ -79,16 +79,6 @@ impl SecretValues {
             }
         }
     }
-}
-
-/// Returns each value of a Secret as text and in base64.
-fn forms_of_values(secret: &Value) -> impl Iterator<Item = String> {
-    let values = |field| secret[field].as_object().into_iter().flatten().filter_map(|(_, value)| value.as_str());
-    let decode = |text: &str| String::from_utf8(BASE64_STANDARD.decode(text.replace('\n', "")).ok()?).ok();
-    let written = values("data").chain(values("stringData")).map(str::to_owned);
-    written
-        .chain(values("data").filter_map(decode))
-        .chain(values("stringData").map(|text| BASE64_STANDARD.encode(text)))
 }
 
 #[cfg(test)]

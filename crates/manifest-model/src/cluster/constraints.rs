@@ -1,7 +1,6 @@
 //! What the manifest of a workload says about the nodes on which its pods can run, whatever the cluster.
 
 use squall_api::core::v1::PodAffinityTerm;
-use squall_api::intstr::IntOrString;
 use squall_api::limits::rounded_up;
 use squall_lab::scenario::WorkloadKind;
 
@@ -105,7 +104,7 @@ impl WorkloadSpec {
     /// release, unless the workload's selector fixes it.
     #[must_use]
     pub fn is_per_release(&self, term: &PodAffinityTerm) -> bool {
-        term.match_label_keys.iter().any(|key| !self.selector.match_labels.contains_key(key))
+        term.match_label_keys.iter().any(|key| !self.fields.selector.match_labels.contains_key(key))
     }
 
     /// Returns what keeps a new pod away from an old pod. A term that applies only to pods of the same version does
@@ -121,8 +120,7 @@ impl WorkloadSpec {
     #[must_use]
     pub fn needs_surge(&self) -> bool {
         if self.kind == WorkloadKind::DaemonSet && self.strategy == Strategy::InPlace {
-            let surge: IntOrString = self.object.field("/spec/updateStrategy/rollingUpdate/maxSurge");
-            return rounded_up(&surge, 1) > 0;
+            return rounded_up(&self.fields.update.max_surge, 1) > 0;
         }
         self.limits().is_some_and(|limits| limits.max_unavailable == 0)
     }

@@ -14,7 +14,6 @@ use super::shape::{Amount, Amounts, ClusterShape, HOSTNAME_LABEL, TestNode};
 use super::test_nodes::Pool;
 use super::volumes::{Disk, Storage};
 use crate::manifests::Manifests;
-use crate::object::items;
 use crate::spec::WorkloadSpec;
 
 /// The maximum number of pods that a workload is tested with, unless it needs one on every test node.
@@ -81,7 +80,7 @@ pub fn place(
     }
     let chosen = cluster.is_stated().then(|| cluster.choose_test_nodes(&pools, &needs));
     let rest = unrequested(cluster, &specs);
-    let storage = Storage::new(cluster, manifests.objects.iter().map(|object| (object.kind_name(), &object.json)));
+    let storage = Storage::new(cluster, &manifests.objects);
     let mut users: ClaimUsers<'_> = HashMap::new();
     for spec in &specs {
         spec.claims().for_each(|claim| users.entry([&spec.object.namespace, claim]).or_default().push(spec));
@@ -124,11 +123,11 @@ type ClaimUsers<'a> = HashMap<[&'a str; 2], Vec<&'a WorkloadSpec>>;
 /// Returns the disks of a workload. A claim that the manifests do not define is assumed to be shared.
 fn disks<'a>(workload: &'a WorkloadSpec, storage: &Storage<'a>, users: &ClaimUsers<'a>) -> Vec<Disk> {
     let pod = workload.pod();
-    let templates = items(&workload.object.json, "/spec/volumeClaimTemplates");
+    let templates = workload.fields.claim_templates.iter();
     let mut disks: Vec<Disk> =
         templates.clone().filter_map(|claim| Some(Disk { is_template: true, ..storage.disk(claim)? })).collect();
     // A claim template replaces the volume with its name.
-    let is_replaced = |name: &str| templates.clone().any(|claim| claim["metadata"]["name"] == name);
+    let is_replaced = |name: &str| templates.clone().any(|claim| claim.name == name);
     for volume in pod.volumes.iter().filter(|volume| !is_replaced(&volume.name)) {
         let Some(source) = &volume.volume_source.persistent_volume_claim else { continue };
         let key = [workload.object.namespace.as_str(), source.claim_name.as_str()];

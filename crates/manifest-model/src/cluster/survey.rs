@@ -2,18 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use serde_json::Value;
 use squall_api::core::v1::{Node, Pod};
 use squall_api::kinds::is_pod_terminal;
 use squall_api::kinds::pod_spec::pod_requests;
-use squall_api::manifest;
 use squall_api::quantity::{self, Milli};
 
 use super::shape::{
     Amount, Amounts, ClusterShape, HOSTNAME_LABEL, NodeGroup, NodeTaint, StorageClassShape, VolumeKind, ZONE_LABEL,
 };
-use super::volumes::{is_default_class, text};
 use crate::profile::knowledge::INFRASTRUCTURE;
+use crate::reading::storage::StorageClass;
 
 /// The prefixes of the taints that describe a passing state of a node.
 const TRANSIENT_TAINTS: [&str; 6] = [
@@ -34,7 +32,7 @@ const MEBIBYTE: i128 = (1 << 20) * 1_000;
 impl ClusterShape {
     /// Returns the shape of a cluster. Without `pods`, the free capacity is unknown.
     #[must_use]
-    pub fn survey(nodes: &[Node], pods: Option<&[Pod]>, classes: &[Value]) -> Self {
+    pub fn survey(nodes: &[Node], pods: Option<&[Pod]>, classes: &[StorageClass]) -> Self {
         let requested = pods.map(requests_by_node);
         let identifying = identifying_labels(nodes);
         let mut groups: BTreeMap<_, NodeGroup> = BTreeMap::new();
@@ -51,11 +49,11 @@ impl ClusterShape {
             groups.entry(key).and_modify(merge).or_insert_with(|| one.clone());
         }
         // If several classes are marked as the default, Kubernetes uses the newest.
-        let defaults = classes.iter().filter(|class| is_default_class(class));
-        let default = defaults.max_by_key(|class| manifest::meta(class, "creationTimestamp"));
-        let class = |class: &Value| {
-            let volumes = VolumeKind::suggested_by(text(class, "/provisioner"));
-            (manifest::meta(class, "name").to_owned(), StorageClassShape { volumes, default: default == Some(class) })
+        let default = classes.iter().filter(|class| class.is_default).max_by_key(|class| &class.created);
+        let class = |class: &StorageClass| {
+            let volumes = VolumeKind::suggested_by(&class.provisioner);
+            let default = default.is_some_and(|default| default.name == class.name);
+            (class.name.clone(), StorageClassShape { volumes, default })
         };
         Self {
             nodes: groups.into_values().collect(),

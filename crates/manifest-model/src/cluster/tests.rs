@@ -91,7 +91,7 @@ fn surveyed() -> ClusterShape {
     let pods = [pod("a", "3900m", "Running"), pod("b", "3500m", "Running"), pod("c", "4", "Succeeded")];
     let annotations = json!({"storageclass.kubernetes.io/is-default-class": "true"});
     let class = json!({"metadata": {"name": "gp3", "annotations": annotations}, "provisioner": "ebs.csi.aws.com"});
-    ClusterShape::survey(&nodes, Some(&pods), &[class])
+    ClusterShape::survey(&nodes, Some(&pods), &[StorageClass::read(&class)])
 }
 
 #[test]

@@ -5,16 +5,11 @@
 
 use std::collections::HashMap;
 
-use serde_json::Value;
-use squall_api::manifest;
-
 use super::shape::{ClusterShape, VolumeKind};
+use crate::object::Object;
 use crate::profile::knowledge::INFRASTRUCTURE;
-
-/// The sources of a PersistentVolume that never keep a pod from starting.
-const SHARED_SOURCES: [&str; 5] = ["nfs", "cephfs", "glusterfs", "azureFile", "hostPath"];
-const DEFAULT_CLASS_ANNOTATION: &str = "storageclass.kubernetes.io/is-default-class";
-const LEGACY_CLASS_ANNOTATION: &str = "volume.beta.kubernetes.io/storage-class";
+use crate::reading::content::Details;
+use crate::reading::storage::{Claim, StorageClass, Volume, VolumeSource};
 
 /// A ReadWriteOnce or ReadWriteOncePod claim that the manifests define.
 #[derive(Debug, Clone, PartialEq)]
@@ -36,15 +31,16 @@ pub struct Disk {
     /// Whether the workload has pod affinity for the node of another workload that uses the claim.
     pub follows_other_user: bool,
     /// The requested size.
-    pub size: Value,
+    pub size: String,
 }
 
 /// The storage objects of a target.
 pub(super) struct Storage<'a> {
     cluster: &'a ClusterShape,
-    claims: HashMap<[&'a str; 2], &'a Value>,
-    volumes: Vec<&'a Value>,
-    classes: Vec<&'a Value>,
+    claims: HashMap<[&'a str; 2], &'a Claim>,
+    /// The PersistentVolumes, each with its name.
+    volumes: Vec<(&'a str, &'a Volume)>,
+    classes: Vec<&'a StorageClass>,
 }
 
 impl VolumeKind {
@@ -67,27 +63,15 @@ impl VolumeKind {
     }
 }
 
-/// Whether a StorageClass is marked as the default.
-pub(super) fn is_default_class(class: &Value) -> bool {
-    class["metadata"]["annotations"][DEFAULT_CLASS_ANNOTATION] == "true"
-}
-
-/// Returns the string at a JSON pointer; empty if there is none.
-pub(super) fn text<'a>(object: &'a Value, pointer: &str) -> &'a str {
-    object.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
-}
-
 impl<'a> Storage<'a> {
-    /// Collects the storage objects among `objects`, each of which comes with the name of its kind.
-    pub fn new(cluster: &'a ClusterShape, objects: impl Iterator<Item = (&'a str, &'a Value)>) -> Self {
+    /// Collects the storage objects among `objects`.
+    pub fn new(cluster: &'a ClusterShape, objects: &'a [Object]) -> Self {
         let mut storage = Self { cluster, claims: HashMap::new(), volumes: Vec::new(), classes: Vec::new() };
-        for (kind, object) in objects {
-            match kind {
-                "PersistentVolume" => storage.volumes.push(object),
-                "StorageClass" => storage.classes.push(object),
-                "PersistentVolumeClaim" => {
-                    storage.claims.insert(["namespace", "name"].map(|field| manifest::meta(object, field)), object);
-                }
+        for object in objects {
+            match &object.content.details {
+                Details::Volume(volume) => storage.volumes.push((&object.name, volume)),
+                Details::StorageClass(class) => storage.classes.push(class),
+                Details::Claim(claim) => drop(storage.claims.insert([&object.namespace, &object.name], claim)),
                 _ => {}
             }
         }
@@ -95,49 +79,44 @@ impl<'a> Storage<'a> {
     }
 
     /// Returns a claim by its namespace and name.
-    pub fn claim(&self, key: [&'a str; 2]) -> Option<&'a Value> {
+    pub fn claim(&self, key: [&'a str; 2]) -> Option<&'a Claim> {
         self.claims.get(&key).copied()
     }
 
     /// Describes the volume of a claim; `None` if its access modes allow several nodes.
-    pub fn disk(&self, claim: &Value) -> Option<Disk> {
-        let has_mode =
-            |mode: &str| claim["spec"]["accessModes"].as_array().is_some_and(|all| all.contains(&mode.into()));
-        if has_mode("ReadWriteMany") || has_mode("ReadOnlyMany") {
+    pub fn disk(&self, claim: &Claim) -> Option<Disk> {
+        if claim.is_shareable() {
             return None;
         }
-        let legacy = claim["metadata"]["annotations"][LEGACY_CLASS_ANNOTATION].as_str();
-        let class = legacy.or_else(|| claim["spec"]["storageClassName"].as_str());
-        let known = self.kind_of_volume(claim, class).or_else(|| self.kind_of_class(class));
+        let class = claim.class.as_deref();
+        let known = self.kind_of_volume(claim).or_else(|| self.kind_of_class(class));
         // A claim that asks for an existing volume, which the manifests do not describe, can be anything.
-        let is_static = class == Some("") || !text(claim, "/spec/volumeName").is_empty();
+        let is_static = class == Some("") || !claim.spec.volume_name.is_empty();
         let assumed = if is_static { VolumeKind::Shared } else { VolumeKind::suggested_by(class.unwrap_or_default()) };
         Some(Disk {
-            claim: manifest::meta(claim, "name").to_owned(),
+            claim: claim.name.clone(),
             kind: known.unwrap_or(assumed),
             is_assumed: known.is_none(),
-            is_for_one_pod: has_mode("ReadWriteOncePod"),
+            is_for_one_pod: claim.has_mode("ReadWriteOncePod"),
             is_template: false,
             is_mounted: true,
             other_user: None,
             follows_other_user: false,
-            size: claim.pointer("/spec/resources/requests/storage").cloned().unwrap_or_else(|| "1Gi".into()),
+            size: claim.spec.resources.requests.get("storage").map_or("1Gi", |size| &size.string).to_owned(),
         })
     }
 
-    fn kind_of_volume(&self, claim: &Value, class: Option<&str>) -> Option<VolumeKind> {
-        let is_named = |volume: &&&Value| {
-            manifest::meta(volume, "name") == text(claim, "/spec/volumeName")
-                || text(volume, "/spec/claimRef/name") == manifest::meta(claim, "name")
-        };
+    fn kind_of_volume(&self, claim: &Claim) -> Option<VolumeKind> {
+        let is_named =
+            |(name, volume): &&(&str, &Volume)| *name == claim.spec.volume_name || volume.claim == claim.name;
         // Manifests that bring a volume without a class mean it for their claim without a class.
-        let has_class = |volume: &&&Value| text(volume, "/spec/storageClassName") == class.unwrap_or_default();
-        let spec = &self.volumes.iter().find(is_named).or_else(|| self.volumes.iter().find(has_class))?["spec"];
-        Some(match spec["csi"]["driver"].as_str() {
-            Some(driver) => VolumeKind::suggested_by(driver),
-            None if spec["local"].is_object() => VolumeKind::Local,
-            None if SHARED_SOURCES.iter().any(|source| spec[*source].is_object()) => VolumeKind::Shared,
-            None => VolumeKind::Attached,
+        let has_class = |(_, volume): &&(&str, &Volume)| volume.class == claim.class.as_deref().unwrap_or_default();
+        let (_, volume) = self.volumes.iter().find(is_named).or_else(|| self.volumes.iter().find(has_class))?;
+        Some(match &volume.source {
+            VolumeSource::Driver(driver) => VolumeKind::suggested_by(driver),
+            VolumeSource::Local => VolumeKind::Local,
+            VolumeSource::Shared => VolumeKind::Shared,
+            VolumeSource::Attached => VolumeKind::Attached,
         })
     }
 
@@ -145,9 +124,8 @@ impl<'a> Storage<'a> {
         let is_meant = |other: &str, is_default: bool| name.map_or(is_default, |name| name == other);
         let stated = self.cluster.storage_classes.iter().find(|(other, class)| is_meant(other, class.default));
         stated.map(|(_, class)| class.volumes).or_else(|| {
-            let mut classes = self.classes.iter();
-            let class = classes.find(|class| is_meant(manifest::meta(class, "name"), is_default_class(class)))?;
-            Some(VolumeKind::suggested_by(text(class, "/provisioner")))
+            let class = self.classes.iter().find(|class| is_meant(&class.name, class.is_default))?;
+            Some(VolumeKind::suggested_by(&class.provisioner))
         })
     }
 }

@@ -92,9 +92,9 @@ impl<'a> Configurations<'a> {
             let reference = variable.value_from.as_ref().and_then(|source| source.config_map_key_ref.as_ref());
             let referenced = reference.and_then(|key| {
                 let object = self.objects.get(&["ConfigMap", namespace, &*key.local_object_reference.name])?;
-                object.json["data"][&key.key].as_str().filter(|value| value.len() <= MAX_VARIABLE_LEN)
+                object.content.data().get(&key.key)?.text().filter(|value| value.len() <= MAX_VARIABLE_LEN)
             });
-            clues.add(&format!("{}={}", variable.name, referenced.unwrap_or(&variable.value)));
+            clues.add(&format!("{}={}", variable.name, referenced.as_deref().unwrap_or(&variable.value)));
         }
         for [kind, name] in configuration::sources(references, &container.name) {
             let key = [kind, namespace, name];
@@ -118,7 +118,7 @@ impl Clues {
 
     fn of_object(object: &Object) -> Self {
         let mut clues = Self::default();
-        for (key, value) in configuration::entries(object) {
+        for (key, value) in object.content.data().texts() {
             let separator = if value.contains('\n') { '\n' } else { '=' };
             clues.add(&format!("{key}{separator}{value}"));
         }

@@ -30,7 +30,7 @@ pub struct Analyzer<'a> {
     services: &'a [Service],
     configurations: Configurations<'a>,
     /// The metadata of each Namespace.
-    namespaces: HashMap<&'a str, ObjectMeta>,
+    namespaces: HashMap<&'a str, &'a ObjectMeta>,
     /// The namespaces with a LimitRange or a ResourceQuota.
     limited: BTreeSet<&'a str>,
     kubernetes_minor: Option<u32>,
@@ -39,7 +39,7 @@ pub struct Analyzer<'a> {
 impl<'a> Analyzer<'a> {
     pub fn new(manifests: &'a Manifests, services: &'a [Service], kubernetes_minor: Option<u32>) -> Self {
         let namespaces =
-            manifests.objects_of("Namespace").map(|object| (object.name.as_str(), object.field("/metadata")));
+            manifests.objects_of("Namespace").map(|object| (object.name.as_str(), &object.content.metadata));
         let limits = manifests.objects_of("LimitRange").chain(manifests.objects_of("ResourceQuota"));
         Self {
             services,
@@ -54,7 +54,7 @@ impl<'a> Analyzer<'a> {
     pub fn analyze(&mut self, app: &'a App) -> (Chain, Vec<ContainerProfile>) {
         let namespace = app.object.namespace.as_str();
         let undefined = ObjectMeta::default();
-        let metadata = self.namespaces.get(namespace).unwrap_or(&undefined);
+        let metadata = self.namespaces.get(namespace).copied().unwrap_or(&undefined);
         // The resources of an injected proxy are unknown, and invented ones could violate a quota or a limit.
         let is_simulated = can_forward(app) && !self.limited.contains(namespace);
         let mesh = mesh::find(app, metadata, self.kubernetes_minor).map(|mesh| Mesh { is_simulated, ..mesh });

@@ -1,7 +1,7 @@
 //! Looks up images and commands in the knowledge about well-known ones.
 
 use squall_api::core::v1::Container;
-use squall_image::NameParts;
+use squall_api::names::image::NameParts;
 
 use super::fact::Fact;
 use super::knowledge::{IMAGES, Known, NAMES, ProxyKind, Shell, Words, proxies};

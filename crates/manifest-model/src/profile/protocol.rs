@@ -6,7 +6,6 @@ use squall_lab::scenario::Protocol;
 use super::knowledge::PORTS;
 use super::traffic::Entry;
 use crate::assembly::Model;
-use crate::object::{items, text};
 use crate::probes::probes;
 use crate::workload::Workload;
 
@@ -39,20 +38,16 @@ impl Model {
 
 /// Returns the most reliable hint. A port name comes late, because charts call any port `http`.
 fn hint(model: &Model, workload: &Workload, entry: &Entry) -> Option<Hint> {
-    let service = &model.services[entry.service].object.json;
-    let route = workload.edge.as_ref().and_then(|edge| edge.route_document).map(|index| model.document(index));
-    let declared = || {
-        let port = items(service, "/spec/ports").nth(entry.port_index)?;
-        named(text(port, "/appProtocol"))
-    };
-    let routed = || route.filter(|route| route.kind() == "GRPCRoute").map(|_| Hint::Plain(Protocol::Grpc));
+    let service = &model.services[entry.service];
+    let route = workload.edge.as_ref().and_then(|edge| edge.route_document);
+    let declared = || named(service.spec.ports.get(entry.port_index)?.app_protocol.as_deref()?);
+    let routed =
+        || route.filter(|route| model.document(*route).kind() == "GRPCRoute").map(|_| Hint::Plain(Protocol::Grpc));
     let annotated = || {
-        let objects = route.map(|route| &route.json).into_iter().chain([service]);
-        let annotations = objects.filter_map(|object| object["metadata"]["annotations"].as_object()).flatten();
-        PORTS
-            .protocol_annotations
-            .iter()
-            .find_map(|ending| named(annotations.clone().find(|(key, _)| key.ends_with(ending))?.1.as_str()?))
+        let objects = route.map(|route| model.content(route)).into_iter().chain([&*service.object.content]);
+        let annotations = objects.flat_map(|object| &object.metadata.annotations);
+        let mut endings = PORTS.protocol_annotations.iter();
+        endings.find_map(|ending| named(annotations.clone().find(|(key, _)| key.ends_with(ending))?.1))
     };
     let probed = || {
         let mut ports = workload.running_containers().flat_map(probes).filter_map(|probe| probe.handler.grpc.as_ref());

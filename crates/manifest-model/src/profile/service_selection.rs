@@ -12,7 +12,8 @@ use super::settings::Settings;
 use crate::hooks::repository_name;
 use crate::links::{LinkedWorkload, Links, Service};
 use crate::manifests::Manifests;
-use crate::object::{Object, items, text};
+use crate::object::Object;
+use crate::reading::content::Details;
 use crate::route_references::name_stem;
 
 /// The Helm hooks that run while a release has users.
@@ -94,21 +95,16 @@ pub fn intruding_jobs<'a>(
     let selector = Selector::from_map(&service.spec.selector);
     manifests.objects.iter().filter_map(move |object| {
         let number = number.filter(|_| object.namespace == service.object.namespace)?;
-        let template = match object.kind_name() {
-            "Job" => &object.json["spec"]["template"],
-            "CronJob" => &object.json["spec"]["jobTemplate"]["spec"]["template"],
-            _ => return None,
-        };
-        let labels: Labels = serde_json::from_value(template["metadata"]["labels"].clone()).ok()?;
-        let hooks = text(&object.json, "/metadata/annotations/helm.sh~1hook");
-        let runs = object.json["spec"]["suspend"] != true
-            && (hooks.is_empty() || LIVE_HOOKS.iter().any(|hook| hooks.contains(hook)));
+        let Details::Job { is_suspended } = object.content.details else { return None };
+        let template = &object.content.pods.as_ref()?.template;
+        let hooks = object.content.metadata.annotations.get("helm.sh/hook").filter(|hooks| !hooks.is_empty());
+        let runs = !is_suspended && hooks.is_none_or(|hooks| LIVE_HOOKS.iter().any(|hook| hooks.contains(hook)));
         // A readiness probe may keep the pod out of the Service.
-        let may_be_harmless = items(template, "/spec/containers").any(|container| {
-            container["readinessProbe"].is_object()
-                || items(container, "/ports").any(|port| port["containerPort"] == number)
+        let may_be_harmless = template.spec.containers.iter().any(|container| {
+            container.readiness_probe.is_some() || container.ports.iter().any(|port| port.container_port == number)
         });
-        (runs && !may_be_harmless && selector.matches(&labels)).then_some(IntrudingJob { object, labels })
+        let labels = &template.metadata.labels;
+        (runs && !may_be_harmless && selector.matches(labels)).then(|| IntrudingJob { object, labels: labels.clone() })
     })
 }
 

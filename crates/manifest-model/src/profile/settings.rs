@@ -107,7 +107,7 @@ fn assignment(name: &str, value: &str) -> String {
 
 fn configuration_settings(object: &Object, hosts: &ServiceIndex<'_>) -> Settings {
     let mut settings = Settings::default();
-    for (key, value) in configuration::entries(object) {
+    for (key, value) in object.content.data().texts() {
         let text = assignment(key, &value);
         settings.add_text(&text, &object.namespace, hosts);
         settings.leader_election = settings.leader_election.or_else(|| leader_election::switch(&text));

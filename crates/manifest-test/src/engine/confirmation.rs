@@ -96,7 +96,7 @@ fn waiting_time(workload: &Workload) -> Duration {
     let seconds = |count: i64| Duration::from_secs(count.unsigned_abs());
     let probes = workload.running_containers().filter_map(|container| container.readiness_probe.as_ref());
     let delay = probes.map(|probe| probe.initial_delay_seconds).max().unwrap_or(0);
-    let start = seconds(i64::from(delay) + i64::from(workload.min_ready_seconds));
+    let start = seconds(i64::from(delay) + i64::from(workload.fields.min_ready_seconds));
     let stop = match workload.chain.ignores_signal() {
         true => seconds(workload.grace_seconds()),
         false => workload.chain.members().map(|member| member.serves_for()).max().unwrap_or_default(),

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use squall_edge::{ProfileName, Settings};
 use squall_lab::argo::{self, PROMOTE_AFTER};
 use squall_lab::scenario::{ArgoRolloutCondition, ArgoState, Condition, Load, Protocol, Step};
-use squall_manifest_model::{CanaryStep, GATEWAY_PLUGIN, Gate, Method, Model, Rollout, Workload};
+use squall_manifest_model::{CanaryScale, CanaryStep, GATEWAY_PLUGIN, Gate, Method, Model, Rollout, Workload};
 
 use super::batch::Batch;
 use super::network;
@@ -32,24 +32,19 @@ pub fn definitions(model: &Model, batch: &Batch) -> Option<Step> {
 /// Turns the adapted stand-in of a Rollout into a Rollout. Returns any other workload unchanged.
 pub fn convert(model: &Model, workload: &Workload, mut object: Value) -> Value {
     let Some(rollout) = workload.rollout() else { return object };
-    let scaled = |pods: &Value| {
-        let pods = i32::try_from(pods.as_i64()?).ok()?;
-        Some(size::scale(pods, workload.replicas, tested_replicas(workload)))
-    };
+    let scaled = |pods: i32| size::scale(pods, workload.replicas, tested_replicas(workload));
     let steps = rollout.steps.iter().take(MAX_STEPS).map(|step| match step {
         CanaryStep::Weight(percent) => json!({"setWeight": percent}),
-        CanaryStep::Scale(scale) => match (scaled(&scale["replicas"]), scale["weight"].as_u64()) {
-            (Some(pods), _) => json!({"setCanaryScale": {"replicas": pods}}),
-            (None, Some(weight)) => json!({"setCanaryScale": {"weight": weight.min(100)}}),
-            (None, None) => json!({"setCanaryScale": {"matchTrafficWeight": true}}),
-        },
+        CanaryStep::Scale(CanaryScale::Pods(pods)) => json!({"setCanaryScale": {"replicas": scaled(*pods)}}),
+        CanaryStep::Scale(CanaryScale::Weight(weight)) => json!({"setCanaryScale": {"weight": weight.min(&100)}}),
+        CanaryStep::Scale(CanaryScale::LikeTraffic) => json!({"setCanaryScale": {"matchTrafficWeight": true}}),
         CanaryStep::Wait(Gate::Timer(time)) => json!({"pause": {"duration": timing::MAX_DELAY.min(*time).as_secs()}}),
         CanaryStep::Wait(Gate::Promotion | Gate::Analysis) => json!({"pause": {}}),
     });
     let own_stable = own_stable_service(model, workload);
     let stable = own_stable.map_or_else(|| generated_name(workload, "stable"), str::to_owned);
     let delay = scale_down_delay(workload).as_secs();
-    let is_dynamic = rollout.options["dynamicStableScale"] == true;
+    let is_dynamic = rollout.options.has_dynamic_stable_scale;
     let limits = &object["spec"]["strategy"]["rollingUpdate"];
     let mut options = match rollout.method {
         Method::Canary => json!({
@@ -76,7 +71,7 @@ pub fn convert(model: &Model, workload: &Workload, mut object: Value) -> Value {
                 Gate::Timer(time) => Some(time.min(timing::MAX_DELAY).as_secs()),
                 Gate::Promotion | Gate::Analysis => None,
             }),
-            "previewReplicaCount": scaled(&rollout.options["previewReplicaCount"]),
+            "previewReplicaCount": rollout.options.preview_replicas.map(scaled),
             "scaleDownDelaySeconds": delay,
         }),
     };
@@ -96,7 +91,7 @@ pub fn generated_objects(model: &Model, workload: &Workload) -> Vec<Value> {
     let port = workload.entry.as_ref().map_or(80, |entry| entry.port.port);
     let spec = match &workload.entry {
         Some(entry) => network::adapted_service(&model.services[entry.service])["spec"].take(),
-        None => json!({"selector": workload.selector.match_labels, "ports": [{"port": port}]}),
+        None => json!({"selector": workload.fields.selector.match_labels, "ports": [{"port": port}]}),
     };
     let service = |role| json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata(role), "spec": spec});
     let own_stable = own_stable_service(model, workload);
@@ -177,14 +172,13 @@ pub fn assumptions(workload: &Workload) -> Vec<String> {
     let delay = scale_down_delay(workload);
     let has_long_pause = rollout.gates().any(|gate| matches!(gate, Gate::Timer(time) if time > PROMOTE_AFTER));
     let is_manual = rollout.gates().any(|gate| gate == Gate::Promotion);
-    let is_other_router =
-        has_router(workload) && rollout.options["trafficRouting"]["plugins"][GATEWAY_PLUGIN].is_null();
+    let is_other_router = has_router(workload) && rollout.options.http_routes.is_none();
     let assumptions = [
         (has_long_pause, format!("its pauses are shortened to {seconds} s")),
         (is_manual, format!("it is promoted after {seconds} s wherever it waits for a promotion")),
         (rollout.has_analysis(), "its analyses and experiments, which Squall does not run, succeed".to_owned()),
         (is_other_router, "its traffic router splits requests as the weights of an HTTPRoute do".to_owned()),
-        (rollout.options["antiAffinity"].is_object(), "the cluster has the nodes for its `antiAffinity`".to_owned()),
+        (rollout.options.has_anti_affinity, "the cluster has the nodes for its `antiAffinity`".to_owned()),
         (rollout.steps.len() > MAX_STEPS, format!("it is fully promoted after {MAX_STEPS} of its steps")),
         (delay < rollout.scale_down_delay(), format!("its scaleDownDelaySeconds is shortened to {}", delay.as_secs())),
     ];

@@ -106,7 +106,7 @@ fn probe_allowance(container: &Container) -> Duration {
 
 /// Lets a workload become ready as soon as it can, and get its stop signals as soon as a pod is deleted.
 fn remove_delays(workload: &mut WorkloadSpec) {
-    workload.min_ready_seconds = 0;
+    workload.fields.min_ready_seconds = 0;
     if workload.kind == WorkloadKind::Deployment {
         workload.replicas = 1;
     }

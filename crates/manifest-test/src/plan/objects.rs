@@ -207,7 +207,7 @@ pub fn adapted_workload(model: &Model, workload: &Workload, check: Check) -> Val
         rolling.remove("maxUnavailable");
     }
     spec["template"] = json!(template);
-    spec["minReadySeconds"] = timing::capped_delay(workload, workload.min_ready_seconds).into();
+    spec["minReadySeconds"] = timing::capped_delay(workload, workload.fields.min_ready_seconds).into();
     let tested = tested_replicas(workload);
     if workload.kind != WorkloadKind::DaemonSet {
         spec["replicas"] = tested.into();

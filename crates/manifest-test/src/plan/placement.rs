@@ -200,7 +200,7 @@ fn limit_to_exact_room(model: &Model, workload: &Workload, pod: &mut PodSpec) {
 /// so a rollout that works only on the same node must not pass by chance.
 fn prefer_another_node(workload: &Workload, pod: &mut PodSpec) {
     let pod_affinity_term = PodAffinityTerm {
-        label_selector: Some(workload.selector.clone()),
+        label_selector: Some(workload.fields.selector.clone()),
         topology_key: HOSTNAME_LABEL.to_owned(),
         ..PodAffinityTerm::default()
     };

@@ -49,7 +49,7 @@ pub fn is_capped(workload: &Workload) -> bool {
             || declared_hook_time(container).is_some_and(|time| time > MAX_DELAY)
     });
     let uses_long_grace = workload.chain.ignores_signal() && seconds(workload.grace_seconds()) > MAX_DELAY;
-    !workload.is_real() && (has_long_delay || uses_long_grace || workload.min_ready_seconds > MAX_DELAY_SECONDS)
+    !workload.is_real() && (has_long_delay || uses_long_grace || workload.fields.min_ready_seconds > MAX_DELAY_SECONDS)
 }
 
 /// Returns how long the simulated `preStop` hook of a container sleeps; `None` if it has no hook.
@@ -108,7 +108,7 @@ fn first_stop_time(workload: &Workload) -> Duration {
 
 /// Returns the `minReadySeconds` of the test.
 pub fn min_ready_time(workload: &Workload) -> Duration {
-    seconds(capped_delay(workload, workload.min_ready_seconds).into())
+    seconds(capped_delay(workload, workload.fields.min_ready_seconds).into())
 }
 
 /// Returns how long to wait until all pods of a workload have been replaced, one at a time. This includes the pods that

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
 use squall_api::labels::Selector;
-use squall_manifest_model::{Model, Shutdown, Workload, items, text};
+use squall_manifest_model::{Model, Shutdown, Workload, text};
 use squall_objects::ObjectId;
 
 use super::batch::Batch;
@@ -204,8 +204,8 @@ fn mark_as_old(image: &mut Value) {
 pub fn hook_pod(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Value> {
     let labels = hook.pod_labels()?;
     let mut services = transition.old.model.services.iter().chain(&transition.new.model.services);
-    let is_selected = services.any(|service| Selector::from_map(&service.spec.selector).matches(&labels));
-    let is_probed = items(hook.template()?, "/spec/containers").any(|one| one["readinessProbe"].is_object());
+    let is_selected = services.any(|service| Selector::from_map(&service.spec.selector).matches(labels));
+    let is_probed = hook.pods()?.template.spec.containers.iter().any(|one| one.readiness_probe.is_some());
     let container = json!({"name": "hook", "image": images::SIDECAR, "ports": [{"containerPort": network::JOB_PORT}]});
     (is_selected && !is_probed).then(|| {
         let name = format!("squall-test-hook-{}", hook.index);

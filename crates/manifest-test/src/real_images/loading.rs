@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context as _, ensure};
 use squall_image::{Image, ProgressCallback, PullPolicy, Selection, Store};
-use squall_manifest_model::{ImageSet, Model, Program, SIMULATED_PROGRAM, SelectedImage, images};
+use squall_manifest_model::{ImageSet, Model, Pods, Program, SIMULATED_PROGRAM, SelectedImage};
 
 use super::settings::{ImageSource, RealImages};
 
@@ -48,7 +48,7 @@ impl UsedImages {
     pub fn of(models: &[Model]) -> Self {
         let mut used = BTreeMap::new();
         for model in models.iter().flat_map(|model| model.old_version().into_iter().chain([model])) {
-            let of_jobs = model.objects_of("Job").flat_map(|job| images(&job.json));
+            let of_jobs = model.objects_of("Job").flat_map(|job| &job.content.pods).flat_map(Pods::images);
             for image in of_jobs.filter(|image| Program::from_image(image).is_none()) {
                 used.entry(image.to_owned()).or_insert(PullPolicy::IfNotPresent);
             }

@@ -13,6 +13,7 @@ use super::phrases::first_few;
 use super::skipped::{is_followed, skipped_report, unfinished};
 use crate::check::Check;
 use crate::engine::{Outcome, TargetOutcome};
+use crate::upgrade::difference::is_unchanged;
 use crate::upgrade::{Fate, Item, Transition};
 
 /// Returns the change that a test is about, if it is about one.
@@ -50,7 +51,7 @@ pub fn needs_no_test(outcome: &Outcome) -> bool {
 /// Returns the target's own objects that the change adds, changes or removes.
 fn changed_objects<'t, 'a>(transition: &'t Transition<'a>) -> impl Iterator<Item = &'t Item<'a>> {
     let Transition { old, new, .. } = transition;
-    let present = new.items().filter(|item| old.get(&item.key).is_none_or(|old| old.json() != item.json()));
+    let present = new.items().filter(|item| !is_unchanged(old.get(&item.key), Some(item)));
     present.chain(old.items().filter(|item| new.get(&item.key).is_none())).filter(|it| it.document.lender.is_none())
 }
 
@@ -61,7 +62,7 @@ fn removed_workloads<'t, 'a>(transition: &'t Transition<'a>) -> impl Iterator<It
     let tested: BTreeSet<usize> = documents.collect();
     transition.old.items().filter(move |item| {
         let is_workload = tested.contains(&item.index) || skipped.contains(item.document.title().as_str());
-        (is_workload || item.template().is_some()) && transition.new.get(&item.key).is_none()
+        (is_workload || item.pods().is_some()) && transition.new.get(&item.key).is_none()
     })
 }
 
@@ -70,7 +71,7 @@ fn changed_but_skipped(model: &Model) -> Vec<&Skipped> {
     let transition = Transition::of(model);
     let has_changed = |document: &Document| {
         let Some(Transition { old, new, .. }) = &transition else { return true };
-        let differs = |key: &ObjectId| old.get(key).map(Item::json) != new.get(key).map(Item::json);
+        let differs = |key: &ObjectId| !is_unchanged(old.get(key), new.get(key));
         let item = new.items().find(|item| std::ptr::eq(item.document, document));
         item.is_some_and(|item| differs(&item.key) || item.needs().iter().any(|need| differs(&need.object)))
     };

@@ -48,8 +48,10 @@ impl Case<'_> {
         let container_pointer: Vec<&str> = pointer.split('/').take(CONTAINER_POINTER_PARTS).collect();
         let is_in_container =
             ["containers", "initContainers"].iter().any(|list| pointer.starts_with(&format!("{POD}/{list}/")));
-        let name = self.declared_field(&format!("{}/name", container_pointer.join("/"))).filter(|_| is_in_container);
-        match name.and_then(Value::as_str) {
+        let name = self.workload.field(&format!("{}/name", container_pointer.join("/")));
+        match Some(self.model.document(name.document).text(&name.pointer))
+            .filter(|it| is_in_container && !it.is_empty())
+        {
             Some(name) => Finding { object: format!("{}, container {name}", finding.object), ..finding },
             None => finding,
         }
@@ -89,13 +91,19 @@ impl Case<'_> {
         format!("{POD}/containers/{}{pointer}", self.workload.main_container_index)
     }
 
-    /// Returns a field of the workload as the user wrote it, without defaults.
+    /// Whether the user has written a field of the workload.
+    pub fn declares(&self, pointer: &str) -> bool {
+        let field = self.workload.field(pointer);
+        self.model.document(field.document).has(&field.pointer)
+    }
+
+    /// Returns a field of the workload as the user wrote it, without defaults, for a fix to copy or to edit.
     pub fn declared_field(&self, pointer: &str) -> Option<&Value> {
         let field = self.workload.field(pointer);
         self.model.document(field.document).json.pointer(&field.pointer).filter(|value| !value.is_null())
     }
 
-    /// Returns the label selector of the workload's pods; `None` if only its controller knows their labels.
+    /// Returns the label selector of the workload's pods for a fix; `None` if only its controller knows their labels.
     pub fn selector(&self) -> Option<&Value> {
         match &self.workload.custom {
             Some(custom) => custom.has_selector.then(|| &self.workload.object.json["spec"]["selector"]),

@@ -152,7 +152,7 @@ pub fn hook_change(case: &Case<'_>, member: &Member, time: Duration) -> Option<C
 pub fn grace_change(case: &Case<'_>, added: Duration, longest: Duration) -> Option<Change> {
     let pointer = format!("{POD}/terminationGracePeriodSeconds");
     let grace = case.workload.grace_seconds();
-    let is_needed = case.declared_field(&pointer).is_some() || longest > MAX_HOOK_IN_DEFAULT_GRACE;
+    let is_needed = case.declares(&pointer) || longest > MAX_HOOK_IN_DEFAULT_GRACE;
     let extended = grace.saturating_add(seconds(added).into()).max(i64::from(seconds(longest)) + 1);
     (is_needed && extended > grace).then(|| case.set(&pointer, extended))
 }

@@ -40,11 +40,11 @@ fn supports(case: &Case<'_>, custom: &Custom, change: &Change) -> bool {
         | Change::Remove { document, pointer }
         | Change::Move { document, to: pointer, .. } => (*document, pointer),
         // A budget with `maxUnavailable` blocks every drain unless the pods' owner has a `scale` subresource.
-        Change::Add(object) => {
-            return object["kind"] != "PodDisruptionBudget" || !matches!(custom.dialect, Dialect::Unknown);
+        Change::Add(_) => {
+            return !change.adds("PodDisruptionBudget") || !matches!(custom.dialect, Dialect::Unknown);
         }
     };
-    let is_written_number = case.model.document(document).json.pointer(pointer).is_some_and(|value| value.is_number());
+    let is_written_number = case.model.document(document).number(pointer).is_some();
     document != case.workload.object.document || custom.has_field(pointer) || is_written_number
 }
 

@@ -64,7 +64,7 @@ pub fn moved(case: &UpgradeCase<'_>, rule: Rule, harm: impl Fn(&Workload) -> Opt
 pub fn failure(case: &UpgradeCase<'_>, rule: Rule, index: usize, old: &Workload, message: String) -> Finding {
     let transition = case.transition;
     let (before, after) = (transition.old.of(old), transition.new.of(&transition.new.model.workloads[index]));
-    let changes = changed_fields(before.json(), after.json(), "/spec");
+    let changes = changed_fields(before, after, "/spec");
     let finding = case.finding(rule, after, changed_line(after, &changes), Some(index), message);
     let finding = Finding { details: describe_changes(before, after, &changes), ..finding };
     finding.caused_by(case.check.name()).advice_if(case.check == Check::Rollback)

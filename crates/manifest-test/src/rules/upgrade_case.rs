@@ -3,17 +3,14 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use serde_json::Value;
-use squall_api::manifest;
-use squall_manifest_files::inline_yaml::to_inline_yaml;
 use squall_manifest_files::target::TargetKind;
-use squall_manifest_model::{Strategy, Workload, items};
+use squall_manifest_model::{Strategy, Workload};
 
 use crate::check::Check;
 use crate::finding::Finding;
 use crate::observation::{Behavior, Observation};
 use crate::rule::Rule;
-use crate::upgrade::difference::field_path;
+use crate::upgrade::difference::{field_as_yaml, field_path};
 use crate::upgrade::release::{Item, Key};
 use crate::upgrade::transition::{Fate, Transition};
 
@@ -112,15 +109,15 @@ pub fn describe_changes(old: &Item<'_>, new: &Item<'_>, pointers: &[String]) -> 
         if new.key.is("Secret") && !["/type", "/immutable"].contains(&pointer.as_str()) {
             return format!("{} changes", field_path(pointer));
         }
-        let [before, after] = [old, new].map(|item| describe_value(item.json().pointer(pointer)));
+        let [before, after] = [old, new].map(|item| describe_value(field_as_yaml(item, pointer)));
         format!("{}: {before} → {after}", field_path(pointer))
     };
     let more = pointers.len().checked_sub(MAX_CHANGES).filter(|more| *more > 0).map(|more| format!("and {more} more"));
     pointers.iter().take(MAX_CHANGES).map(describe).chain(more).collect()
 }
 
-fn describe_value(value: Option<&Value>) -> String {
-    let text = value.map_or_else(|| "(not set)".to_owned(), to_inline_yaml);
+fn describe_value(yaml: Option<String>) -> String {
+    let text = yaml.unwrap_or_else(|| "(not set)".to_owned());
     match text.char_indices().nth(MAX_VALUE_LEN) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text,
@@ -129,7 +126,7 @@ fn describe_value(value: Option<&Value>) -> String {
 
 /// Returns the first of the changed fields that the new object has, so that a finding points to a line that exists.
 pub fn changed_line<'a>(new: &Item<'_>, pointers: &'a [String]) -> &'a str {
-    let present = pointers.iter().find(|pointer| new.document.json.pointer(pointer).is_some());
+    let present = pointers.iter().find(|pointer| new.has(pointer));
     present.or(pointers.first()).map_or("", String::as_str)
 }
 
@@ -145,7 +142,7 @@ pub fn changes_after(transition: &Transition<'_>, object: &Key, workload: &Workl
 
 /// Returns the names of the claims of a workload's first pod.
 pub fn claims(workload: &Workload) -> BTreeSet<String> {
-    let templates = items(&workload.object.json, "/spec/volumeClaimTemplates");
-    let own = templates.map(|claim| format!("{}-{}-0", manifest::meta(claim, "name"), workload.object.name));
+    let templates = workload.fields.claim_templates.iter();
+    let own = templates.map(|claim| format!("{}-{}-0", claim.name, workload.object.name));
     workload.claims().map(str::to_owned).chain(own).collect()
 }

@@ -5,8 +5,9 @@ use squall_api::Kind;
 use squall_api::decode::{self, FieldValidation};
 use squall_api::field::{Errors, FieldError};
 use squall_manifest_model::{items, text};
+use squall_objects::difference::changed_fields;
 
-use super::difference::{changed_fields, overlay};
+use super::difference::{json_of, overlay};
 use super::release::Item;
 
 /// Stands for the address that a cluster has assigned to a Service. It is from a range for documentation.
@@ -38,7 +39,7 @@ pub struct Rejection {
 
 /// Returns why a cluster rejects an update of `old` to `new`; `None` if it accepts the update.
 pub fn reject(old: &Item<'_>, new: &Item<'_>) -> Option<Rejection> {
-    if old.json() == new.json() {
+    if json_of(old) == json_of(new) {
         return None;
     }
     let (stored, updated) = as_stored(old, new);
@@ -61,14 +62,14 @@ fn rejection(stored: &Value, updated: &Value, fields: Vec<String>) -> Option<Rej
 
 /// Returns the object as a cluster has it before and after the update.
 fn as_stored(old: &Item<'_>, new: &Item<'_>) -> (Value, Value) {
-    let (mut stored, mut updated) = (old.json().clone(), new.json().clone());
+    let (mut stored, mut updated) = (json_of(old).clone(), json_of(new).clone());
     if old.object.is_none() || new.object.is_none() {
         return (stored, updated);
     }
     if old.is_from_cluster() {
         updated = overlay(&stored, &updated);
         for field in ATOMIC_SPEC_FIELDS {
-            match &new.json()["spec"][field] {
+            match &json_of(new)["spec"][field] {
                 Value::Null if !new.key.is("StatefulSet") => {}
                 value => updated["spec"][field] = value.clone(),
             }

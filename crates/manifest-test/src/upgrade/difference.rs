@@ -1,12 +1,47 @@
 //! Compares and combines the versions of an object.
 
 use serde_json::Value;
-pub use squall_objects::difference::changed_fields;
+use squall_manifest_files::inline_yaml::to_inline_yaml;
+use squall_manifest_model::Object;
+use squall_objects::difference;
 pub use squall_objects::pointer::field_path;
+
+use super::release::Item;
+
+/// Returns an object, with Kubernetes' defaults if its kind is built in.
+pub(super) fn json_of<'a>(item: &Item<'a>) -> &'a Value {
+    item.object.map_or(&item.document.json, |object| &object.json)
+}
+
+/// Whether two versions of an object are equal. `None` is a version in which the object does not exist.
+pub fn is_unchanged(old: Option<&Item<'_>>, new: Option<&Item<'_>>) -> bool {
+    old.map(json_of) == new.map(json_of)
+}
+
+/// Whether two objects have the same value at a JSON pointer.
+pub fn has_same_field(old: &Object, new: &Object, pointer: &str) -> bool {
+    old.json.pointer(pointer) == new.json.pointer(pointer)
+}
+
+/// Whether applying `desired` leaves a field of an object in a cluster as it is.
+pub fn keeps_running_field(running: &Object, desired: &Object, pointer: &str) -> bool {
+    let [running, desired] = [running, desired].map(|object| object.json.pointer(pointer).unwrap_or(&Value::Null));
+    overlay(running, desired) == *running
+}
+
+/// Returns the JSON pointers of the values at or below `pointer` that differ between two versions of an object.
+pub fn changed_fields(old: &Item<'_>, new: &Item<'_>, pointer: &str) -> Vec<String> {
+    difference::changed_fields(json_of(old), json_of(new), pointer)
+}
+
+/// Returns the value at a JSON pointer as one line of YAML.
+pub fn field_as_yaml(item: &Item<'_>, pointer: &str) -> Option<String> {
+    json_of(item).pointer(pointer).map(to_inline_yaml)
+}
 
 /// Returns `desired` with the fields that only `running` has. Servers and controllers add fields to an object, and
 /// applying a manifest keeps them.
-pub fn overlay(running: &Value, desired: &Value) -> Value {
+pub(super) fn overlay(running: &Value, desired: &Value) -> Value {
     match (running, desired) {
         (Value::Object(fields), Value::Object(desired)) => {
             let mut fields = fields.clone();

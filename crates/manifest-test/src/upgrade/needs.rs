@@ -1,9 +1,7 @@
 //! The objects that a pod refers to, and how the pod uses each.
 
-use serde::Deserialize;
-use serde_json::Value;
 use squall_api::core::v1::PodSpec;
-use squall_manifest_model::{Workload, items};
+use squall_manifest_model::Workload;
 use squall_objects::{ObjectId, PodReference, Usage, pod_references};
 
 /// A reference from a pod to a ConfigMap, a Secret, a claim or a ServiceAccount.
@@ -32,13 +30,8 @@ pub fn of_workload(workload: &Workload) -> Vec<Need> {
     of_spec(workload.pod(), "/spec/template/spec", &workload.object.namespace)
 }
 
-/// Returns the references of a pod spec, which is at `pointer` in its document. A malformed spec runs no pods, and so
-/// needs nothing.
-pub fn of(pod: &Value, pointer: &str, namespace: &str) -> Vec<Need> {
-    PodSpec::deserialize(pod).map(|spec| of_spec(&spec, pointer, namespace)).unwrap_or_default()
-}
-
-fn of_spec(spec: &PodSpec, pointer: &str, namespace: &str) -> Vec<Need> {
+/// Returns the references of a pod spec, which is at `pointer` in its document.
+pub fn of_spec(spec: &PodSpec, pointer: &str, namespace: &str) -> Vec<Need> {
     let is_needed = |reference: &PodReference<'_>| match reference.usage {
         Usage::ServiceAccount => reference.name != "default",
         // Only the files that containers mount matter.
@@ -55,24 +48,22 @@ fn of_spec(spec: &PodSpec, pointer: &str, namespace: &str) -> Vec<Need> {
     pod_references(spec).into_iter().filter(is_needed).map(need).collect()
 }
 
-/// Returns all containers of a pod spec, each with its JSON pointer.
-pub fn containers(pod: &Value) -> impl Iterator<Item = (String, &Value)> {
-    ["/containers", "/initContainers"]
-        .into_iter()
-        .flat_map(|list| items(pod, list).enumerate().map(move |(index, one)| (format!("{list}/{index}"), one)))
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use squall_manifest_model::fixtures;
 
     use super::*;
 
     #[test]
     fn template_of_a_custom_kind_needs_no_validation() {
-        let container = json!({"custom": true, "args": null, "resources": {"limits": {"cpu": 1}},
-            "envFrom": [{"secretRef": {"name": "keys"}}]});
-        let needs = of(&json!({"containers": [container]}), "/spec", "shop");
+        let container =
+            "{custom: true, args: null, resources: {limits: {cpu: 1}}, envFrom: [{secretRef: {name: keys}}]}";
+        let model = fixtures::model(&format!(
+            "{{apiVersion: example.com/v1, kind: Task, metadata: {{name: a}},
+              spec: {{template: {{spec: {{containers: [{container}]}}}}}}}}"
+        ));
+        let needs = of_spec(&model.content(0).pods.as_ref().unwrap().template.spec, "/spec", "shop");
         let found: Vec<String> = needs.iter().map(|need| format!("{} {}", need.object, need.pointer)).collect();
         assert_eq!(found, ["Secret keys /spec/containers/0/envFrom/0"]);
     }
@@ -91,7 +82,8 @@ mod tests {
             let pod = json!({
                 "containers": [{"name": "web", "volumeMounts": [{"name": "files", "subPath": sub_path}]}],
                 "volumes": [{"name": "files", "configMap": {"name": "settings", "items": items}}]});
-            let keys: Vec<String> = of(&pod, "", "shop").into_iter().filter_map(|need| need.key).collect();
+            let pod = serde_json::from_value(pod).unwrap();
+            let keys: Vec<String> = of_spec(&pod, "", "shop").into_iter().filter_map(|need| need.key).collect();
             assert_eq!(keys.join(" "), expected, "{sub_path}");
         }
     }

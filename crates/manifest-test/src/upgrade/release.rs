@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Deref;
 
-use serde_json::Value;
 use squall_api::labels::Labels;
 use squall_manifest_files::target::Document;
-use squall_manifest_model::{Model, Object, Service, Workload};
+use squall_manifest_model::{Content, Data, Model, Object, Pods, Service, Workload};
 use squall_objects::ObjectId;
 pub use squall_objects::ObjectId as Key;
 
@@ -19,6 +18,7 @@ pub struct Item<'a> {
     /// The index of the document.
     pub index: usize,
     pub document: &'a Document,
+    pub content: &'a Content,
     /// The validated object, if the kind is built in and a cluster accepts it.
     pub object: Option<&'a Object>,
 }
@@ -42,28 +42,14 @@ impl Deref for Item<'_> {
 }
 
 impl<'a> Item<'a> {
-    /// Returns the object, with Kubernetes' defaults if its kind is built in.
-    pub fn json(&self) -> &'a Value {
-        self.object.map_or(&self.document.json, |object| &object.json)
-    }
-
-    /// Returns the JSON pointer of the pod template, if the object had one.
-    pub fn template_pointer(&self) -> &'static str {
-        match self.key.kind.as_str() {
-            "Pod" => "",
-            "CronJob" => "/spec/jobTemplate/spec/template",
-            _ => "/spec/template",
-        }
-    }
-
-    /// Returns the pod template; `None` if the object runs no pods.
-    pub fn template(&self) -> Option<&'a Value> {
-        self.json().pointer(self.template_pointer()).filter(|template| template["spec"]["containers"].is_array())
+    /// Returns the pods that the object runs.
+    pub fn pods(&self) -> Option<&'a Pods> {
+        self.content.pods.as_ref().filter(|pods| !pods.template.spec.containers.is_empty())
     }
 
     /// Returns the labels of the pods; `None` if the object runs no pods.
-    pub fn pod_labels(&self) -> Option<Labels> {
-        Some(serde_json::from_value(self.template()?["metadata"]["labels"].clone()).unwrap_or_default())
+    pub fn pod_labels(&self) -> Option<&'a Labels> {
+        Some(&self.pods()?.template.metadata.labels)
     }
 
     /// Whether the object runs a pod once.
@@ -73,20 +59,18 @@ impl<'a> Item<'a> {
 
     /// Returns what the pods refer to.
     pub fn needs(&self) -> Vec<Need> {
-        let pointer = format!("{}/spec", self.template_pointer());
-        self.template().map(|template| needs::of(&template["spec"], &pointer, &self.key.namespace)).unwrap_or_default()
+        let Some(pods) = self.pods() else { return Vec::new() };
+        needs::of_spec(&pods.template.spec, &format!("{}/spec", pods.pointer), &self.key.namespace)
     }
 
     /// Returns the entries of a ConfigMap or a Secret.
-    pub fn data(&self) -> BTreeMap<&'a str, &'a Value> {
-        let maps = ["data", "binaryData", "stringData"].into_iter().filter_map(|field| self.json()[field].as_object());
-        maps.flatten().map(|(key, value)| (key.as_str(), value)).collect()
+    pub fn data(&self) -> &'a Data {
+        self.content.data()
     }
 
-    /// Returns the JSON pointer of an entry of a ConfigMap or a Secret, as the user wrote it.
+    /// Returns the JSON pointer of an entry of a ConfigMap or a Secret.
     pub fn data_pointer(&self, key: &str) -> String {
-        let has_key = |field: &&str| self.document.json[field].get(key).is_some();
-        format!("/{}/{key}", ["stringData", "binaryData"].into_iter().find(has_key).unwrap_or("data"))
+        format!("/{}/{key}", self.data().get(key).map_or("data", |entry| entry.field))
     }
 }
 
@@ -95,10 +79,10 @@ impl<'a> Release<'a> {
         let objects: HashMap<usize, &Object> = model.objects.iter().map(|object| (object.document, object)).collect();
         let mut release = Self { model, all: Vec::new(), definitions: BTreeMap::new() };
         for (index, document) in model.target.documents.iter().enumerate() {
-            let key = ObjectId::of(&document.json, &model.target.namespace);
+            let key = document.id(&model.target.namespace);
             let object = objects.get(&index).copied().filter(|object| key.is(object.kind_name()));
             release.definitions.entry(key.clone()).or_default().push(index);
-            release.all.push(Item { key, index, document, object });
+            release.all.push(Item { key, index, document, content: model.content(index), object });
         }
         release.definitions.retain(|_, indexes| indexes.iter().any(|index| !model.superseded.contains(index)));
         release

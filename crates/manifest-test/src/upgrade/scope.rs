@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use serde_json::Value;
 use squall_manifest_files::target::{OtherVersion, Target};
 use squall_manifest_model::{Context, Model, Upgrade, Workload, repository_name};
 use squall_objects::ObjectId;
 
+use super::difference::{has_same_field, is_unchanged};
 use super::needs;
-use super::release::{Item, Release};
+use super::release::Release;
 use super::transition::Transition;
 
 /// The kinds that affect only the workloads that refer to them, or that they select.
@@ -127,7 +127,7 @@ fn predecessors(old: &Release<'_>, new: &Release<'_>) -> BTreeMap<usize, usize> 
 fn affected_workloads(transition: &Transition<'_>) -> BTreeSet<usize> {
     let Transition { old, new, .. } = transition;
     let all = 0..new.model.workloads.len();
-    let is_changed = |key: &&ObjectId| old.get(key).map(Item::json) != new.get(key).map(Item::json);
+    let is_changed = |key: &&ObjectId| !is_unchanged(old.get(key), new.get(key));
     let changed: BTreeSet<&ObjectId> =
         old.items().chain(new.items()).map(|item| &item.key).filter(is_changed).collect();
     // If no object has changed, the target is tested because its settings have.
@@ -145,7 +145,7 @@ fn affected_workloads(transition: &Transition<'_>) -> BTreeSet<usize> {
     let namespaces: BTreeSet<&str> = global.map(|key| key.namespace.as_str()).collect();
     all.filter(|index| {
         let workload = &new.model.workloads[*index];
-        transition.predecessor(*index).is_none_or(|before| before.object.json != workload.object.json)
+        transition.predecessor(*index).is_none_or(|before| !has_same_field(&before.object, &workload.object, ""))
             || related[*index].iter().any(|key| changed.contains(key))
             || namespaces.contains("")
             || namespaces.contains(workload.object.namespace.as_str())
@@ -177,13 +177,13 @@ fn related_objects(release: &Release<'_>, workload: &Workload) -> BTreeSet<Objec
 
 /// Whether a workload is renamed or rejected, or one of its Services changes.
 fn changes_structure(transition: &Transition<'_>, old: &Workload, new: &Workload) -> bool {
-    let services = |model: &Model, workload: &Workload| -> Vec<Value> {
-        workload.services.iter().map(|index| model.services[*index].object.json["spec"].clone()).collect()
-    };
+    let before = old.services.iter().map(|index| &transition.old.model.services[*index].object);
+    let after = new.services.iter().map(|index| &transition.new.model.services[*index].object);
     let key = &transition.new.of(new).key;
     *key != transition.old.of(old).key
         || transition.rejections.contains_key(key)
-        || services(transition.old.model, old) != services(transition.new.model, new)
+        || before.len() != after.len()
+        || before.zip(after).any(|(old, new)| !has_same_field(old, new, "/spec"))
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use squall_manifest_model::{Model, Workload};
 use squall_objects::ObjectId;
 
 use super::admission::{self, Rejection};
-use super::difference::overlay;
+use super::difference::{has_same_field, keeps_running_field};
 use super::release::{Item, Release};
 
 /// An upgrade, or a rollback.
@@ -127,9 +127,8 @@ impl<'a> Transition<'a> {
 
     /// Whether a new workload gets other pods than its predecessor has.
     pub fn replaces_pods(&self, old: &Workload, new: &Workload) -> bool {
-        let [before, after] = [old, new].map(|workload| &workload.object.json["spec"]["template"]);
         let item = self.old.of(old);
-        let is_changed = if item.is_from_cluster() { overlay(before, after) != *before } else { before != after };
-        is_changed || item.key != self.new.of(new).key
+        let is_same = if item.is_from_cluster() { keeps_running_field } else { has_same_field };
+        !is_same(&old.object, &new.object, "/spec/template") || item.key != self.new.of(new).key
     }
 }

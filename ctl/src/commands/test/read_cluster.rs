@@ -8,7 +8,7 @@ use squall_api::core::v1::{Node, Pod};
 use squall_api::{Kind, Object};
 use squall_client::{Api, Client, Error, Reason, ResourceRef};
 use squall_manifest_files::boundary::Boundary;
-use squall_manifest_model::ClusterShape;
+use squall_manifest_model::{ClusterShape, StorageClass};
 use squall_manifest_test::project::{self, FILE_NAME};
 use squall_manifest_test::report::visible;
 
@@ -30,7 +30,8 @@ pub async fn run(global: &Global, working_directory: &Path, boundary: &Boundary)
     }
     let pods = if_allowed(Api::<Pod>::new(client.clone(), "").list("", "").await, "pods", "the free capacity")?;
     let classes = if_allowed(storage_classes(client).await, "storage classes", "`storageClasses`")?;
-    let shape = ClusterShape::survey(&nodes, pods.as_deref(), &classes.unwrap_or_default());
+    let classes: Vec<StorageClass> = classes.iter().flatten().map(StorageClass::read).collect();
+    let shape = ClusterShape::survey(&nodes, pods.as_deref(), &classes);
     let summary = format!(
         "nodes: {}, groups of nodes: {}, storage classes: {}",
         nodes.len(),

@@ -43,7 +43,7 @@ fn removed_replicas(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let findings = transition.old.model.workloads.iter().enumerate().filter_map(|(index, before)| {
         let old = transition.old.of(before);
-        let new = transition.new.get(&old.key).filter(|new| new.document.json["spec"]["replicas"].is_null())?;
+        let new = transition.new.get(&old.key).filter(|new| !new.has("/spec/replicas"))?;
         let count = before.declared_replicas.filter(|count| *count > 1 && !old.is_from_cluster())?;
         let message = format!("removing `replicas` scales it from {count} pods to 1, unless the field was handed over");
         let text = format!(

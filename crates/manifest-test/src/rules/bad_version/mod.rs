@@ -11,7 +11,7 @@ use crate::plan::BROKEN_VERSION_SECONDS;
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
-use squall_manifest_model::{Exposure, Gate, Method, Rollout, items};
+use squall_manifest_model::{Exposure, Gate, Method, Rollout};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "bad-version",
@@ -63,8 +63,7 @@ fn describe_exposure(case: &Case<'_>, rollout: &Rollout) -> Option<String> {
         Gate::Timer(time) if rollout.has_analysis() => format!("during a pause of {}", duration::format(time)),
         Gate::Timer(time) => format!("for {}; then the rollout goes on, unless it is aborted", duration::format(time)),
     };
-    let has_experiment = items(&rollout.options, "/steps").any(|step| step["experiment"].is_object());
-    let caveat = if has_experiment { "; the pods of its experiments may reach more" } else { "" };
+    let caveat = if rollout.options.has_experiment { "; the pods of its experiments may reach more" } else { "" };
     Some(format!("a version that returns errors reaches {reach} {until}{caveat}"))
 }
 

@@ -1,16 +1,17 @@
 //! The rule `blocked-upgrade`.
 
-use serde_json::Value;
+use squall_api::core::v1::{Container, PodTemplateSpec};
+use squall_api::metav1::v1::ObjectMeta;
 use squall_manifest_files::deploy_order::Stage;
 use squall_manifest_model::knowledge::{COMMANDS, ProxyKind, proxies};
-use squall_manifest_model::{items, repository_name, text};
+use squall_manifest_model::repository_name;
 
 use crate::check::Check;
 use crate::finding::Finding;
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::UpgradeCase;
-use crate::upgrade::needs::{self, Need};
+use crate::upgrade::needs::Need;
 use crate::upgrade::release::{Item, Key};
 
 pub const RULE: Rule = Rule(&Declaration {
@@ -106,49 +107,43 @@ impl Awaited<'_> {
     }
 
     fn endless_proxy(&self) -> Option<Finding> {
-        let template = self.item.template()?;
-        let source = template.to_string();
-        if COMMANDS.proxy_stoppers.occurs_in(&source) {
-            return None;
-        }
-        let base = self.item.template_pointer();
-        let containers = items(template, "/spec/containers");
-        let is_proxy = |(_, one): &(usize, &Value)| {
-            proxies(ProxyKind::NeverExits).any(|name| name == repository_name(text(one, "/image")))
+        let pods = self.item.pods().filter(|pods| !stops_proxy(&pods.template))?;
+        let (base, containers) = (pods.pointer, &pods.template.spec.containers);
+        let is_proxy = |(_, one): &(usize, &Container)| {
+            proxies(ProxyKind::NeverExits).any(|name| name == repository_name(&one.image))
         };
-        if let Some((index, proxy)) = containers.clone().enumerate().find(is_proxy).filter(|_| containers.len() > 1) {
-            let message = format!("{} hangs: its container {} never exits", self.subject(), text(proxy, "/name"));
+        if let Some((index, proxy)) = containers.iter().enumerate().find(is_proxy).filter(|_| containers.len() > 1) {
+            let message = format!("{} hangs: its container {} never exits", self.subject(), proxy.name);
             let advice =
                 "Move that container to `initContainers` with `restartPolicy: Always`, so that it ends with the Job.";
             return Some(self.finding(&format!("{base}/spec/containers/{index}"), "proxy", message, advice));
         }
-        let mesh = self.injected_mesh(&template["metadata"])?;
+        let mesh = self.injected_mesh(&pods.template.metadata)?;
         let message =
             format!("{} hangs unless {mesh} injects native sidecars, because the proxy never exits", self.subject());
         let advice = "Let the mesh inject a native sidecar into this pod, or no proxy at all.";
         Some(self.finding(&format!("{base}/metadata"), "mesh", message, advice).advice_if(true))
     }
 
-    fn injected_mesh(&self, pod: &Value) -> Option<&'static str> {
+    fn injected_mesh(&self, pod: &ObjectMeta) -> Option<&'static str> {
         let namespace = self.case.transition.new.get(&Key::built_in("Namespace", "", &self.item.key.namespace));
-        let namespace = namespace.map_or(&Value::Null, |namespace| &namespace.json()["metadata"]);
-        let is_on = |metadata: &Value, name: &str| {
-            let value = metadata["labels"][name].as_str().or(metadata["annotations"][name].as_str());
-            value.map(|value| ["enabled", "true"].contains(&value))
+        let is_on = |metadata: &ObjectMeta, name: &str| {
+            let value = metadata.labels.get(name).or(metadata.annotations.get(name));
+            value.map(|value| ["enabled", "true"].contains(&value.as_str()))
         };
         let meshes = [
             ("Istio", "sidecar.istio.io/inject", "istio-injection"),
             ("Linkerd", "linkerd.io/inject", "linkerd.io/inject"),
         ];
         let mut injected = meshes.into_iter().filter(|(_, on_pod, on_namespace)| {
-            is_on(pod, on_pod).or_else(|| is_on(namespace, on_namespace)) == Some(true)
+            is_on(pod, on_pod).or_else(|| is_on(&namespace?.content.metadata, on_namespace)) == Some(true)
         });
         injected.next().map(|(mesh, ..)| mesh)
     }
 
     fn volume_in_use(&self) -> Option<Finding> {
-        let pod = &self.item.template()?["spec"];
-        let may_follow = pod["affinity"]["podAffinity"].is_object() || !text(pod, "/nodeName").is_empty();
+        let pod = &self.item.pods()?.template.spec;
+        let may_follow = pod.affinity.as_ref().is_some_and(|it| it.pod_affinity.is_some()) || !pod.node_name.is_empty();
         let workloads = self.case.transition.old.model.workloads.iter();
         let neighbors = workloads.filter(|workload| workload.object.namespace == self.item.key.namespace);
         let needs = self.item.needs();
@@ -177,19 +172,26 @@ impl Awaited<'_> {
     }
 
     fn missing_service(&self) -> Option<Finding> {
-        needs::containers(&self.item.template()?["spec"]).find_map(|(pointer, container)| {
-            let variables = items(container, "/env").map(|variable| &variable["value"]);
-            let texts = items(container, "/command").chain(items(container, "/args")).chain(variables);
-            let words = texts
-                .filter_map(Value::as_str)
-                .flat_map(|text| text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-'));
+        self.item.pods()?.containers().find_map(|(pointer, container)| {
+            let variables = container.env.iter().map(|variable| &variable.value);
+            let texts = container.command.iter().chain(&container.args).chain(variables);
+            let words = texts.flat_map(|text| text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-'));
             let mut services = words.map(|word| Key::built_in("Service", &self.item.key.namespace, word));
             let service = services.find(|service| self.comes_too_late(service, None))?;
             let message =
                 format!("{} hangs if it connects to {service}, which does not exist yet when it runs", self.subject());
             let advice = "Add the Service and its workload in an earlier release, or run this step after them.";
-            let pointer = format!("{}/spec{pointer}", self.item.template_pointer());
             Some(self.finding(&pointer, &service.to_string(), message, advice).advice_if(true))
         })
     }
+}
+
+/// Whether an annotation, a command or a variable of a pod suggests that its proxy ends with its work.
+fn stops_proxy(pod: &PodTemplateSpec) -> bool {
+    let of_containers = pod.spec.containers.iter().chain(&pod.spec.init_containers).flat_map(|container| {
+        let variables = container.env.iter().flat_map(|variable| [&variable.name, &variable.value]);
+        container.command.iter().chain(&container.args).chain(variables).chain([&container.image])
+    });
+    let mut texts = pod.metadata.annotations.keys().chain(pod.metadata.labels.keys()).chain(of_containers);
+    texts.any(|text| COMMANDS.proxy_stoppers.occurs_in(text))
 }

@@ -1,7 +1,6 @@
 //! The rule `budget`.
 
 use serde_json::{Value, json};
-use squall_api::manifest;
 use squall_lab::scenario::WorkloadKind;
 
 use crate::check::Check;
@@ -91,7 +90,7 @@ fn metadata(case: &Case<'_>) -> Value {
     let name = [stem.clone()].into_iter().chain((2..).map(|number| format!("{stem}-{number}"))).find(is_free);
     let mut metadata = json!({"name": name});
     let is_release_namespace = matches!(target.kind, TargetKind::Chart { .. }) && object.namespace == target.namespace;
-    if !manifest::meta(&case.model.document(object.document).json, "namespace").is_empty() && !is_release_namespace {
+    if !case.model.document(object.document).namespace_or("").is_empty() && !is_release_namespace {
         metadata["namespace"] = object.namespace.as_str().into();
     }
     metadata

@@ -24,7 +24,8 @@ const DEFAULT_DEADLINE_SECONDS: i32 = 600;
 
 /// Reports a progress deadline so short that a rollout that is only slow counts as failed.
 fn deadline(case: &Case<'_>) -> Option<Finding> {
-    let seconds = case.workload.progress_deadline_seconds.filter(|seconds| *seconds < DEFAULT_DEADLINE_SECONDS)?;
+    let seconds =
+        case.workload.fields.progress_deadline_seconds.filter(|seconds| *seconds < DEFAULT_DEADLINE_SECONDS)?;
     let mut checks = case.checks_showing(Symptom::DeadlineExceeded, &[Check::Rollout, Check::SlowStart])?;
     checks.retain(|check| case.checks_showing(Symptom::Stall, &[*check]).is_none());
     let is_only_slow_start = *checks.first()? == Check::SlowStart;

@@ -8,7 +8,7 @@ use crate::rules::upgrade_case::UpgradeCase;
 use crate::upgrade::release::Item;
 use squall_manifest_files::deploy_tool::DeployTool;
 use squall_manifest_files::target::TargetKind;
-use squall_manifest_model::{items, text};
+use squall_manifest_model::KindDefinition;
 use squall_objects::escape::shell_word;
 
 pub const RULE: Rule = Rule(&Declaration {
@@ -58,11 +58,12 @@ fn missing_definitions(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let is_installed = transition.old.items().next().is_some();
     let mut missing = Vec::new();
     for new in transition.new.items().filter(|new| is_installed && transition.tool.installs_once(new)) {
-        let known = transition.old.get(&new.key).map(versions).unwrap_or_default();
-        let kind = text(new.json(), "/spec/names/kind");
-        for version in versions(new).into_iter().filter(|version| !known.contains(version)) {
+        let Some(KindDefinition { kind, api_versions }) = new.content.definition() else { continue };
+        let known = transition.old.get(&new.key).and_then(|old| old.content.definition());
+        for version in api_versions.iter().filter(|version| known.is_none_or(|old| !old.api_versions.contains(version)))
+        {
             let user =
-                transition.new.items().find(|one| one.key.kind == kind && one.document.text("/apiVersion") == version);
+                transition.new.items().find(|one| one.key.kind == *kind && one.document.text("/apiVersion") == version);
             missing.push((new, format!("{kind} {version}"), user));
         }
     }
@@ -77,12 +78,4 @@ fn missing_definitions(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let details = others.iter().map(|(_, name, _)| format!("likewise {name}")).collect();
     let finding = Finding { details, ..case.finding(RULE, definition, "/spec/versions", None, message) };
     vec![finding.caused_by("definitions").advice_if(user.is_none()).with_decision(text, Vec::new())]
-}
-
-/// Returns the API versions that a definition serves.
-fn versions(definition: &Item<'_>) -> Vec<String> {
-    let json = definition.json();
-    let listed = items(json, "/spec/versions").filter(|version| version["served"] != false);
-    let names = listed.map(|version| text(version, "/name")).chain(json["spec"]["version"].as_str());
-    names.map(|name| format!("{}/{name}", text(json, "/spec/group"))).collect()
 }

@@ -9,8 +9,7 @@ use crate::rules::upgrade_case::{UpgradeCase, claims};
 use crate::upgrade::release::{Item, Key};
 use crate::upgrade::transition::Fate;
 use squall_manifest_files::deploy_tool::DeployTool;
-use squall_manifest_model::Workload;
-use squall_manifest_model::text;
+use squall_manifest_model::{Claim, Workload};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "lost-data",
@@ -80,9 +79,7 @@ fn detached(case: &UpgradeCase<'_>) -> Vec<Finding> {
         // A claim that exists already, or that has a source, may hold a copy of the data.
         let is_empty = |name: &&String| match transition.new.get(&key(name)) {
             Some(claim) => {
-                let has_source = ["dataSource", "dataSourceRef", "volumeName"]
-                    .iter()
-                    .any(|field| !claim.json()["spec"][field].is_null());
+                let has_source = claim.content.claim().is_some_and(Claim::has_source);
                 transition.old.get(&claim.key).is_none() && !has_source
             }
             None => new.claims().all(|shared| shared != *name),
@@ -94,10 +91,8 @@ fn detached(case: &UpgradeCase<'_>) -> Vec<Finding> {
         };
         let is_renamed = transition.old.of(old).key != item.key;
         let pointer = if is_renamed { "/metadata/name" } else { "/spec/template/spec/volumes" };
-        let deletes_claims =
-            text(&old.object.json, "/spec/persistentVolumeClaimRetentionPolicy/whenDeleted") == "Delete";
-        let details =
-            (is_renamed && deletes_claims).then(|| "deleting the old StatefulSet deletes its claims".to_owned());
+        let details = (is_renamed && old.fields.deletes_claims)
+            .then(|| "deleting the old StatefulSet deletes its claims".to_owned());
         let finding = case.finding(RULE, item, pointer, Some(index), message).advice_if(empty.is_none());
         let text = "Keep the old names. Otherwise create the new claims in an earlier release, and copy the data while \
                     the pods are stopped.";

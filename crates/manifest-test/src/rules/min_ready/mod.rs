@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use squall_api::intstr::IntOrString;
 use squall_api::limits::rounded_up;
 use squall_lab::scenario::WorkloadKind;
 
@@ -45,10 +44,7 @@ fn min_ready(case: &Case<'_>) -> Option<Finding> {
         // This fix is verified together with the one that lets a rollout remove an old pod first.
         WorkloadKind::Deployment if may_allow_unavailable_pod(workload) => 1,
         WorkloadKind::Deployment => workload.limits()?.max_unavailable,
-        WorkloadKind::DaemonSet => {
-            let amount = &workload.object.json["spec"]["updateStrategy"]["rollingUpdate"]["maxUnavailable"];
-            rounded_up(&serde_json::from_value::<IntOrString>(amount.clone()).ok()?, tested)
-        }
+        WorkloadKind::DaemonSet => rounded_up(&workload.fields.update.max_unavailable, tested),
         WorkloadKind::StatefulSet => return None,
     };
     // The steps of a canary give up their share of the old pods on purpose.
@@ -57,7 +53,7 @@ fn min_ready(case: &Case<'_>) -> Option<Finding> {
         exposure.map_or(0, |exposure| (exposure.percent * u64::from(tested.unsigned_abs())).div_ceil(100));
     let tolerated = usize::try_from(unavailable).ok()?.saturating_add(usize::try_from(canary_pods).ok()?);
     let symptom = Symptom::Replaced { tolerated };
-    let is_short = case.is_server() && workload.min_ready_seconds < MIN_READY_SECONDS;
+    let is_short = case.is_server() && workload.fields.min_ready_seconds < MIN_READY_SECONDS;
     let checks = case.checks_showing(symptom, &[Check::Crash]).filter(|_| is_short)?;
     let pointer = "/spec/minReadySeconds";
     let message = "a version that crashes a few seconds after it is ready replaces the pods that work";
@@ -65,17 +61,18 @@ fn min_ready(case: &Case<'_>) -> Option<Finding> {
     // finding is only advice, because the simulated crash time of eight seconds is arbitrary.
     let probe = workload.container().readiness_probe.as_deref();
     let delay = probe.map_or(0, |probe| probe.initial_delay_seconds.saturating_add(probe.period_seconds));
-    let has_some_delay = workload.min_ready_seconds > 0 || delay > QUICK_PROBE_SECONDS;
+    let has_some_delay = workload.fields.min_ready_seconds > 0 || delay > QUICK_PROBE_SECONDS;
     let finding = case.finding(RULE, pointer, message, checks).advice_if(has_some_delay);
     let finding = Finding { assumption: Some("a broken version crashes after 8 s"), ..finding };
-    Some(match workload.progress_deadline_seconds.is_some_and(|deadline| deadline < SUFFICIENT_DEADLINE_SECONDS) {
-        true => {
-            finding.with_decision("Raise minReadySeconds to 10, and progressDeadlineSeconds by as much.", Vec::new())
-        }
-        false => finding.with_fix(
-            vec![case.set(pointer, MIN_READY_SECONDS)],
-            symptom,
-            Some("each step of a rollout takes 10 s longer"),
-        ),
-    })
+    Some(
+        match workload.fields.progress_deadline_seconds.is_some_and(|deadline| deadline < SUFFICIENT_DEADLINE_SECONDS) {
+            true => finding
+                .with_decision("Raise minReadySeconds to 10, and progressDeadlineSeconds by as much.", Vec::new()),
+            false => finding.with_fix(
+                vec![case.set(pointer, MIN_READY_SECONDS)],
+                symptom,
+                Some("each step of a rollout takes 10 s longer"),
+            ),
+        },
+    )
 }

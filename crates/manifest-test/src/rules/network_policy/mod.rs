@@ -8,7 +8,7 @@ use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use squall_manifest_files::change::Change;
-use squall_manifest_model::{BlockReason, Edge, NAMESPACE_NAME_LABEL, items};
+use squall_manifest_model::{BlockReason, Edge, NAMESPACE_NAME_LABEL, NetworkPolicy, PolicyPort};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "network-policy",
@@ -34,7 +34,7 @@ fn network_policy(case: &Case<'_>) -> Option<Finding> {
     };
     let finding = match block.reason {
         BlockReason::Port => {
-            let policy = &case.model.document(block.document).json;
+            let policy = case.model.content(block.document).network_policy()?;
             let message = format!("the policy does not allow port {port}, on which {title} reaches {workload}");
             let Some(pointer) = pointer_of_port(policy, entry.port.port, &entry.port.name) else {
                 let text = format!("Add port {port} to the rule that allows the edge.");
@@ -79,10 +79,13 @@ fn network_policy(case: &Case<'_>) -> Option<Finding> {
 }
 
 /// Returns the JSON pointer of the port in a policy that has the number or the name of a Service port.
-fn pointer_of_port(policy: &Value, number: i32, name: &str) -> Option<String> {
-    items(policy, "/spec/ingress").enumerate().find_map(|(rule_index, rule)| {
-        let is_meant = |port: &Value| (port["port"] == number || port["port"] == name) && port["endPort"].is_null();
-        Some(format!("/spec/ingress/{rule_index}/ports/{}/port", items(rule, "/ports").position(is_meant)?))
+fn pointer_of_port(policy: &NetworkPolicy, number: i32, name: &str) -> Option<String> {
+    let is_meant = |allowed: &PolicyPort| {
+        let port = allowed.port.as_ref().filter(|_| allowed.end_port.is_none());
+        port.is_some_and(|port| port.as_int() == Some(number) || port.as_str() == Some(name))
+    };
+    policy.ingress.iter().enumerate().find_map(|(index, rule)| {
+        Some(format!("/spec/ingress/{index}/ports/{}/port", rule.ports.iter().position(is_meant)?))
     })
 }
 

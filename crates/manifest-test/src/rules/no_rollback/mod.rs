@@ -50,8 +50,7 @@ fn obstacles(case: &UpgradeCase<'_>, findings: &[Finding]) -> Vec<Finding> {
         obstacles.extend(finding(case, key, pointer, workload, message, text));
     }
     for (index, old, new) in transition.pairs().filter(|_| transition.tool == DeployTool::Kubectl) {
-        let [had_history, has_history] = [old, new].map(|one| one.object.json["spec"]["revisionHistoryLimit"] != 0);
-        if had_history && !has_history {
+        if old.fields.keeps_history && !new.fields.keeps_history {
             let message = "`kubectl rollout undo` fails, because no old revision is kept".to_owned();
             let text = "Keep at least one revision, or roll back by applying the old manifests.";
             let key = &transition.new.of(new).key;
@@ -71,7 +70,7 @@ fn finding(
     text: &str,
 ) -> Option<Finding> {
     let (old, new) = (case.transition.old.get(key)?, case.transition.new.get(key)?);
-    let changes = changed_fields(old.json(), new.json(), field);
+    let changes = changed_fields(old, new, field);
     let finding = case.finding(RULE, new, changed_line(new, &changes), workload, message);
     let finding = Finding { details: describe_changes(old, new, &changes), ..finding };
     Some(finding.caused_by(key.to_string()).advice_if(true).with_decision(text, Vec::new()))

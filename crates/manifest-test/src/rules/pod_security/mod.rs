@@ -1,14 +1,12 @@
 //! The rule `pod-security`.
 
-use squall_api::Kind;
-use squall_api::core::v1::PodTemplateSpec;
-use squall_api::pod_security::{Level, Standard, template_path};
+use squall_api::pod_security::{Level, Standard};
 
 use crate::finding::Finding;
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::POD;
 use crate::rules::detector::Detector;
-use squall_manifest_model::{Dialect, Field, Model, NamespacePolicy, Object};
+use squall_manifest_model::{Dialect, Field, Model, NamespacePolicy, Object, Pods};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "pod-security",
@@ -31,7 +29,7 @@ const RELOCATE: &str = "Remove the listed privileges, if the app works without t
 fn findings(model: &Model) -> Vec<Finding> {
     let objects = model.objects_and_stand_ins();
     objects
-        .filter(|object| object.kind_name() != "PodTemplate" && !model.template_sources.contains(&object.document))
+        .filter(|object| !model.template_sources.contains(&object.document))
         .filter_map(|object| finding(model, object))
         .collect()
 }
@@ -39,11 +37,7 @@ fn findings(model: &Model) -> Vec<Finding> {
 fn finding(model: &Model, object: &Object) -> Option<Finding> {
     let namespace = &object.namespace;
     let NamespacePolicy { policy, is_stated } = model.pod_security.get(namespace)?;
-    let pointer = match object.kind {
-        Kind::Pod => String::new(),
-        kind => format!("/{}", template_path(kind)?.replace('.', "/")),
-    };
-    let template = serde_json::from_value::<PodTemplateSpec>(object.json.pointer(&pointer)?.clone()).ok()?;
+    let Pods { pointer, template, .. } = object.content.pods.as_ref()?;
     let check = |standard: Standard| standard.check(&template.metadata, &template.spec);
     let standard = [policy.enforce, policy.warn].into_iter().find(|standard| !check(*standard).is_empty())?;
     let is_rejected = standard == policy.enforce;

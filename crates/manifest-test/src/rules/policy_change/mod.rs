@@ -73,8 +73,7 @@ fn blocked_connections(case: &UpgradeCase<'_>) -> Vec<Finding> {
 }
 
 fn parse<'a>(items: impl Iterator<Item = &'a Item<'a>>) -> Vec<Policy> {
-    let policies = items.filter(|item| item.key.is("NetworkPolicy"));
-    policies.map(|item| Policy::from_json(item.json(), &item.key.namespace)).collect()
+    items.filter_map(|item| Some(item.content.network_policy()?.policy.clone())).collect()
 }
 
 impl Policies {
@@ -148,8 +147,7 @@ fn blocking_policy<'a>(
 
 fn view(model: &Model, workload: &Workload) -> PodView {
     let namespace = &workload.object.namespace;
-    let definition = model.objects_of("Namespace").find(|object| object.name == *namespace);
-    let labels = definition.and_then(|object| serde_json::from_value(object.json["metadata"]["labels"].clone()).ok());
+    let labels = model.namespace_of(workload).map(|object| object.content.metadata.labels.clone());
     let mut view = PodView {
         namespace: namespace.clone(),
         namespace_labels: labels.unwrap_or_default(),
@@ -165,7 +163,7 @@ fn finding(case: &UpgradeCase<'_>, workload: usize, block: &Block<'_>) -> Option
     let key = Key::built_in("NetworkPolicy", &block.policy.namespace, &block.policy.name);
     let old = case.transition.old.get(&key);
     let new = case.transition.new.get(&key).or(old)?;
-    let changes = old.map(|old| changed_fields(old.json(), new.json(), "/spec")).unwrap_or_default();
+    let changes = old.map(|old| changed_fields(old, new, "/spec")).unwrap_or_default();
     let (when, text) = if block.is_permanent {
         ("after the upgrade", "Allow this connection, unless it is not needed.")
     } else if case.transition.is_version_bump {

@@ -114,7 +114,7 @@ fn grace_with_hook(case: &Case<'_>, times: &StopTimes, hook: u64) -> Option<u64>
     let open = workload.longest_request().max(workload.facts.traffic.stream).map_or(0, whole_seconds);
     let least = hook + times.delay + MIN_EXIT_SECONDS;
     let fits_default = hook <= ENDPOINT_PROPAGATION_SECONDS && least + open <= DEFAULT_GRACE_SECONDS;
-    let is_declared = case.declared_field(&grace_pointer()).is_some();
+    let is_declared = case.declares(&grace_pointer());
     (is_declared || !fits_default).then(|| times.grace.saturating_add(hook - times.hook).max(least))
 }
 

@@ -11,7 +11,7 @@ use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use squall_manifest_files::change::{Change, escape};
-use squall_manifest_model::{AUTO_MODE_GATE_LABEL, GATE_LABEL, Strategy};
+use squall_manifest_model::{AUTO_MODE_GATE_LABEL, Details, GATE_LABEL, Strategy};
 use squall_objects::escape::shell_word;
 
 pub const RULE: Rule = Rule(&Declaration {
@@ -77,9 +77,10 @@ fn readiness_gate(case: &Case<'_>) -> Option<Finding> {
 
 /// Returns the namespace label that adds readiness gates. EKS Auto Mode has its own.
 fn gate_label(case: &Case<'_>) -> &'static str {
-    let is_auto_mode = case.model.objects.iter().any(|object| {
-        let spec = &object.json["spec"];
-        spec["controller"] == "eks.amazonaws.com/alb" || spec["loadBalancerClass"] == "eks.amazonaws.com/nlb"
+    let is_auto_mode = case.model.objects.iter().any(|object| match &object.content.details {
+        Details::IngressClass { controller } => controller == "eks.amazonaws.com/alb",
+        Details::Service(spec) => spec.load_balancer_class.as_deref() == Some("eks.amazonaws.com/nlb"),
+        _ => false,
     });
     if is_auto_mode { AUTO_MODE_GATE_LABEL } else { GATE_LABEL }
 }

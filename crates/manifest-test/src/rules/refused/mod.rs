@@ -19,39 +19,27 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Target(rejected_objects), Detector::Workload(services)];
 
-/// The fields of a strategy that name a Service.
-const SERVICE_FIELDS: [&str; 6] = [
-    "/activeService",
-    "/stableService",
-    "/previewService",
-    "/canaryService",
-    "/pingPong/pingService",
-    "/pingPong/pongService",
-];
-
 /// Reports a Service of the strategy that does not exist, or that does not select the Rollout's pods.
 fn services(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let rollout = workload.rollout()?;
     let in_namespace = || case.model.objects_of("Service").filter(|one| one.namespace == workload.object.namespace);
-    SERVICE_FIELDS.iter().find_map(|field| {
-        let name = rollout.name_at(field)?;
+    rollout.options.services.iter().find_map(|(field, name)| {
         let finding = |problem: &str| {
             let message = format!("Argo Rollouts rejects it: the Service {name} {problem}");
             case.finding(RULE, &format!("{}{field}", rollout.pointer()), message, Vec::new()).caused_by(name)
         };
-        let Some(service) = in_namespace().find(|service| service.name == name) else {
+        let Some(service) = in_namespace().find(|service| service.name == *name) else {
             let assumption = Some("no Service with that name is defined elsewhere");
             // Files without any Service for these pods are probably only a part of what is deployed.
             let finding = Finding { assumption, ..finding("does not exist") }.advice_if(workload.services.is_empty());
             return Some(finding.with_decision("Add the Service, or correct the name.", Vec::new()));
         };
         let labels = &workload.template.metadata.labels;
-        let mut selector = service.json["spec"]["selector"].as_object()?.iter();
-        let (key, value) = selector.find(|(key, value)| {
-            *key != ROLLOUT_HASH_LABEL && labels.get(*key).map(String::as_str) != value.as_str()
-        })?;
-        Some(finding(&format!("selects the label {key}={}, which the pod template lacks", value.as_str()?)))
+        let mut selector = service.content.service()?.selector.iter();
+        let (key, value) =
+            selector.find(|(key, value)| *key != ROLLOUT_HASH_LABEL && labels.get(*key) != Some(value))?;
+        Some(finding(&format!("selects the label {key}={value}, which the pod template lacks")))
     })
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use squall_manifest_files::deploy_order::Phase;
-use squall_manifest_model::text;
+use squall_manifest_model::Details;
 
 use crate::check::Check;
 use crate::finding::Finding;
@@ -29,14 +29,6 @@ pub const RULE: Rule = Rule(&Declaration {
 pub const DETECTORS: &[Detector] =
     &[Detector::Upgrade(deleted_hooks), Detector::Upgrade(removed), Detector::Upgrade(redirected)];
 
-/// The fields in which a custom object names the Secret or the ConfigMap that its controller creates.
-const GENERATED_NAME_FIELDS: [&str; 5] = [
-    "/metadata/name",
-    "/spec/destination/name",
-    "/spec/secretName",
-    "/spec/secretObjects/0/secretName",
-    "/spec/target/name",
-];
 /// The least length of the hash at the end of a generated name.
 const MIN_HASH_LEN: usize = 8;
 
@@ -117,7 +109,7 @@ fn removal(case: &UpgradeCase<'_>, need: &Need, workload: Option<usize>, consequ
         }
         let message = format!("the key `{key}` is removed, but {consequence}");
         let mut finding = case.finding(RULE, new, &old.data_pointer(key), workload, message);
-        let lingers = old.document.json["stringData"].get(key).is_some();
+        let lingers = old.data().get(key).is_some_and(|entry| entry.field == "stringData");
         let hint = "a key from `stringData` stays in the cluster until the Secret is replaced";
         finding.details.extend(lingers.then(|| hint.to_owned()));
         finding.advice_if(lingers)
@@ -127,10 +119,9 @@ fn removal(case: &UpgradeCase<'_>, need: &Need, workload: Option<usize>, consequ
 
 /// Whether a new custom object, such as an ExternalSecret, stands for a removed Secret.
 fn is_generated_by_controller(transition: &Transition<'_>, key: &Key) -> bool {
-    let creates_secrets = |item: &&Item<'_>| item.key.kind.contains("Secret") || item.key.kind == "Certificate";
-    let mut generators = transition.new.items().filter(|item| !item.key.group.is_empty()).filter(creates_secrets);
-    key.is("Secret")
-        && generators.any(|item| GENERATED_NAME_FIELDS.iter().any(|field| text(item.json(), field) == key.name))
+    let generates_it =
+        |item: &Item<'_>| matches!(&item.content.details, Details::SecretGenerator(names) if names.contains(&key.name));
+    key.is("Secret") && transition.new.items().any(generates_it)
 }
 
 /// Whether a name ends in a hexadecimal hash, or in one of kustomize, which has no vowels.

@@ -112,20 +112,20 @@ fn correction(case: &Case<'_>, fault: &RouteFault) -> Option<Change> {
     if route.kind() != "Ingress" {
         return set(pointer, port.port.into());
     }
-    match route.json.pointer(&pointer)?.get("name") {
-        None => set(format!("{pointer}/number"), port.port.into()),
-        Some(_) if port.name.is_empty() => set(pointer, json!({"number": port.port})),
-        Some(_) => set(format!("{pointer}/name"), port.name.as_str().into()),
+    match route.has(&format!("{pointer}/name")) {
+        false => set(format!("{pointer}/number"), port.port.into()).filter(|_| route.has(&pointer)),
+        true if port.name.is_empty() => set(pointer, json!({"number": port.port})),
+        true => set(format!("{pointer}/name"), port.name.as_str().into()),
     }
 }
 
 /// Returns the JSON pointer of a field of a backend. An Ingress has the fields one level deeper than other routes.
 fn field_pointer(case: &Case<'_>, fault: &RouteFault, field: &str) -> String {
     let nested = format!("{}/service", fault.pointer);
-    match case.model.document(fault.document).json.pointer(&nested) {
+    match case.model.document(fault.document).has(&nested) {
         _ if field.is_empty() => fault.pointer.clone(),
-        Some(_) => format!("{nested}/{field}"),
-        None => format!("{}/{field}", fault.pointer),
+        true => format!("{nested}/{field}"),
+        false => format!("{}/{field}", fault.pointer),
     }
 }
 

@@ -1,24 +1,20 @@
 //! The routes in which an Argo Rollout sets its weights.
 
-use std::collections::BTreeSet;
-
 use super::declaration::RULE;
 use crate::finding::Finding;
 use crate::rules::case::Case;
 use squall_manifest_files::change::escape;
-use squall_manifest_model::{GATEWAY_PLUGIN, items, text};
+use squall_manifest_model::GATEWAY_PLUGIN;
 
 /// Reports an HTTPRoute in which the Gateway API plugin cannot set the weights.
 pub fn http_route(case: &Case<'_>) -> Option<Finding> {
     let rollout = case.workload.rollout()?;
     let pointer = format!("/trafficRouting/plugins/{}", escape(GATEWAY_PLUGIN));
-    let plugin = rollout.options.pointer(&pointer)?;
+    let names = rollout.options.http_routes.as_ref()?;
     let services = [rollout.stable_service()?, rollout.preview_service()?];
     let routes: Vec<usize> =
         case.model.custom.iter().copied().filter(|index| case.model.document(*index).kind() == "HTTPRoute").collect();
-    let listed = items(plugin, "/httpRoutes").map(|route| text(route, "/name"));
-    let names: BTreeSet<&str> = listed.chain(plugin["httpRoute"].as_str()).collect();
-    names.into_iter().find_map(|name| {
+    names.iter().find_map(|name| {
         let named = routes.iter().filter(|index| case.model.document(**index).name() == name);
         let Some(first) = named.clone().next() else {
             let message = format!("a rollout cannot set its weights: the HTTPRoute {name} does not exist");
@@ -26,9 +22,8 @@ pub fn http_route(case: &Case<'_>) -> Option<Finding> {
             let assumption = Some("no HTTPRoute with that name is defined elsewhere");
             return Some(Finding { assumption, ..finding }.caused_by(name).advice_if(routes.is_empty()));
         };
-        let rules = named.flat_map(|index| items(&case.model.document(*index).json, "/spec/rules"));
-        let backends = rules.flat_map(|rule| items(rule, "/backendRefs"));
-        let missing = services.iter().find(|service| backends.clone().all(|backend| backend["name"] != **service))?;
+        let backends = named.filter_map(|index| case.model.content(*index).route()).flat_map(|route| &route.services);
+        let missing = services.iter().find(|service| backends.clone().all(|backend| backend.name != **service))?;
         let message = format!("a rollout cannot set its weights: the route has no backend for the Service {missing}");
         let finding = case.finding_in(*first, RULE, "/spec/rules", message, Vec::new()).caused_by(name);
         Some(finding.with_decision("List both the stable and the canary Service in `backendRefs`.", Vec::new()))

@@ -27,7 +27,7 @@ fn scaled_to_zero(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let model = transition.old.model;
     let findings = model.workloads.iter().enumerate().filter_map(|(index, before)| {
         let new = transition.new.get(&transition.old.of(before).key);
-        let new = new.filter(|new| new.document.json["spec"]["replicas"] == 0)?;
+        let new = new.filter(|new| new.replicas() == Some(0))?;
         let key = &transition.old.item(model.services[before.entry.as_ref()?.service].object.document).key;
         transition.new.service(key).filter(|service| service.workloads.is_empty())?;
         let message = format!("it is scaled to 0, which leaves {key} without pods");

@@ -2,13 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
-
 use super::declaration::RULE;
 use crate::finding::Finding;
 use crate::rules::upgrade_case::{UpgradeCase, describe_changes};
 use crate::upgrade::release::{Item, Key};
-use squall_manifest_model::{items, text};
+use squall_manifest_model::{Details, RoutedService};
 
 const SIDE_BY_SIDE: &str = "If users still arrive there, serve the old and the new address side by side until DNS and \
                             the clients have moved.";
@@ -41,26 +39,12 @@ pub fn lost_backends(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-fn is_gateway_route(item: &Item<'_>) -> bool {
-    item.key.group == "gateway.networking.k8s.io" && item.key.kind.ends_with("Route")
-}
-
 /// Returns the Services that an Ingress or a route sends requests to, each with the JSON pointer of its name.
 fn backends(route: &Item<'_>) -> Vec<(String, Key)> {
-    let (list, field) = match route.key.is("Ingress") {
-        true => ("/http/paths", "/backend/service"),
-        false if is_gateway_route(route) => ("/backendRefs", ""),
-        false => return Vec::new(),
+    let backend = |service: &RoutedService| {
+        (service.pointer.clone(), Key::built_in("Service", &service.namespace, &service.name))
     };
-    let in_rules = items(route.json(), "/spec/rules").enumerate().flat_map(|(rule, fields)| {
-        (0..items(fields, list).len()).map(move |index| format!("/spec/rules/{rule}{list}/{index}{field}"))
-    });
-    let found = in_rules.chain(["/spec/defaultBackend/service".to_owned()]).filter_map(|pointer| {
-        let backend = route.json().pointer(&pointer).filter(|one| ["", "Service"].contains(&text(one, "/kind")))?;
-        let namespace = backend["namespace"].as_str().unwrap_or(&route.key.namespace);
-        Some((format!("{pointer}/name"), Key::built_in("Service", namespace, text(backend, "/name"))))
-    });
-    found.collect()
+    route.content.route().into_iter().flat_map(|route| &route.services).map(backend).collect()
 }
 
 /// Reports a host name that no route serves anymore, although its Service stays.
@@ -84,21 +68,24 @@ pub fn lost_hosts(case: &UpgradeCase<'_>) -> Vec<Finding> {
 }
 
 fn hosts<'a>(route: &Item<'a>) -> Vec<&'a str> {
-    let of_rules = items(route.json(), "/spec/rules").map(|rule| &rule["host"]);
-    let all = items(route.json(), "/spec/hostnames").chain(of_rules).filter_map(Value::as_str);
-    all.filter(|_| route.key.is("Ingress") || is_gateway_route(route)).collect()
+    route.content.route().into_iter().flat_map(|route| &route.hosts).map(String::as_str).collect()
 }
 
 /// Reports a Service that gives up its load balancer, and an Ingress that moves to another controller.
 pub fn lost_addresses(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let findings = case.transition.new.items().filter_map(|new| {
         let old = case.transition.old.get(&new.key)?;
-        let field = match new.key.is("Ingress") {
-            true => "/spec/ingressClassName",
-            false if new.key.is("Service") && text(old.json(), "/spec/type") == "LoadBalancer" => "/spec/type",
-            false => return None,
+        let field = match (&old.content.details, &new.content.details) {
+            (Details::Route(old), Details::Route(new)) if old.class.as_ref()? != new.class.as_ref()? => {
+                "/spec/ingressClassName"
+            }
+            (Details::Service(old), Details::Service(new))
+                if old.r#type == "LoadBalancer" && new.r#type != old.r#type =>
+            {
+                "/spec/type"
+            }
+            _ => return None,
         };
-        old.json().pointer(field).zip(new.json().pointer(field)).filter(|(before, after)| before != after)?;
         let finding = case.finding(RULE, new, field, None, "it loses its public address".to_owned());
         let finding = Finding { details: describe_changes(old, new, &[field.to_owned()]), ..finding };
         Some(finding.caused_by("public-address").advice_if(true).with_decision(SIDE_BY_SIDE, Vec::new()))

@@ -150,7 +150,7 @@ fn selector_finding(case: &UpgradeCase<'_>, cutoff: &Cutoff<'_>, workload: Optio
         false => "the new selector matches none of the running pods",
     };
     let message = format!("{problem}{}", case.outage(workload));
-    let mut details = describe_changes(old, new, &changed_fields(old.json(), new.json(), "/spec/selector"));
+    let mut details = describe_changes(old, new, &changed_fields(old, new, "/spec/selector"));
     details.extend(case.selector_hint());
     let finding = case.finding(RULE, new, changed_line(new, &pointers), workload, message);
     let finding = Finding { details, ..finding }.caused_by(format!("{}/selector", new.key.name));
@@ -187,7 +187,7 @@ fn selects_same_without(transition: &Transition<'_>, service: &Service, labels: 
     reduced.retain(|key, _| !labels.contains(&key.as_str()));
     let [full, wider] = [&service.spec.selector, &reduced].map(Selector::from_map);
     let neighbors = transition.new.items().filter(|item| item.key.namespace == service.object.namespace);
-    !reduced.is_empty() && neighbors.filter_map(Item::pod_labels).all(|pod| full.matches(&pod) == wider.matches(&pod))
+    !reduced.is_empty() && neighbors.filter_map(Item::pod_labels).all(|pod| full.matches(pod) == wider.matches(pod))
 }
 
 /// Reports a Service or a port that goes away although its workload or its clients stay.

@@ -10,7 +10,7 @@ use crate::rules::case::{Case, is_first_server};
 use crate::rules::detector::Detector;
 use squall_manifest_files::change::{Change, escape};
 use squall_manifest_model::knowledge::NAMES;
-use squall_manifest_model::{Service, Workload, items};
+use squall_manifest_model::{Service, Workload};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "shared-selector",
@@ -113,13 +113,13 @@ fn selects_custom_pods(case: &Case<'_>, service: &Service, (key, value): (&str, 
         |index: usize| service.workloads.iter().any(|one| case.model.workloads[*one].object.document == index);
     service.selects_untested
         && target.documents.iter().enumerate().any(|(index, document)| {
-            let pod = document.json.pointer("/spec/template").unwrap_or(&document.json);
-            let labels = &pod["metadata"]["labels"];
+            let Some(pod) = case.model.content(index).pods.as_ref().map(|pods| &pods.template) else { return false };
+            let labels = &pod.metadata.labels;
             document.namespace_or(&target.namespace) == service.object.namespace
-                && document.kind() != "Job"
-                && items(pod, "/spec/containers").any(|container| container["ports"].is_array())
-                && service.spec.selector.iter().all(|(key, value)| labels[key] == *value)
-                && labels[key] != value
+                && !["CronJob", "Job"].contains(&document.kind())
+                && pod.spec.containers.iter().any(|container| !container.ports.is_empty())
+                && service.spec.selector.iter().all(|(key, value)| labels.get(key) == Some(value))
+                && labels.get(key).is_none_or(|own| own != value)
                 && !is_tested(index)
         })
 }

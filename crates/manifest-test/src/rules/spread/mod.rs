@@ -1,6 +1,6 @@
 //! The rule `spread`.
 
-use serde_json::{Value, json};
+use serde_json::json;
 use squall_lab::scenario::WorkloadKind;
 
 use crate::check::Check;
@@ -37,13 +37,17 @@ fn spread(case: &Case<'_>) -> Option<Finding> {
     {
         return None;
     }
-    let anti_affinity =
-        case.declared_field(&format!("{POD}/affinity/podAntiAffinity")).map(Value::to_string).unwrap_or_default();
+    let terms = pod.affinity.iter().filter_map(|affinity| affinity.pod_anti_affinity.as_ref()).flat_map(|anti| {
+        let preferred = anti.preferred_during_scheduling_ignored_during_execution.iter();
+        let preferred = preferred.map(|weighted| &weighted.pod_affinity_term);
+        anti.required_during_scheduling_ignored_during_execution.iter().chain(preferred)
+    });
+    let anti_affinity: Vec<&str> = terms.map(|term| term.topology_key.as_str()).collect();
     let key_of = |check: Check| if check == Check::Zone { ZONE_LABEL } else { HOSTNAME_LABEL };
     let mut checks = case.checks_showing(Symptom::Concentrated, &[Check::NodeDies, Check::Zone])?;
     checks.retain(|check| {
         let mut constraints = pod.topology_spread_constraints.iter();
-        !anti_affinity.contains(key_of(*check))
+        !anti_affinity.contains(&key_of(*check))
             && constraints.all(|constraint| constraint.topology_key != key_of(*check))
     });
     let domain = if *checks.first()? == Check::Zone { "in one zone" } else { "on one node" };
@@ -59,9 +63,8 @@ fn spread(case: &Case<'_>) -> Option<Finding> {
     let pointer = format!("{POD}/topologySpreadConstraints");
     let finding = case.finding(RULE, &pointer, format!("all pods ran {domain}, and went down with it"), checks.clone());
     let finding = finding.advice_if(!is_attracted);
-    let requires_pod_affinity = case
-        .declared_field(&format!("{POD}/affinity/podAffinity/requiredDuringSchedulingIgnoredDuringExecution"))
-        .is_some();
+    let requires_pod_affinity =
+        case.declares(&format!("{POD}/affinity/podAffinity/requiredDuringSchedulingIgnoredDuringExecution"));
     if requires_pod_affinity || case.has_exclusive_volume() || !case.has_kubernetes(SPREAD_POLICIES_SINCE) {
         let text = "A topology spread constraint separates them, unless a required pod affinity or a shared volume \
                     ties them together.";

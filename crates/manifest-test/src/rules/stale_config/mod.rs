@@ -72,8 +72,8 @@ fn changed_entry<'a>(transition: &'a Transition<'_>, need: &Need) -> Option<Chan
     if is_unknown || transition.rejections.contains_key(&new.key) || transition.tool.stage(new).is_none() {
         return None;
     }
-    let keys = after.keys().chain(before.keys()).filter(|key| need.key.as_deref().is_none_or(|read| read == **key));
-    let changed = keys.filter(|key| before.get(*key) != after.get(*key));
+    let keys = after.keys().chain(before.keys()).filter(|key| need.key.as_deref().is_none_or(|read| read == *key));
+    let changed = keys.filter(|key| before.get(key).map(|it| &it.written) != after.get(key).map(|it| &it.written));
     let entries = changed.map(|key| ChangedEntry {
         item: new,
         key,
@@ -87,12 +87,10 @@ fn changed_entry<'a>(transition: &'a Transition<'_>, need: &Need) -> Option<Chan
 
 /// Whether a controller restarts the pods, or their template has a value that differs in each deployment.
 fn is_restarted_otherwise(item: &Item<'_>, workload: &Workload) -> bool {
-    let own = item.document.json["metadata"]["annotations"].as_object().into_iter().flatten();
-    let own = own.map(|(name, value)| (name, value.as_str().unwrap_or_default()));
-    let mut annotations =
-        own.chain(workload.template.metadata.annotations.iter().map(|(name, value)| (name, &**value)));
-    let asks_for_restart = |(name, value): (&String, &str)| {
-        let is_opt_out = name.ends_with("/ignore") || name.ends_with("/exclude") || ["", "false"].contains(&value);
+    let mut annotations = item.content.metadata.annotations.iter().chain(&workload.template.metadata.annotations);
+    let asks_for_restart = |(name, value): (&String, &String)| {
+        let is_opt_out =
+            name.ends_with("/ignore") || name.ends_with("/exclude") || ["", "false"].contains(&value.as_str());
         INFRASTRUCTURE.reloader_annotations.occurs_in(name) && !is_opt_out
     };
     // `helm template` renders `.Release.Revision` as 1 in both versions.

@@ -7,15 +7,15 @@
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
 
+mod documents;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use squall_api::{Kind, manifest};
-use squall_lab::scenario::{Scenario, built_in};
+use squall_lab::scenario::built_in;
 use squall_referee::invariants;
-use squall_tests::Ctl;
-use squall_tests::markdown::{CodeBlock, Document};
 use squall_tests::modules::{Graph, files_with_extension, production_code, sources};
 
 /// The maximum length of a file, without its tests.
@@ -144,6 +144,50 @@ fn no_import_cycles_between_the_files_of_squall_test() {
     }
 }
 
+/// The code of `squall test` that reads, patches or writes objects and settings. `manifest-files` does nothing else.
+const JSON_CODE: [&str; 12] = [
+    "manifest-model/src/reading",
+    "manifest-model/src/object.rs",
+    "manifest-model/src/fixtures.rs",
+    // The project file.
+    "manifest-model/src/cluster/block.rs",
+    "manifest-model/src/facts.rs",
+    "manifest-test/src/project.rs",
+    "manifest-test/src/real_images/settings.rs",
+    // Fixes are written into files, and objects are written to a test cluster or into a report.
+    "manifest-test/src/edit",
+    "manifest-test/src/plan",
+    "manifest-test/src/report",
+    // An upgrade patches each object of the old version.
+    "manifest-test/src/upgrade/admission.rs",
+    "manifest-test/src/upgrade/difference.rs",
+];
+
+#[test]
+fn json_appears_only_where_objects_are_read_patched_or_written() {
+    let crates = root().join("crates");
+    let is_test = |path: &Path| {
+        ["tests.rs", "properties.rs", "schemas.rs"].iter().any(|end| path.to_string_lossy().ends_with(end))
+    };
+    let mut misplaced = Vec::new();
+    for path in ["manifest-model", "manifest-test"].iter().flat_map(|name| sources(&crates.join(name))) {
+        let relative = path.strip_prefix(&crates).unwrap();
+        if is_test(&path) || JSON_CODE.iter().any(|allowed| relative.starts_with(allowed)) {
+            continue;
+        }
+        // A rule builds the values of its fix, and `Case` hands it the fields that the fix copies.
+        let forbidden: &[&str] = match relative.to_str().unwrap() {
+            "manifest-test/src/rules/case.rs" => &[],
+            name if name.starts_with("manifest-test/src/rules/") => &[".json", ".pointer(&", "from_value"],
+            _ => &[".json[", ".json.", ".json)", ".json,", "serde_json"],
+        };
+        let code = production_code(&path);
+        let found = forbidden.iter().filter(|text| code.contains(*text));
+        misplaced.extend(found.map(|text| format!("{}: {text}", relative.display())));
+    }
+    assert!(misplaced.is_empty(), "use the typed model instead of JSON:\n{}", misplaced.join("\n"));
+}
+
 #[test]
 fn files_are_short_documented_and_well_named() {
     let mut checked = 0;
@@ -164,8 +208,7 @@ fn files_are_short_documented_and_well_named() {
 #[test]
 fn tests_never_sleep() {
     for path in ["tests/tests", "tests/clients/tests"].iter().flat_map(|dir| sources(&root().join(dir))) {
-        let sleeps = path.file_name().is_some_and(|name| name != "tidy.rs")
-            && fs::read_to_string(&path).unwrap().contains("sleep(");
+        let sleeps = !path.ends_with("tidy/main.rs") && fs::read_to_string(&path).unwrap().contains("sleep(");
         assert!(!sleeps, "{} sleeps", path.display());
     }
 }
@@ -282,143 +325,6 @@ fn each_kind_and_each_scenario_is_described() {
     for name in built_in::names() {
         assert!(lab.contains(&format!("| `{name}` |")), "docs/reference/crash-lab.md has no row for {name}");
         assert!(root().join(format!("examples/chaos/{name}.yaml")).is_file(), "{name} has no file");
-    }
-}
-
-/// Returns every Markdown file under `dir`, by its path.
-fn documents(dir: &Path) -> BTreeMap<PathBuf, Document> {
-    let parse = |path: PathBuf| (path.canonicalize().unwrap(), Document::parse(&fs::read_to_string(path).unwrap()));
-    let found: BTreeMap<PathBuf, Document> = files_with_extension(dir, "md").into_iter().map(parse).collect();
-    assert!(!found.is_empty(), "{} has no Markdown files", dir.display());
-    found
-}
-
-#[test]
-fn relative_links_and_anchors_resolve() {
-    let documents = documents(&root());
-    let manual = root().join("docs").canonicalize().unwrap();
-    let mut broken = Vec::new();
-    for (path, document) in &documents {
-        for link in document.relative_links() {
-            let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
-            let target = if file.is_empty() { path.clone() } else { path.parent().unwrap().join(file) };
-            let lacks_anchor = |target: &Document| !anchor.is_empty() && !target.anchors.contains(anchor);
-            let problem = match target.canonicalize() {
-                Err(_) => "the file does not exist",
-                Ok(target) if path.starts_with(&manual) && !target.starts_with(&manual) => "the link leaves the manual",
-                Ok(target) if documents.get(&target).is_some_and(lacks_anchor) => "the anchor does not exist",
-                Ok(_) => continue,
-            };
-            broken.push(format!("{}: {link}: {problem}", path.display()));
-        }
-    }
-    assert!(broken.is_empty(), "{}", broken.join("\n"));
-}
-
-#[test]
-fn summary_lists_every_page_of_the_manual() {
-    let manual = root().join("docs").canonicalize().unwrap();
-    let summary = Document::parse(&text("docs/SUMMARY.md"));
-    let listed: BTreeSet<PathBuf> =
-        summary.relative_links().chain(["SUMMARY.md"]).map(|link| manual.join(link)).collect();
-    let unlisted: Vec<PathBuf> = documents(&manual).into_keys().filter(|page| !listed.contains(page)).collect();
-    assert!(unlisted.is_empty(), "docs/SUMMARY.md does not list {unlisted:#?}");
-}
-
-/// Inline code that starts with one of these directories is a path in this repository.
-const SOURCE_DIRS: [&str; 12] = [
-    ".ci",
-    "apiserver",
-    "controller-manager",
-    "crates",
-    "ctl",
-    "docs",
-    "examples",
-    "kubelet-sim",
-    "packaging",
-    "proto",
-    "squall",
-    "tests",
-];
-
-/// Returns whether inline code is a single path in this repository, as opposed to a pattern or a command.
-fn is_source_path(code: &str) -> bool {
-    code.split_once('/').is_some_and(|(dir, _)| SOURCE_DIRS.contains(&dir))
-        && code.chars().all(|character| character.is_ascii_alphanumeric() || "/._-".contains(character))
-}
-
-#[test]
-fn source_paths_in_markdown_exist() {
-    let mut missing = Vec::new();
-    for (path, document) in documents(&root()) {
-        let exists = |code: &str| root().join(code).exists() || path.parent().unwrap().join(code).exists();
-        let stale = document.inline_code.iter().filter(|code| is_source_path(code) && !exists(code));
-        missing.extend(stale.map(|code| format!("{}: {code} does not exist", path.display())));
-    }
-    assert!(missing.is_empty(), "{}", missing.join("\n"));
-}
-
-/// Returns the code blocks of all guides, each with the file name of its guide.
-fn guide_code_blocks() -> Vec<(String, CodeBlock)> {
-    let mut blocks = Vec::new();
-    for (path, document) in documents(&root().join("docs/guides")) {
-        let name = path.file_name().unwrap().to_string_lossy().into_owned();
-        blocks.extend(document.code_blocks.into_iter().map(|block| (name.clone(), block)));
-    }
-    blocks
-}
-
-#[test]
-fn guide_excerpts_appear_in_the_source() {
-    let files = sources(&root()).into_iter().chain(files_with_extension(&root().join("packaging/python"), "py"));
-    let all: Vec<String> = files.map(|path| fs::read_to_string(path).unwrap()).collect();
-    let mut excerpts = guide_code_blocks();
-    excerpts.retain(|(_, block)| ["rust", "python"].contains(&block.language.as_str()));
-    assert!(!excerpts.is_empty(), "the guides have no excerpts");
-    excerpts.retain(|(_, block)| !all.iter().any(|source| source.contains(&block.code)));
-    assert!(excerpts.is_empty(), "no source file contains {excerpts:#?}");
-}
-
-#[test]
-fn guide_scenarios_parse() {
-    let mut scenarios = guide_code_blocks();
-    scenarios.retain(|(_, block)| block.language == "yaml" && block.code.lines().any(|line| line == "arms:"));
-    assert!(!scenarios.is_empty(), "the guides have no scenarios");
-    for (guide, block) in scenarios {
-        Scenario::read(&block.code, &guide, Path::new(".")).unwrap();
-    }
-}
-
-#[tokio::test]
-async fn guide_commands_and_flags_exist() {
-    let dir = tempfile::tempdir().unwrap();
-    let ctl = Ctl::in_dir(dir.path()).unwrap();
-    let mut count = 0;
-    for (guide, block) in guide_code_blocks() {
-        for command in block.code.lines().filter_map(|line| line.trim_start_matches("$ ").strip_prefix("squall ")) {
-            // Quoted text, and anything after these separators, is not parsed by `squall`.
-            let unquoted: String = command.split('\'').step_by(2).collect();
-            let is_separator = |arg: &str| ["--", "|", ">", "#", "&&"].contains(&arg);
-            let args: Vec<&str> = unquoted.split_whitespace().take_while(|arg| !is_separator(arg)).collect();
-            let help = command_help(&ctl, &args).await.unwrap_or_else(|error| panic!("{guide}: {error:#}"));
-            for flag in args.iter().filter(|arg| arg.starts_with("--")).filter_map(|arg| arg.split('=').next()) {
-                let is_listed = help.split([' ', '\n', '[', '=']).any(|word| word == flag);
-                assert!(is_listed, "{guide}: squall {command}: the help does not list {flag}");
-            }
-            count += 1;
-        }
-    }
-    assert!(count > 0, "the guides have no commands");
-}
-
-/// Returns the help of the command or subcommand that `args` starts with.
-async fn command_help(ctl: &Ctl, args: &[&str]) -> anyhow::Result<String> {
-    let help = ctl.succeed(&format!("{} --help", args[0])).await?.stdout;
-    match args.get(1) {
-        Some(subcommand) if help.contains("\nCommands:\n") && !subcommand.starts_with('-') => {
-            Ok(ctl.succeed(&format!("{} {subcommand} --help", args[0])).await?.stdout)
-        }
-        _ => Ok(help),
     }
 }
 

@@ -7,13 +7,14 @@ use squall_api::intstr::IntOrString;
 use squall_api::limits::rounded_up;
 use squall_manifest_files::target::Document;
 
-use super::custom::{Custom, Dialect, Field};
-use super::manifests::{MAX_WORKLOADS, Manifests};
-use super::object::{Object, items, text};
-use super::rollout::Rollout;
+use super::json::{items, text};
+use super::pod_template::{self, Unusable};
+use super::rollout;
 use super::rollout_validation::{self, Mistake};
 use super::validation::{self, Rejection};
-use crate::pod_template::{self, Unusable};
+use crate::custom::{Custom, Dialect, Field};
+use crate::manifests::{MAX_WORKLOADS, Manifests};
+use crate::object::Object;
 
 /// The label that selects the pods of an object without a selector.
 const OWNER_LABEL: &str = "squall.test/owner";
@@ -86,7 +87,7 @@ fn describe(manifests: &Manifests, index: usize, accepted: &Documents<'_>) -> Re
         }
         ("argoproj.io", "Rollout") => {
             rollout_validation::validate(&document.json["spec"]).map_err(Failure::Rejected)?;
-            Dialect::Rollout(Box::new(Rollout::new(&document.json["spec"]["strategy"])))
+            Dialect::Rollout(Box::new(rollout::read(&document.json["spec"]["strategy"])))
         }
         ("apps.kruise.io", "CloneSet") => Dialect::CloneSet,
         ("apps.openshift.io" | "", "DeploymentConfig") => Dialect::DeploymentConfig,

@@ -8,9 +8,9 @@ use squall_api::kinds::Definition;
 use squall_api::{Kind, manifest};
 use squall_manifest_files::target::{Document, TargetKind};
 
-use super::manifests::{Manifests, ProblemKind};
-use super::object::text;
+use super::json::text;
 use super::validation::{self, Rejection};
+use crate::manifests::{Manifests, ProblemKind};
 
 /// Reports the custom objects that their definition rejects, and removes them from [`Manifests::custom`].
 pub fn check(manifests: &mut Manifests) {

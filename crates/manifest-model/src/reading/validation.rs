@@ -1,6 +1,7 @@
 //! Sorts the documents into those that a cluster accepts, those that it rejects, and those of custom kinds.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use serde_json::{Value, json};
 use squall_api::decode::{self, FieldValidation};
@@ -11,8 +12,10 @@ use squall_manifest_files::quoted_input::without_quoted_input;
 use squall_manifest_files::target::{Document, Target, TargetKind};
 
 use super::api_versions::{self, Unserved};
-use super::manifests::{Manifests, Problem, ProblemKind};
-use super::object::{Object, items, text};
+use super::content::Content;
+use super::json::{items, text};
+use crate::manifests::{Manifests, Problem, ProblemKind};
+use crate::object::Object;
 
 /// The fields of `metadata` that a server sets. The output of `kubectl get` has them.
 const SERVER_FIELDS: [&str; 9] = [
@@ -97,7 +100,18 @@ pub fn classify(target: Target, kubernetes_minor: Option<u32>) -> Manifests {
             reject(manifests, index, &rejection);
         }
     }
+    manifests.contents = contents(manifests);
     classified
+}
+
+/// Returns the content of each document. That of an accepted object has Kubernetes' defaults.
+fn contents(manifests: &Manifests) -> Vec<Arc<Content>> {
+    let mut objects = manifests.objects.iter().peekable();
+    let content = |(index, document): (usize, &Document)| match objects.next_if(|object| object.document == index) {
+        Some(object) => Arc::clone(&object.content),
+        None => Arc::new(Content::read(&document.json, document.namespace_or(&manifests.target.namespace))),
+    };
+    manifests.target.documents.iter().enumerate().map(content).collect()
 }
 
 /// Reports that a cluster rejects a document.
@@ -242,7 +256,8 @@ fn with_defaults(
     let rejection =
         errors.iter().next().map(|first| Rejection { field: first.cause().field, message: first.to_string() });
     let name = object.meta().name.clone();
-    Ok((Object { document: index, kind, namespace, name, json }, rejection))
+    let content = Arc::new(Content::read(&json, &namespace));
+    Ok((Object { document: index, kind, namespace, name, content, json }, rejection))
 }
 
 /// Returns the path of the innermost field that cannot be decoded by itself. The path in the decoder's error message is

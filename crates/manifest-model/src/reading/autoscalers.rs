@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use serde_json::Value;
 use squall_manifest_files::target::Document;
 
-use super::manifests::Manifests;
+use crate::manifests::Manifests;
 
 /// The annotation that makes KEDA hold a workload at a number of pods.
 const PAUSED_REPLICAS: &str = "/metadata/annotations/autoscaling.keda.sh~1paused-replicas";
@@ -36,7 +36,7 @@ pub type Autoscalers = HashMap<[String; 3], Autoscaler>;
 pub fn by_workload(manifests: &Manifests) -> Autoscalers {
     let mut autoscalers = HashMap::new();
     // A ScaledObject comes last, and so replaces the HorizontalPodAutoscaler that KEDA has generated from it.
-    for index in manifests.objects.iter().map(|object| object.document).chain(manifests.custom.iter().copied()) {
+    for index in manifests.accepted() {
         let document = manifests.document(index);
         let Some(autoscaler) = Autoscaler::new(index, document) else { continue };
         let kind = Some(document.text("/spec/scaleTargetRef/kind")).filter(|kind| !kind.is_empty());

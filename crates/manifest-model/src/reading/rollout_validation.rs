@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::object::items;
+use super::json::items;
 use super::rollout::{max_weight, pause_duration};
 
 /// The actions of a canary step.

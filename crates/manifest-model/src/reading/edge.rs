@@ -1,0 +1,38 @@
+//! Reads what the objects around a Service say about its ingress controller or load balancer.
+
+use serde_json::Value;
+use squall_edge::Settings;
+
+use crate::manifests::Manifests;
+use crate::object::Object;
+
+/// The kinds that describe the controller of a route or configure a load balancer.
+const RELATED_KINDS: [&str; 8] = [
+    "BackendConfig",
+    "BackendTrafficPolicy",
+    "GCPBackendPolicy",
+    "Gateway",
+    "GatewayClass",
+    "IngressClass",
+    "Middleware",
+    "TargetGroupBinding",
+];
+
+/// The objects of a target that describe edges.
+pub struct EdgeObjects<'a> {
+    manifests: &'a Manifests,
+    related: Vec<&'a Value>,
+}
+
+impl<'a> EdgeObjects<'a> {
+    pub fn new(manifests: &'a Manifests) -> Self {
+        let documents = manifests.accepted().map(|index| manifests.document(index));
+        let related = documents.filter(|document| RELATED_KINDS.contains(&document.kind()));
+        Self { manifests, related: related.map(|document| &document.json).collect() }
+    }
+
+    /// Returns the settings of the controller of the route in a document, or else of the Service's load balancer.
+    pub fn detect(&self, route: Option<usize>, service: &Object) -> Option<Settings> {
+        squall_edge::detect(route.map(|index| &self.manifests.document(index).json), &service.json, &self.related)
+    }
+}

@@ -1,0 +1,28 @@
+//! Reads single fields of a JSON value. A field that is absent or has another type counts as empty, because validation
+//! has already reported that for the built-in kinds.
+
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use squall_api::labels::Labels;
+
+/// Returns the items of the list at a JSON pointer.
+pub fn items<'a>(value: &'a Value, pointer: &str) -> std::slice::Iter<'a, Value> {
+    value.pointer(pointer).and_then(Value::as_array).map_or(&[][..], Vec::as_slice).iter()
+}
+
+/// Returns the string at a JSON pointer.
+#[must_use]
+pub fn text<'a>(value: &'a Value, pointer: &str) -> &'a str {
+    value.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
+}
+
+/// Deserializes the field at a JSON pointer.
+pub fn field<T: DeserializeOwned + Default>(value: &Value, pointer: &str) -> T {
+    value.pointer(pointer).and_then(|value| T::deserialize(value).ok()).unwrap_or_default()
+}
+
+/// Returns the entries of the mapping at a JSON pointer whose values are strings.
+pub fn string_map(value: &Value, pointer: &str) -> Labels {
+    let entries = value.pointer(pointer).and_then(Value::as_object).into_iter().flatten();
+    entries.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect()
+}
