@@ -24,12 +24,16 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(target_port), Detector::Workload(undeclared_port_name)];
 
+const CORRECT_OR_REMOVE: &str = "Correct the name, or remove the port if nothing uses it.";
+
 /// Reports a Service whose target port is not mentioned anywhere in the pod. The pod must declare another port that no
 /// Service uses, or the target port must be an undeclared name.
 fn target_port(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let entry = workload.entry.as_ref()?;
     let service = &case.model.services[entry.service].object;
+    // Nothing forwards the port of a headless Service, unless a route names it. Clients choose the pod's port themselves.
+    let is_informational = case.model.services[entry.service].is_headless() && !entry.is_exposed;
     let target = &entry.port.target_port;
     let pointer = format!("/spec/ports/{}/targetPort", entry.port_index);
     let unused = unused_port(case);
@@ -43,8 +47,11 @@ fn target_port(case: &Case<'_>) -> Option<Finding> {
         let finding = finding(format!(
             "the Service has no endpoints: no container of {} has a port named {target}",
             workload.title
-        ))
-        .fatal();
+        ));
+        if is_informational {
+            return Some(finding.advice_if(true).with_decision(CORRECT_OR_REMOVE, Vec::new()));
+        }
+        let finding = finding.fatal();
         return Some(match unused {
             Some(port) => finding.with_fix(change(port), Symptom::Unreachable, None),
             None => finding.with_decision("Give that name to the port on which the app serves its users.", Vec::new()),
@@ -56,7 +63,7 @@ fn target_port(case: &Case<'_>) -> Option<Finding> {
         || u16::try_from(number).is_ok_and(|port| workload.settings.ports.contains(&port));
     let has_responded =
         workload.measured_protocol().is_some() || (case.runs_real_program() && case.behavior.start_failure.is_none());
-    let port = unused.filter(|_| !is_mentioned && !has_responded)?;
+    let port = unused.filter(|_| !is_mentioned && !has_responded && !is_informational)?;
     let declared = port.container_port;
     let message = format!(
         "the Service points to port {number}, but the pods of {} declare only {declared} for users",
@@ -97,9 +104,9 @@ fn undeclared_port_name(case: &Case<'_>) -> Option<Finding> {
             Vec::new(),
         );
         // Charts often keep the port of a feature that is switched off.
-        let may_be_unused = entry.is_some() || is_operational_port(&port.name);
+        let may_be_unused = entry.is_some() || is_operational_port(&port.name) || service.is_headless();
         let finding = finding.caused_by(format!("{}:{}", service.object.name, port.port)).advice_if(may_be_unused);
-        Some(finding.with_decision("Correct the name, or remove the port if nothing uses it.", Vec::new()))
+        Some(finding.with_decision(CORRECT_OR_REMOVE, Vec::new()))
     })
 }
 
