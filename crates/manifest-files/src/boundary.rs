@@ -11,7 +11,7 @@ use std::{fs, io};
 /// The name of the project file, which marks the root of a project that is not in a git repository.
 pub const PROJECT_FILE: &str = "squall.yaml";
 /// The directories of a project that hold credentials: git's token, and the keys of a local cluster.
-const PRIVATE_DIRECTORIES: [&str; 2] = [".git", ".squall"];
+pub(crate) const PRIVATE_DIRECTORIES: [&str; 2] = [".git", ".squall"];
 /// The number of symbolic links that Linux follows in one path.
 const MAX_LINKS: usize = 40;
 
@@ -136,6 +136,11 @@ impl Boundary {
     #[must_use]
     pub fn loose_directories(&self) -> &[PathBuf] {
         &self.loose_directories
+    }
+
+    /// Returns the permitted directories and files, and the paths of the command line.
+    pub(crate) fn paths(&self) -> impl Iterator<Item = PathBuf> {
+        self.roots.iter().cloned().chain(self.typed.iter().filter_map(|path| self.check(path).ok()))
     }
 
     fn contains(&self, real: &Path) -> bool {

@@ -2,7 +2,7 @@
 //!
 //! [`sources`] finds and renders charts, overlays and manifests within the [`boundary`], and divides them into
 //! [`target`]s. It also finds their old [`base`] and their [`deploy_tool`], which decides the [`deploy_order`], and
-//! records in [`files`] what became of each file.
+//! records in [`files`] what became of each file. [`stamps`] tell when they have to be read again.
 //!
 //! In the other direction, a [`change`] edits an object, [`yaml`] makes that edit in the text of a file, and [`rewrite`]
 //! replaces the file.
@@ -19,6 +19,7 @@ pub mod quoted_input;
 pub mod repository;
 pub mod rewrite;
 pub mod sources;
+pub mod stamps;
 pub mod target;
 mod user_cache;
 pub mod yaml;

@@ -56,7 +56,7 @@ impl Key {
     }
 }
 
-/// A user's cache, as one build of Squall sees it.
+/// A user's cache or the results of a shard, as one build of Squall sees them.
 #[derive(Debug, Clone)]
 pub struct Cache {
     directory: PathBuf,
@@ -71,50 +71,54 @@ impl Cache {
     /// If the directory cannot be used, or if its entries could come from someone else.
     pub fn of_user(boundary: &Boundary) -> anyhow::Result<Self> {
         let directory = squall_manifest_files::user_cache().context("there is no home directory")?.join("runs");
-        ensure!(
-            !boundary.permits(&directory) && boundary.check_named(&directory).is_ok(),
-            "{} is inside the project, whose files must not supply results",
-            directory.display()
-        );
-        let simulator = PathBuf::from(squall_cluster::simulator_command()?.get_program());
-        let mut programs = vec![std::env::current_exe().context("finding the current binary")?, simulator];
-        programs.dedup();
-        Self::open(directory, &programs)
+        ensure_outside(&directory, boundary)?;
+        Self::open(directory, &programs()?)
+    }
+
+    /// Creates the directory in which a shard stores its results. Nothing is ever removed from it.
+    ///
+    /// # Errors
+    /// If the directory cannot be created, or is in the project.
+    pub fn of_shard(directory: &Path, boundary: &Boundary) -> anyhow::Result<Self> {
+        ensure_outside(directory, boundary)?;
+        create_directory(directory)?;
+        Ok(Self { directory: directory.to_owned(), program: hash_of_programs(&programs()?, hash_of_content)? })
+    }
+
+    /// Opens the results of shards in a directory and in its subdirectories.
+    ///
+    /// # Errors
+    /// If the directory cannot be read, or is in the project.
+    pub fn of_shards(directory: &Path, boundary: &Boundary) -> anyhow::Result<Vec<Self>> {
+        let mut directories = vec![directory.to_owned()];
+        for entry in fs::read_dir(directory).with_context(|| format!("reading {}", directory.display()))? {
+            directories.extend(Some(entry?.path()).filter(|path| path.is_dir()));
+        }
+        directories.iter().try_for_each(|directory| ensure_outside(directory, boundary))?;
+        let program = hash_of_programs(&programs()?, hash_of_content)?;
+        Ok(directories.into_iter().map(|directory| Self { directory, program }).collect())
     }
 
     fn open(directory: PathBuf, programs: &[PathBuf]) -> anyhow::Result<Self> {
-        let created = DirBuilder::new().recursive(true).mode(0o700).create(&directory);
-        let metadata = created.and_then(|()| directory.metadata());
-        let metadata = metadata.with_context(|| format!("creating {}", directory.display()))?;
+        let metadata = create_directory(&directory)?;
         ensure!(
             metadata.uid() == rustix::process::geteuid().as_raw() && metadata.mode() & FOREIGN_WRITE == 0,
             "another user can write to {}",
             directory.display()
         );
         let shared = Self { directory, program: Key::of(&[]) };
-        let hash = |path: &PathBuf| shared.hash_of_file(path).with_context(|| format!("reading {}", path.display()));
-        let hashes: Vec<Vec<u8>> = programs.iter().map(hash).collect::<anyhow::Result<_>>()?;
-        Ok(Self { program: Key::of(&[&hashes.concat()]), ..shared })
+        Ok(Self { program: hash_of_programs(programs, |path| shared.hash_of_file(path))?, ..shared })
     }
 
-    /// Returns the hash of a file's content, which is the same on every machine. It is computed only once for a file
-    /// that does not change.
+    /// Returns the hash of a file's content. It is computed only once for a file that does not change.
     fn hash_of_file(&self, path: &Path) -> io::Result<Vec<u8>> {
-        let mut file = File::open(path)?;
-        let now = file.metadata()?;
+        let now = path.metadata()?;
         let identity = (path, now.dev(), now.ino(), now.len(), now.ctime(), now.ctime_nsec());
         let key = Key::of(&[format!("{identity:?}").as_bytes()]);
         if let Some(hash) = self.get(key) {
             return Ok(hash);
         }
-        let (mut context, mut buffer) = (Context::new(&SHA256), vec![0; 1 << 18]);
-        loop {
-            match file.read(&mut buffer)? {
-                0 => break,
-                count => context.update(&buffer[..count]),
-            }
-        }
-        let hash = Key::finish(context).0.to_vec();
+        let hash = hash_of_content(path)?;
         // A cache that cannot be written can still be read. Storing the first result reports the failure.
         self.put(key, &hash).ok();
         Ok(hash)
@@ -191,6 +195,45 @@ impl Cache {
     /// The checksum covers the key, so that an entry is not valid under another name.
     fn checksum(&self, key: Key, value: &[u8]) -> Key {
         Key::of(&[&self.program.0, &key.0, value])
+    }
+}
+
+fn ensure_outside(directory: &Path, boundary: &Boundary) -> anyhow::Result<()> {
+    ensure!(
+        !boundary.permits(directory) && boundary.check_named(directory).is_ok(),
+        "{} is inside the project, whose files must not supply results",
+        directory.display()
+    );
+    Ok(())
+}
+
+fn create_directory(directory: &Path) -> anyhow::Result<fs::Metadata> {
+    let created = DirBuilder::new().recursive(true).mode(0o700).create(directory);
+    created.and_then(|()| directory.metadata()).with_context(|| format!("creating {}", directory.display()))
+}
+
+/// Returns the programs that compute the values.
+fn programs() -> anyhow::Result<Vec<PathBuf>> {
+    let simulator = PathBuf::from(squall_cluster::simulator_command()?.get_program());
+    let mut programs = vec![std::env::current_exe().context("finding the current binary")?, simulator];
+    programs.dedup();
+    Ok(programs)
+}
+
+/// Returns a hash that is the same on every machine with these programs.
+fn hash_of_programs(programs: &[PathBuf], hash: impl Fn(&Path) -> io::Result<Vec<u8>>) -> anyhow::Result<Key> {
+    let hashes = programs.iter().map(|path| hash(path).with_context(|| format!("reading {}", path.display())));
+    Ok(Key::of(&[&hashes.collect::<anyhow::Result<Vec<_>>>()?.concat()]))
+}
+
+fn hash_of_content(path: &Path) -> io::Result<Vec<u8>> {
+    let mut file = File::open(path)?;
+    let (mut context, mut buffer) = (Context::new(&SHA256), vec![0; 1 << 18]);
+    loop {
+        match file.read(&mut buffer)? {
+            0 => return Ok(Key::finish(context).0.to_vec()),
+            count => context.update(&buffer[..count]),
+        }
     }
 }
 

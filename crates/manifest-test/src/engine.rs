@@ -5,6 +5,7 @@ mod confirmation;
 mod fixes;
 mod guesses;
 mod measuring;
+mod split;
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -15,6 +16,7 @@ use squall_manifest_files::base::Base;
 use squall_manifest_files::files::FileUses;
 use squall_manifest_model::{Model, Role, Shutdown};
 
+pub use self::split::select_shard;
 use crate::agreement::{Agreement, RealRun};
 use crate::check::Check;
 use crate::finding::Finding;
@@ -22,7 +24,8 @@ use crate::observation::Behavior;
 use crate::options::Options;
 use crate::plan::{Batch, Setup, Variant};
 use crate::project::Ignore;
-use crate::runner::{ProgressCallback, Purpose, ReportedRuns, Runner};
+use crate::rule::Proof;
+use crate::runner::{Progress, ProgressCallback, Purpose, ReportedRuns, Runner};
 use crate::schedule::{self, Job, SeedLimits, Subject, merge};
 use crate::upgrade::Transition;
 use crate::{existing, rules};
@@ -70,35 +73,33 @@ pub struct TargetOutcome {
 /// Tests the target of each model. The future is boxed so that its code is compiled in this crate, not in the crate
 /// that awaits it.
 #[must_use]
-pub fn test(mut models: Vec<Model>, options: &Options, progress: ProgressCallback) -> LocalBoxFuture<'_, Outcome> {
+pub fn test(models: Vec<Model>, options: &Options, progress: ProgressCallback) -> LocalBoxFuture<'_, Outcome> {
     Box::pin(async move {
         let start = Instant::now();
-        let mut runner = Runner::new(options, progress);
-        let mut unmeasured = Vec::new();
-        for model in &mut models {
-            unmeasured.extend(measuring::measure(model, options, &mut runner).await);
-        }
-        let mut outcome = observe(models, options, &mut runner).await;
-        outcome.warnings.splice(0..0, unmeasured);
-        let behaviors = outcome.targets.iter().flat_map(|target| &target.behaviors);
-        let observations = behaviors.flat_map(|behavior| behavior.observations.values());
-        runner.keep_only(&observations.map(|observation| observation.evidence.run).collect());
-        guesses::test_opposites(&mut outcome.targets, options, &mut runner).await;
-        for target in &mut outcome.targets {
-            target.findings = find(&target.model, &target.behaviors, options);
-            outcome.warnings.extend(confirmation::confirm_checks(target, options, &mut runner).await);
-            fixes::withhold_hazardous_fixes(target, options);
-            let warnings = mark_existing(target, options, &mut runner).await;
-            outcome.warnings.extend(warnings.iter().map(|warning| format!("while testing the old version: {warning}")));
-        }
-        let warnings = fixes::verify(&mut outcome.targets, options, &mut runner).await;
-        outcome.warnings.extend(warnings.iter().map(|warning| format!("while verifying fixes: {warning}")));
-        for target in &mut outcome.targets {
-            confirmation::confirm_fixes(target, options, &mut runner).await;
-            for run in target.real_runs.iter().filter(|run| run.agreement != Agreement::Confirmed) {
-                target.behaviors[run.workload].observations.insert(run.check, run.real.clone());
+        if options.announces_errors {
+            for Finding { rule, location, message, .. } in
+                models.iter().flat_map(|one| certain_errors(one, &options.ignores))
+            {
+                progress(Progress::Found { rule, location: &location, message: &message });
             }
         }
+        let mut runner = Runner::new(options, progress);
+        let mut outcome = Outcome::default();
+        let sizes: Vec<usize> = models.iter().map(split::size).collect();
+        let mut models = models.into_iter();
+        for count in split::waves(&sizes) {
+            let wave = test_wave(models.by_ref().take(count).collect(), options, &mut runner).await;
+            outcome.targets.extend(wave.targets);
+            outcome.warnings.extend(wave.warnings);
+            let (done, remaining) = sizes.split_at(outcome.targets.len());
+            if !remaining.is_empty() {
+                let workloads = |sizes: &[usize]| u32::try_from(sizes.iter().sum::<usize>()).unwrap_or(u32::MAX);
+                let left = (start.elapsed() / workloads(done).max(1)).saturating_mul(workloads(remaining));
+                progress(Progress::Advanced { done: done.len(), total: sizes.len(), left });
+            }
+        }
+        let mut seen = BTreeSet::new();
+        outcome.warnings.retain(|warning| seen.insert(warning.clone()));
         Outcome {
             runs: runner.finish(),
             seed: options.seed,
@@ -108,6 +109,48 @@ pub fn test(mut models: Vec<Model>, options: &Options, progress: ProgressCallbac
             ..outcome
         }
     })
+}
+
+/// Takes some targets through all stages. Each stage runs the jobs of all of them in parallel.
+async fn test_wave(mut models: Vec<Model>, options: &Options, runner: &mut Runner<'_>) -> Outcome {
+    let first_run = runner.next_number();
+    let mut unmeasured = Vec::new();
+    for model in &mut models {
+        unmeasured.extend(measuring::measure(model, options, runner).await);
+    }
+    let mut outcome = observe(models, options, runner).await;
+    outcome.warnings.splice(0..0, unmeasured);
+    let behaviors = outcome.targets.iter().flat_map(|target| &target.behaviors);
+    let observations = behaviors.flat_map(|behavior| behavior.observations.values());
+    runner.keep_only(first_run, &observations.map(|observation| observation.evidence.run).collect());
+    guesses::test_opposites(&mut outcome.targets, options, runner).await;
+    for target in &mut outcome.targets {
+        target.findings = find(&target.model, &target.behaviors, options);
+        outcome.warnings.extend(confirmation::confirm_checks(target, options, runner).await);
+        fixes::withhold_hazardous_fixes(target, options);
+        let warnings = mark_existing(target, options, runner).await;
+        outcome.warnings.extend(warnings.iter().map(|warning| format!("while testing the old version: {warning}")));
+    }
+    let warnings = fixes::verify(&mut outcome.targets, options, runner).await;
+    outcome.warnings.extend(warnings.iter().map(|warning| format!("while verifying fixes: {warning}")));
+    for target in &mut outcome.targets {
+        confirmation::confirm_fixes(target, options, runner).await;
+        for run in target.real_runs.iter().filter(|run| run.agreement != Agreement::Confirmed) {
+            target.behaviors[run.workload].observations.insert(run.check, run.real.clone());
+        }
+    }
+    outcome
+}
+
+/// Returns the errors of a target that need no run. In a change, only the runs tell which errors are new.
+fn certain_errors(model: &Model, ignores: &[Ignore]) -> Vec<Finding> {
+    if Transition::of(model).is_some_and(|transition| !transition.is_version_bump) {
+        return Vec::new();
+    }
+    let mut findings = rules::find(model, &vec![Behavior::default(); model.workloads.len()]);
+    findings.iter_mut().for_each(|finding| Ignore::apply(ignores, model, finding));
+    findings.retain(|finding| finding.rule.proof == Proof::Manifests && finding.fails());
+    findings
 }
 
 /// Returns the backend that runs the checks of a model.
@@ -181,8 +224,6 @@ async fn observe(models: Vec<Model>, options: &Options, runner: &mut Runner<'_>)
         }
         targets.push(TargetOutcome { backend: backend(&model, options), model, behaviors, ..TargetOutcome::default() });
     }
-    let mut seen = BTreeSet::new();
-    warnings.retain(|warning| seen.insert(warning.clone()));
     Outcome { targets, warnings, ..Outcome::default() }
 }
 
@@ -215,4 +256,38 @@ fn with_other_shutdowns<'a>(job: &Job<'a>) -> Vec<Job<'a>> {
         ..*job
     };
     Shutdown::ALTERNATIVES.map(repeat).into()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::path::Path;
+
+    use super::*;
+
+    #[test]
+    fn certain_errors_are_errors_of_the_finished_test() {
+        let list = |directory: &Path| fs::read_dir(directory).into_iter().flatten().map(|entry| entry.unwrap().path());
+        let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/rules");
+        let mut announced = 0;
+        for case in list(&rules).flat_map(|rule| list(&rule.join("cases"))) {
+            let Some(text) =
+                case.extension().filter(|name| *name == "yaml").map(|_| fs::read_to_string(&case).unwrap())
+            else {
+                continue;
+            };
+            // Other flags change the model.
+            let is_plain = |line: &str| line.strip_prefix("# flags: --only ").is_some_and(|rest| !rest.contains(' '));
+            if !text.lines().any(is_plain) {
+                continue;
+            }
+            let snapshot = fs::read_to_string(case.with_extension("expected")).unwrap();
+            let model = Model::new(crate::fixtures::target(&text), &squall_manifest_model::Context::default());
+            for error in certain_errors(&model, &[]) {
+                assert!(snapshot.contains(&format!("ERROR {}: ", error.rule.id())), "{case:?}: {}", error.message);
+                announced += 1;
+            }
+        }
+        assert!(announced >= 10, "{announced}");
+    }
 }

@@ -25,6 +25,10 @@ pub struct Options {
     pub directory: PathBuf,
     /// Where the results of simulations are kept between tests; `None` to keep none.
     pub cache: Option<Cache>,
+    /// The part that the test has in one that is split over several machines.
+    pub sharding: Sharding,
+    /// Whether the errors that need no run are announced before the first run.
+    pub announces_errors: bool,
     /// Whether each fix runs alone in every check, even where no other fix could hide its harm.
     pub verifies_exhaustively: bool,
     /// Whether to keep the timeline of each run for an HTML report.
@@ -35,4 +39,16 @@ pub struct Options {
     pub ignores: Vec<Ignore>,
     /// What the manifests are compared with, if the test is about a change.
     pub base: Option<Base>,
+}
+
+/// How the machines of a split test exchange the results of their runs. The merge is an ordinary test that finds its runs
+/// done, so its report is that of a single machine.
+#[derive(Debug, Clone)]
+pub enum Sharding {
+    /// The test is not split.
+    None,
+    /// The test is a shard, and stores each result here.
+    Shard(Cache),
+    /// The test takes its results from these shards, and makes only the runs that they lack.
+    Merge(Vec<Cache>),
 }

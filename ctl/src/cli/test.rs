@@ -9,11 +9,20 @@ use squall_manifest_files::deploy_tool::DeployTool;
 use squall_manifest_test::Check;
 use squall_manifest_test::real_images::ImageSource;
 
+use super::chaos::Shard;
+
 const CHANGE: &str = "Testing a change";
 const IMAGES: &str = "Real images";
 const INPUT: &str = "Rendering";
 const OUTPUT: &str = "Results";
 const PROGRAMS: &str = "Real programs";
+const SHARDS: &str = "Splitting a test";
+
+/// The flags that run no check.
+const WITHOUT_CHECKS: [&str; 4] = ["explain", "export", "init", "read_cluster"];
+/// The flags that need a verdict.
+const WITH_VERDICT: [&str; 10] =
+    ["baseline", "diff", "fix", "fixed", "junit", "markdown", "merge", "output", "report", "sarif"];
 
 /// The flags of a manifest test.
 #[derive(Debug, Args)]
@@ -86,6 +95,21 @@ pub struct TestArgs {
     /// hide its harm.
     #[arg(long)]
     pub exhaustive: bool,
+    /// Test again whenever a file is saved, until Ctrl-C
+    #[arg(short, long, conflicts_with_all = WITHOUT_CHECKS, conflicts_with_all = ["fix", "shard", "merge"])]
+    pub watch: bool,
+
+    /// Simulate only one share of the targets, like 2/4, and store the results instead of giving a verdict
+    #[arg(long, value_name = "I/N", requires = "results", conflicts_with_all = WITHOUT_CHECKS, conflicts_with_all = WITH_VERDICT, help_heading = SHARDS)]
+    pub shard: Option<Shard>,
+    /// Directory outside the project in which --shard stores its results
+    #[arg(long, value_name = "DIR", requires = "shard", help_heading = SHARDS)]
+    pub results: Option<PathBuf>,
+    /// Give the verdict from the results of all shards, which are in this directory or its subdirectories
+    ///
+    /// The result is the same as that of a single test. Runs that no shard has made are simulated now.
+    #[arg(long, value_name = "DIR", conflicts_with_all = WITHOUT_CHECKS, help_heading = SHARDS)]
+    pub merge: Option<PathBuf>,
 
     #[command(flatten)]
     pub change: OldVersionArgs,
@@ -172,12 +196,12 @@ pub struct TestArgs {
     ///
     /// Comments and formatting are kept, and only files in the project are changed. The exit code is 0 if every error
     /// was fixed.
-    #[arg(long, conflicts_with_all = ["explain", "export", "init", "read_cluster"], help_heading = OUTPUT)]
+    #[arg(long, conflicts_with_all = WITHOUT_CHECKS, help_heading = OUTPUT)]
     pub fix: bool,
     /// Print the edits of --fix as a patch instead of the result, and change nothing
     ///
     /// The exit code is 1 if there are edits.
-    #[arg(long, conflicts_with_all = ["fix", "output", "explain", "export", "init", "read_cluster"], help_heading = OUTPUT)]
+    #[arg(long, conflicts_with_all = WITHOUT_CHECKS, conflicts_with_all = ["fix", "output"], help_heading = OUTPUT)]
     pub diff: bool,
 }
 

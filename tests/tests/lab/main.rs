@@ -25,9 +25,11 @@ mod runs;
 mod scenarios;
 mod secrets;
 mod seeds;
+mod shards;
 mod soak;
 mod untrusted;
 mod upgrades;
+mod watch;
 mod workload_kinds;
 
 use tokio::sync::Mutex;

@@ -17,7 +17,7 @@ const PATHS_PER_COMMAND: usize = 1_000;
 /// The longest chain of symbolic links whose targets are exported.
 const MAX_LINK_DEPTH: usize = 8;
 /// The files that make any file below their directory a possible input.
-const DEFINITIONS: [&str; 4] = ["Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization"];
+pub(crate) const DEFINITIONS: [&str; 4] = ["Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization"];
 /// The settings that keep git from writing to the repository, and from running its hooks.
 const SETTINGS: [&str; 5] = [
     "core.splitIndex=false",

@@ -25,7 +25,7 @@ mod background;
 mod contents;
 mod download;
 mod entry;
-mod git;
+pub(crate) mod git;
 mod identity;
 mod ignores;
 mod paths;

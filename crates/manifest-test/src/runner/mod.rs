@@ -74,7 +74,7 @@ impl ReportedRuns {
 
 impl<'a> Runner<'a> {
     pub fn new(options: &'a Options, progress: ProgressCallback) -> Self {
-        let results = Results::new(options.cache.as_ref(), progress);
+        let results = Results::new(options, progress);
         Self { options, progress, runs: 0, reported: ReportedRuns::default(), results }
     }
 
@@ -86,7 +86,7 @@ impl<'a> Runner<'a> {
 
     /// Runs jobs, and returns their results in the same order. A run that fails has a warning and no workloads.
     pub async fn run(&mut self, jobs: &[Job<'_>], purpose: Purpose) -> Vec<RunResult> {
-        let first_number = self.runs + 1;
+        let first_number = self.next_number();
         self.runs += jobs.len();
         let (runner, options) = (&*self, self.options);
         let is_reported = |job: &Job<'_>| purpose == Purpose::Report && job.setup.variant == Variant::Usual;
@@ -174,12 +174,18 @@ impl<'a> Runner<'a> {
         Ok(results)
     }
 
-    /// Removes the files and the timelines of all runs but those with the given numbers.
-    pub fn keep_only(&mut self, numbers: &BTreeSet<usize>) {
-        self.reported.timelines.retain(|number, _| numbers.contains(number));
-        self.reported.runs.retain(|number, _| numbers.contains(number));
-        let others = (1..=self.runs).filter(|number| !numbers.contains(number));
-        others.for_each(|number| remove_run(&self.options.directory, number));
+    /// Returns the number that the next run gets.
+    pub const fn next_number(&self) -> usize {
+        self.runs + 1
+    }
+
+    /// Removes the files and the timelines of the runs from number `first` on, except for those in `kept`.
+    pub fn keep_only(&mut self, first: usize, kept: &BTreeSet<usize>) {
+        for number in (first..=self.runs).filter(|number| !kept.contains(number)) {
+            self.reported.timelines.remove(&number);
+            self.reported.runs.remove(&number);
+            remove_run(&self.options.directory, number);
+        }
     }
 
     fn announce(&self, job: &Job<'_>, result: &RunResult) {

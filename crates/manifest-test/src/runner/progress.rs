@@ -2,12 +2,35 @@
 
 use std::time::Duration;
 
+use squall_manifest_files::target::Location;
+
 use crate::check::Check;
 use crate::observation::Observation;
+use crate::rule::Rule;
 
 /// A progress event of a running test. The order of events does not depend on which run finishes first.
 #[derive(Debug)]
 pub enum Progress<'a> {
+    /// The manifests alone show an error. The report will have it again, with its effect and its fix.
+    Found {
+        /// The rule.
+        rule: Rule,
+        /// The line to change.
+        location: &'a Location,
+        /// What is wrong.
+        message: &'a str,
+    },
+    /// Some targets of a large test are finished.
+    Advanced {
+        /// The number of finished targets.
+        done: usize,
+        /// The number of all targets.
+        total: usize,
+        /// An estimate of the time that the others take.
+        left: Duration,
+    },
+    /// This many runs had no result from a shard, and were simulated or taken from the cache.
+    NotFromShards(usize),
     /// The Service of a workload responds.
     Serving {
         /// The title of the workload.

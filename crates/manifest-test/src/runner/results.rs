@@ -1,4 +1,4 @@
-//! The results of the simulations so far, in this test and in the cache.
+//! The results of the simulations so far, in this test, in its shards and in the cache.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -11,6 +11,7 @@ use tokio::sync::Mutex;
 use super::progress::{Progress, ProgressCallback};
 use crate::cache::{Cache, Key};
 use crate::observation::RunResult;
+use crate::options::{Options, Sharding};
 
 /// What remains of a run after its record has been read.
 #[derive(Debug, Clone, Default)]
@@ -25,6 +26,9 @@ wire_struct!(FinishedRun { result, timeline });
 /// Remembers simulations by their keys.
 pub struct Results<'a> {
     cache: Option<&'a Cache>,
+    sharding: &'a Sharding,
+    /// The number of runs that the merged shards lack.
+    missing: Cell<usize>,
     progress: ProgressCallback,
     /// A run holds the lock of its key, so that an equal run waits for its result.
     known: RefCell<BTreeMap<Key, Rc<Mutex<Option<FinishedRun>>>>>,
@@ -40,8 +44,15 @@ enum CacheState {
 }
 
 impl<'a> Results<'a> {
-    pub fn new(cache: Option<&'a Cache>, progress: ProgressCallback) -> Self {
-        Self { cache, progress, known: RefCell::default(), state: Cell::new(CacheState::Unchanged) }
+    pub fn new(options: &'a Options, progress: ProgressCallback) -> Self {
+        Self {
+            cache: options.cache.as_ref(),
+            sharding: &options.sharding,
+            missing: Cell::new(0),
+            progress,
+            known: RefCell::default(),
+            state: Cell::new(CacheState::Unchanged),
+        }
     }
 
     /// Returns an earlier result that `is_enough`, or else awaits `run` and remembers its result.
@@ -53,21 +64,39 @@ impl<'a> Results<'a> {
     ) -> anyhow::Result<FinishedRun> {
         let slot = self.known.borrow_mut().entry(key).or_default().clone();
         let mut slot = slot.lock().await;
-        let cached = || decode(&self.cache?.get(key)?).ok().filter(&is_enough);
-        if let Some(earlier) = slot.clone().filter(&is_enough).or_else(cached) {
+        if let Some(earlier) = slot.clone().filter(&is_enough) {
             return Ok(earlier);
         }
-        let finished = run.await?;
+        let stored = |store: &Cache| decode(&store.get(key)?).ok().filter(&is_enough);
+        if let Sharding::Merge(shards) = self.sharding {
+            if let Some(finished) = shards.iter().find_map(stored) {
+                return Ok(finished);
+            }
+            self.missing.set(self.missing.get() + 1);
+        }
+        let cached = self.cache.and_then(stored);
+        let is_new = cached.is_none();
+        let finished = match cached {
+            Some(finished) => finished,
+            None => slot.insert(run.await?).clone(),
+        };
         // A warning may be due to this machine, for example to a lack of file descriptors.
         if finished.result.warnings.is_empty() {
-            self.write(|cache| cache.put(key, &encode(&finished)));
+            if is_new {
+                self.write(|cache| cache.put(key, &encode(&finished)));
+            }
+            if let Sharding::Shard(results) = self.sharding {
+                results.put(key, &encode(&finished))?;
+            }
         }
-        *slot = Some(finished.clone());
         Ok(finished)
     }
 
-    /// Brings the cache back within its limit.
+    /// Reports what the shards lacked, and brings the cache back within its limit.
     pub fn finish(&self) {
+        if self.missing.get() > 0 {
+            (self.progress)(Progress::NotFromShards(self.missing.get()));
+        }
         if self.state.get() == CacheState::Grown {
             self.write(Cache::trim);
         }

@@ -2,6 +2,7 @@
 //!
 //! The `explain` and `read_cluster` modules implement the modes that do not start a cluster. The `outputs` module
 //! writes the result files, `old_version` finds what a change is compared with, and `real_images` gets images.
+//! `watch` repeats a test, and `shards` splits it.
 
 mod destination;
 mod explain;
@@ -9,9 +10,13 @@ mod fixes;
 mod kept_runs;
 mod old_version;
 mod outputs;
+mod progress;
 mod read_cluster;
 mod real_images;
+mod shards;
+mod watch;
 
+use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
 use kept_runs::RunDirectory;
@@ -44,20 +49,28 @@ const INCONCLUSIVE: u8 = 4;
 /// Runs the command.
 pub async fn run(global: &Global, args: TestArgs) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
+    let working_directory =
+        std::env::current_dir().map_err(|error| usage_error(format!("reading the working directory: {error}")))?;
+    let test = async || test(global, &args, &working_directory).await;
     // Dropping the test stops its clusters and removes its directory.
+    if args.watch {
+        let boundary = request(&args, &working_directory).boundary;
+        return tokio::select! {
+            result = watch::repeat(&args, &boundary, test) => result,
+            _ = interruption.wait() => Ok(()),
+        };
+    }
     tokio::select! {
-        result = test(global, &args) => result,
+        result = test() => result,
         signal = interruption.wait() => Err(Failure::error(format!("interrupted by {signal}"))),
     }
 }
 
-async fn test(global: &Global, args: &TestArgs) -> Result<(), Failure> {
+async fn test(global: &Global, args: &TestArgs, working_directory: &Path) -> Result<(), Failure> {
     let checks: Vec<Check> = Check::ALL.iter().copied().filter(|check| is_selected(args, *check)).collect();
-    let working_directory =
-        std::env::current_dir().map_err(|error| usage_error(format!("reading the working directory: {error}")))?;
-    let request = request(args, &working_directory);
+    let request = request(args, working_directory);
     if args.read_cluster {
-        return read_cluster::run(global, &working_directory, &request.boundary).await;
+        return read_cluster::run(global, working_directory, &request.boundary).await;
     }
     if args.init {
         return explain::init(request).await;
@@ -67,7 +80,7 @@ async fn test(global: &Global, args: &TestArgs) -> Result<(), Failure> {
         return Ok(());
     }
     let project =
-        Project::find(&working_directory, &request.boundary).map_err(|error| usage_error(format!("{error:#}")))?;
+        Project::find(working_directory, &request.boundary).map_err(|error| usage_error(format!("{error:#}")))?;
     let has_no_manifests = request.paths.is_empty() && project.is_none();
     let needs_no_manifests =
         |topic: &&String| topic.is_empty() || (has_no_manifests && *topic != explain::PROFILES_TOPIC);
@@ -81,8 +94,9 @@ async fn test(global: &Global, args: &TestArgs) -> Result<(), Failure> {
     }
     let project = project.unwrap_or_default();
     let outputs = Outputs::prepare(args, &request.boundary)?;
-    let repository = Repository::containing(&working_directory);
-    let context = context(args, &project, &working_directory)?;
+    let sharding = shards::open(args, &request.boundary)?;
+    let repository = Repository::containing(working_directory);
+    let context = context(args, &project, working_directory)?;
     let found = old_version::discover(global, &args.change, &request, &project, &repository).await?;
     let mut models = Vec::new();
     for target in found.targets {
@@ -121,6 +135,8 @@ async fn test(global: &Global, args: &TestArgs) -> Result<(), Failure> {
                 clusters: args.clusters.map(usize::from),
                 directory: PathBuf::new(),
                 cache: open_cache(args, &request.boundary),
+                sharding,
+                announces_errors: std::io::stderr().is_terminal() && args.baseline.is_none(),
                 verifies_exhaustively: args.exhaustive,
                 keeps_timelines: args.report.is_some(),
                 context,
@@ -135,7 +151,7 @@ async fn test(global: &Global, args: &TestArgs) -> Result<(), Failure> {
 /// Opens the cache of results. A test without it is only slower.
 fn open_cache(args: &TestArgs, boundary: &Boundary) -> Option<Cache> {
     let is_wanted = !args.no_cache && args.backend != TestBackend::Processes && squall_lab::simulator::is_available();
-    is_wanted.then(|| Cache::of_user(boundary))?.inspect_err(|error| show_progress(Progress::CacheFailed(error))).ok()
+    is_wanted.then(|| Cache::of_user(boundary))?.inspect_err(|error| progress::show(Progress::CacheFailed(error))).ok()
 }
 
 /// Returns the backend for the targets without real programs.
@@ -175,10 +191,13 @@ async fn run_checks(
             .with_code(INCONCLUSIVE)
     })?;
     let options = Options { directory: directory.path().to_owned(), ..options };
+    if let Some(shard) = outputs.args.shard {
+        return shards::run(shard, models, options).await;
+    }
     for program in models.iter().flat_map(|model| &model.programs) {
         line_error(&visible(&format!("real program: {program}; use --process-images off to simulate it")));
     }
-    let mut outcome = squall_manifest_test::test(models, &options, show_progress).await;
+    let mut outcome = squall_manifest_test::test(models, &options, progress::show).await;
     outcome.warnings.splice(0..0, shortfalls.warnings);
     outcome.untested = shortfalls.untested;
     outcome.files = files;
@@ -279,31 +298,6 @@ fn exit_code(args: &TestArgs, report: &Report) -> u8 {
         _ if report.is_incomplete() => INCONCLUSIVE,
         _ => 0,
     }
-}
-
-fn show_progress(progress: Progress<'_>) {
-    line_error(&visible(&match progress {
-        Progress::Serving { workload, after } => {
-            format!("{workload}: serves requests {:.0} s after deployment to the test cluster", after.as_secs_f64())
-        }
-        Progress::Observed { workload, check, further_seed, observation } => {
-            let seed = further_seed.map(|seed| format!(" with seed {seed}")).unwrap_or_default();
-            match observation.requests {
-                0 => format!("{workload}: {check}{seed}: done"),
-                requests => format!("{workload}: {check}{seed}: {} of {requests} requests lost", observation.lost()),
-            }
-        }
-        Progress::Measuring(workloads) => format!("measuring the real containers of {workloads}"),
-        Progress::Confirming(check) => format!("repeating the {check} with real containers"),
-        Progress::ConfirmingFixes => "trying the fixes for the rollout with real containers".to_owned(),
-        Progress::CacheFailed(error) => {
-            format!(
-                "note: results are not cached: {error:#}; set XDG_CACHE_HOME to another directory, or add --no-cache"
-            )
-        }
-        Progress::Verifying(1) => "verifying 1 fix".to_owned(),
-        Progress::Verifying(fixes) => format!("verifying {fixes} fixes"),
-    }));
 }
 
 /// Returns an error about the flags or the input. Control characters are escaped, because the text may quote file names

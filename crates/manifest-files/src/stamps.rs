@@ -1,0 +1,122 @@
+//! Notices when a file changes that a test may read.
+
+use std::collections::{BTreeMap, HashMap};
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use anyhow::ensure;
+
+use crate::boundary::{Boundary, PRIVATE_DIRECTORIES, resolve};
+use crate::sources::git::DEFINITIONS;
+
+/// The maximum number of files and directories in a project that git does not ignore.
+const MAX_ENTRIES: usize = 200_000;
+/// The extensions of the files that count wherever they are. In a chart or a kustomization, every file counts.
+const EXTENSIONS: [&str; 6] = ["env", "json", "tmpl", "tpl", "yaml", "yml"];
+/// How the names of the temporary files of editors and of Squall start and end.
+const TEMPORARY_PREFIXES: [&str; 3] = ["#", ".#", ".squall-"];
+const TEMPORARY_SUFFIXES: [&str; 5] = ["~", ".swp", ".swo", ".swx", ".tmp"];
+
+/// The modification time and the size of each possible input.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Stamps(BTreeMap<PathBuf, (Option<SystemTime>, u64)>);
+
+impl Stamps {
+    /// Reads the stamps of the files within a boundary, except for `outputs`. A file that git ignores counts only if the
+    /// command line names it.
+    ///
+    /// # Errors
+    /// If the project has too many files.
+    pub fn read(boundary: &Boundary, outputs: &[PathBuf]) -> anyhow::Result<Self> {
+        let mut roots: Vec<PathBuf> = boundary.paths().collect();
+        roots.sort();
+        roots.dedup();
+        let mut stamps = BTreeMap::new();
+        for root in &roots {
+            let mut walk = ignore::WalkBuilder::new(root);
+            walk.hidden(false).filter_entry(|entry| !PRIVATE_DIRECTORIES.iter().any(|name| entry.file_name() == *name));
+            let mut is_rendered = HashMap::new();
+            // What cannot be read has no stamp, and gets one when it can.
+            for (count, entry) in walk.build().flatten().enumerate() {
+                ensure!(
+                    count < MAX_ENTRIES,
+                    "{} has more than {MAX_ENTRIES} files that git does not ignore",
+                    root.display()
+                );
+                let path = entry.path();
+                let is_below_definition = path.parent().and_then(|parent| is_rendered.get(parent)) == Some(&true);
+                if entry.file_type().is_some_and(|kind| kind.is_dir()) {
+                    let has_definition = || DEFINITIONS.iter().any(|name| path.join(name).exists());
+                    is_rendered.insert(path.to_owned(), is_below_definition || has_definition());
+                } else if (path == root || is_below_definition || has_input_name(path))
+                    && !is_temporary(entry.file_name())
+                    && let Ok(metadata) = path.metadata()
+                {
+                    stamps.insert(path.to_owned(), (metadata.modified().ok(), metadata.len()));
+                }
+            }
+        }
+        for output in outputs {
+            stamps.remove(&resolve(output));
+        }
+        Ok(Self(stamps))
+    }
+}
+
+fn has_input_name(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| EXTENSIONS.iter().any(|known| extension.eq_ignore_ascii_case(known)))
+}
+
+fn is_temporary(name: &OsStr) -> bool {
+    let name = name.to_string_lossy();
+    TEMPORARY_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+        || TEMPORARY_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+    use crate::boundary::NamedPaths;
+
+    #[test]
+    fn only_possible_inputs_change_the_stamps() {
+        let directory = tempfile::tempdir().unwrap();
+        let root = directory.path();
+        let write = |name: &str, text: &str| {
+            fs::create_dir_all(root.join(name).parent().unwrap()).unwrap();
+            fs::write(root.join(name), text).unwrap();
+        };
+        for name in [".git/HEAD", "chart/Chart.yaml", "overlay/kustomization.yml", "secret/named.conf"] {
+            write(name, "");
+        }
+        write(".gitignore", "secret/\n");
+        let named = NamedPaths { files: vec![root.join("secret/named.conf")], ..NamedPaths::default() };
+        let boundary = Boundary::new(root, &named);
+        let read = || Stamps::read(&boundary, &[root.join("result.json")]).unwrap();
+        for (name, counts) in [
+            ("squall.yaml", true),
+            ("deploy/web.YML", true),
+            ("chart/Chart.yaml", true),
+            ("chart/files/nginx.conf", true),
+            ("overlay/.env", true),
+            ("secret/named.conf", true),
+            ("secret/other.yaml", false),
+            ("src/main.go", false),
+            ("result.json", false),
+            (".git/state.json", false),
+            ("chart/.values.yaml.swp", false),
+            ("chart/values.yaml~", false),
+            ("deploy/.#web.yaml", false),
+        ] {
+            let before = read();
+            write(name, "changed");
+            assert_eq!(read() != before, counts, "{name}");
+        }
+        let before = read();
+        fs::remove_file(root.join("squall.yaml")).unwrap();
+        assert_ne!(read(), before);
+    }
+}
