@@ -26,5 +26,6 @@ pub mod traffic;
 
 pub use checkers::Checkers;
 pub use load::{Destination, RequestError};
+pub use pace::rely_on_network_latency;
 pub use recorder::{Recorder, StateReader};
 pub use subscription::{Subscription, Update};

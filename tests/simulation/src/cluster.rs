@@ -2,27 +2,29 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::net::IpAddr;
+use std::io;
+use std::net::Ipv4Addr;
 use std::path::Path;
-use std::rc::Rc;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use jiff::Timestamp;
+use anyhow::Context;
 use squall_apiserver::admission::Range;
-use squall_apiserver::raft::{self, LogLimits};
-use squall_apiserver::raft::{DataDirectory, Origin};
+use squall_apiserver::platform::Network;
+use squall_apiserver::raft::{self, DataDirectory, LogLimits, Origin};
 use squall_apiserver::server::{self, ServerSetup};
 use squall_client::Client;
+use squall_platform::sim::{self, Command, Main, Process, State};
 use tokio_util::sync::CancellationToken;
-use turmoil::Sim;
 
 use crate::disk::SimulatedDisk;
-use crate::network::{self, PORT, SimulatedNetwork};
+use crate::links::Links;
+use crate::network::{Interface, PORT};
 
 /// The number of members.
-const MEMBERS: usize = 3;
+const MEMBERS: u8 = 3;
+/// The address of the machine of the clients.
+const CLIENTS: Ipv4Addr = Ipv4Addr::new(10, 0, 1, 1);
 /// The same Raft timing as in a real cluster.
 const HEARTBEAT: Duration = Duration::from_millis(100);
 const ELECTION: Duration = Duration::from_millis(250);
@@ -37,73 +39,88 @@ const LOG: LogLimits = LogLimits {
     history_bytes: 10_000,
 };
 
+thread_local! {
+    /// Where a member finds its machine, because a simulated program gets only a command line.
+    static MACHINES: RefCell<Vec<Machine>> = const { RefCell::new(Vec::new()) };
+}
+
 /// A machine with a member on it.
 #[derive(Clone)]
 pub struct Machine {
     /// The name of the machine and of its member, for example `apiserver-0`.
     pub name: String,
-    /// The address in the simulated network.
-    pub address: IpAddr,
+    pub interface: Interface,
     /// The disk with the member's data.
     pub disk: SimulatedDisk,
-    /// Stops the member. Each start needs a new token.
-    pub stop: Rc<RefCell<CancellationToken>>,
-    /// Whether the member has exited by itself.
-    pub exited: Arc<AtomicBool>,
+}
+
+/// A machine, and the process of its member.
+pub struct Member {
+    pub machine: Machine,
+    pub process: Process,
 }
 
 impl Machine {
     /// Returns the URL of its member.
     pub fn url(&self) -> String {
-        format!("http://{}:{PORT}", self.address)
+        format!("http://{}:{PORT}", self.interface.address)
+    }
+
+    /// Starts the process of its member.
+    pub fn start(&self) -> io::Result<Process> {
+        Process::spawn(Command::new(&self.name))
+    }
+}
+
+impl Member {
+    /// Whether the process has neither exited nor been killed.
+    pub fn is_running(&self) -> bool {
+        self.process.state() == State::Running
     }
 }
 
 /// Starts a member on each machine.
-pub fn start(sim: &mut Sim<'_>, lying_disks: bool) -> Vec<Machine> {
-    let names: Vec<String> = (0..MEMBERS).map(|number| format!("apiserver-{number}")).collect();
-    let machines: Vec<Machine> = names
-        .into_iter()
-        .map(|name| Machine {
-            address: sim.lookup(name.as_str()),
-            disk: SimulatedDisk::new(fastrand::u64(..), lying_disks),
-            stop: Rc::default(),
-            exited: Arc::default(),
-            name,
+pub fn start(links: &Links, lying_disks: bool) -> io::Result<Vec<Member>> {
+    let machine = |number| Machine {
+        name: format!("apiserver-{number}"),
+        interface: Interface { address: Ipv4Addr::new(10, 0, 0, number + 1).into(), links: links.clone() },
+        disk: SimulatedDisk::new(fastrand::u64(..), lying_disks),
+    };
+    let machines: Vec<Machine> = (0..MEMBERS).map(machine).collect();
+    MACHINES.set(machines.clone());
+    machines.into_iter().map(|machine| Ok(Member { process: machine.start()?, machine })).collect()
+}
+
+/// Returns a client of the members, on a machine of its own.
+pub fn client(members: &[Member], links: &Links) -> anyhow::Result<Client> {
+    let urls: Vec<String> = members.iter().map(|member| member.machine.url()).collect();
+    let interface = Interface { address: CLIENTS.into(), links: links.clone() };
+    Ok(Client::connect(&urls, Arc::new(move |endpoint| interface.channel(endpoint)))?)
+}
+
+/// Returns the entry point of a member. The name of the program is that of its machine.
+pub fn program(name: &str) -> Option<Main> {
+    let main: Main = || {
+        Box::pin(async {
+            // An error stops only this member, not the simulation.
+            u8::from(serve().await.inspect_err(|error| tracing::info!("exited: {error:#}")).is_err())
         })
-        .collect();
+    };
+    MACHINES.with_borrow(|machines| machines.iter().any(|machine| machine.name == name)).then_some(main)
+}
+
+async fn serve() -> anyhow::Result<()> {
+    let process = sim::current().context("this is not a simulated process")?;
+    let machines = MACHINES.with_borrow(Clone::clone);
     let initial_members: BTreeMap<u64, String> = (1..).zip(machines.iter().map(Machine::url)).collect();
-    for (id, machine) in (1..).zip(&machines) {
-        let this_machine = machine.clone();
-        let initial_members = initial_members.clone();
-        sim.host(machine.name.as_str(), move || member(id, this_machine.clone(), initial_members.clone()));
-    }
-    machines
-}
-
-/// Returns a client of the members. Call this on a simulated machine.
-pub fn client(urls: &[String]) -> anyhow::Result<Client> {
-    Ok(Client::connect(urls, Arc::new(|endpoint| network::channel(&endpoint)))?)
-}
-
-/// Runs one member. An error only stops this member, not the simulation. This function then sets [`Machine::exited`].
-/// That makes the simulation crash the machine, so that the member's remaining tasks end as they would when a process
-/// exits.
-async fn member(id: u64, machine: Machine, initial_members: BTreeMap<u64, String>) -> turmoil::Result {
-    if let Err(error) = serve(id, &machine, initial_members).await {
-        tracing::info!(name = machine.name, "exited: {error:#}");
-    }
-    machine.exited.store(true, Ordering::Relaxed);
-    std::future::pending().await
-}
-
-async fn serve(id: u64, machine: &Machine, initial_members: BTreeMap<u64, String>) -> anyhow::Result<()> {
+    let mut numbered = (1..).zip(&machines);
+    let (id, machine) = numbered.find(|(_, one)| one.name == process.command().program).context("no such machine")?;
     let dir = DataDirectory::open(Arc::new(machine.disk.clone()), Path::new("/data"), id, Origin::New)?;
     let member = raft::Config {
         id,
         dir,
         initial_members,
-        network: Arc::new(SimulatedNetwork),
+        network: Arc::new(machine.interface.clone()),
         link_port: None,
         heartbeat: HEARTBEAT,
         election: (ELECTION, ELECTION * 2),
@@ -115,7 +132,7 @@ async fn serve(id: u64, machine: &Machine, initial_members: BTreeMap<u64, String
         name: machine.name.clone(),
         member,
         service_range,
-        clock: now,
+        clock: squall_platform::time::now,
         ca: None,
         heavy: None,
         journal_bytes: 0,
@@ -123,13 +140,12 @@ async fn serve(id: u64, machine: &Machine, initial_members: BTreeMap<u64, String
         read_only: false,
         tokens: None,
     };
-    let stopping = machine.stop.borrow().clone();
-    let incoming = Box::pin(network::incoming().await?);
+    let stopping = CancellationToken::new();
+    let stop = stopping.clone();
+    squall_platform::task::spawn(async move {
+        process.terminated().await;
+        stop.cancel();
+    });
+    let incoming = Box::pin(machine.interface.incoming()?);
     server::run(setup, |_| incoming, stopping).await
-}
-
-/// Returns the simulation's time.
-fn now() -> Timestamp {
-    let elapsed = turmoil::since_epoch().unwrap_or_default();
-    Timestamp::UNIX_EPOCH + elapsed
 }

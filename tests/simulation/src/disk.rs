@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use squall_apiserver::platform::{Disk, InPlaceFile, Work, WritableFile};
+use squall_platform::task;
 
 use crate::slow::with_latency;
 
@@ -282,8 +283,8 @@ impl Disk for SimulatedDisk {
     fn run(&self, work: Work) -> io::Result<()> {
         let disk = self.clone();
         match work {
-            Work::Log(writer) => drop(tokio::spawn(with_latency(writer, move || disk.latency()))),
-            Work::Foreground(work) | Work::Background(work) => drop(tokio::spawn(async move {
+            Work::Log(writer) => drop(task::spawn(with_latency(writer, move || disk.latency()))),
+            Work::Foreground(work) | Work::Background(work) => drop(task::spawn(async move {
                 tokio::time::sleep(disk.latency()).await;
                 work();
             })),

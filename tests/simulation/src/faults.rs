@@ -1,16 +1,18 @@
 //! Injects faults and heals them. Several may be active at once; all are healed at the end.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::Ordering;
+use std::io;
 use std::time::Duration;
 
 use clap::ValueEnum;
-use tokio_util::sync::CancellationToken;
-use turmoil::Sim;
+use tokio::time::{Instant, sleep};
 
-use crate::cluster::Machine;
+use crate::cluster::Member;
 use crate::disk::{DiskFault, StopKind};
+use crate::links::{Blockage, Links};
 
+/// How often the machines are checked for a disk that has stopped, and for a member that has exited.
+const TICK: Duration = Duration::from_millis(2);
 /// The pause before the next fault, in milliseconds.
 const PAUSE_MILLIS: std::ops::Range<u64> = 50..1_200;
 /// The duration of a fault, in milliseconds.
@@ -62,132 +64,136 @@ impl Fault {
     ];
 }
 
-/// A pending repair.
-#[derive(Debug, Clone, Copy)]
+/// A pending repair. The numbers are indexes of members.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Repair {
     Start(usize),
     RestoreDiskSpeed(usize),
     Reconnect(usize, usize),
-    Release(usize, usize),
 }
 
-/// The schedule of faults and repairs.
+/// The members, and the repairs that they wait for.
 pub struct Faults {
-    kinds: Vec<Fault>,
-    remaining: u64,
-    next: Duration,
-    repairs: Vec<(Duration, Repair)>,
+    members: Vec<Member>,
+    links: Links,
+    repairs: Vec<(Instant, Repair)>,
     /// The number of injected faults of each kind.
     pub injected: BTreeMap<Fault, u64>,
 }
 
 impl Faults {
-    /// Creates a schedule of `count` faults of the given kinds, starting at `start`.
-    pub fn new(kinds: Vec<Fault>, count: u64, start: Duration) -> Self {
-        Self { kinds, remaining: count, next: start, repairs: Vec::new(), injected: BTreeMap::new() }
+    pub const fn new(members: Vec<Member>, links: Links) -> Self {
+        Self { members, links, repairs: Vec::new(), injected: BTreeMap::new() }
     }
 
-    /// Returns whether all faults have been injected and healed.
-    pub fn is_over(&self, sim: &mut Sim<'_>, machines: &[Machine]) -> bool {
-        let runs = |machine: &Machine| sim.is_host_running(machine.name.as_str());
-        self.remaining == 0 && self.repairs.is_empty() && machines.iter().all(runs)
-    }
-
-    /// Injects and heals what is due. Call this at each step.
-    pub fn step(&mut self, sim: &mut Sim<'_>, machines: &[Machine]) {
-        let now = sim.elapsed();
-        let (due, later) = self.repairs.drain(..).partition(|(at, _)| *at <= now);
-        self.repairs = later;
-        let due: Vec<(Duration, Repair)> = due;
-        due.into_iter().for_each(|(_, repair)| heal(repair, sim, machines));
-        for (index, machine) in machines.iter().enumerate() {
-            if let Some(DiskFault::Stopped(end)) = machine.disk.fault() {
-                tracing::info!(name = machine.name, ?end, "stopped");
-                sim.crash(machine.name.as_str());
-                machine.disk.recover_from(end);
-            }
-            if machine.exited.swap(false, Ordering::Relaxed) {
-                sim.crash(machine.name.as_str());
-            }
-            let starts =
-                self.repairs.iter().any(|(_, repair)| matches!(repair, Repair::Start(which) if *which == index));
-            if !starts && !sim.is_host_running(machine.name.as_str()) {
-                self.repairs.push((now + random(DURATION_MILLIS), Repair::Start(index)));
-            }
-        }
-        if self.remaining > 0 && now >= self.next {
-            self.remaining -= 1;
-            self.next = now + random(PAUSE_MILLIS);
-            let fault = self.kinds[fastrand::usize(..self.kinds.len())];
+    /// Injects `count` faults of the given kinds, with a random pause after each.
+    pub async fn inject_all(&mut self, kinds: &[Fault], count: u64) -> io::Result<()> {
+        for fault in (0..count).filter_map(|_| fastrand::choice(kinds).copied()) {
             *self.injected.entry(fault).or_default() += 1;
-            self.inject(fault, now, sim, machines);
+            self.inject(fault);
+            let next = Instant::now() + random(PAUSE_MILLIS);
+            self.repair_until(|_| Instant::now() >= next).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether every member runs, and no repair is pending. A disk may still be about to fail.
+    pub fn is_healed(&self) -> bool {
+        self.repairs.is_empty() && self.members.iter().all(Member::is_running)
+    }
+
+    /// Stops the machines whose disks have stopped and makes the repairs that are due, until a condition holds.
+    pub async fn repair_until(&mut self, is_done: impl Fn(&Self) -> bool) -> io::Result<()> {
+        loop {
+            let mut stopped = Vec::new();
+            for Member { machine, process } in &self.members {
+                if let Some(DiskFault::Stopped(end)) = machine.disk.fault() {
+                    tracing::info!(name = machine.name, ?end, "stopped");
+                    process.kill();
+                    stopped.push((machine.disk.clone(), end));
+                }
+            }
+            // The tasks of a killed process are dropped meanwhile, and must still find its disk stopped.
+            sleep(TICK).await;
+            for (disk, end) in stopped {
+                disk.recover_from(end);
+            }
+            let now = Instant::now();
+            for index in (0..self.members.len()).filter(|index| !self.members[*index].is_running()) {
+                if self.repairs.iter().all(|(_, repair)| *repair != Repair::Start(index)) {
+                    self.repairs.push((now + random(DURATION_MILLIS), Repair::Start(index)));
+                }
+            }
+            let due: Vec<(Instant, Repair)> = self.repairs.extract_if(.., |(at, _)| *at <= now).collect();
+            due.into_iter().try_for_each(|(_, repair)| self.repair(repair))?;
+            if is_done(self) {
+                return Ok(());
+            }
         }
     }
 
-    fn inject(&mut self, fault: Fault, now: Duration, sim: &mut Sim<'_>, machines: &[Machine]) {
-        let index = fastrand::usize(..machines.len());
-        let machine = &machines[index];
-        let until = now + random(DURATION_MILLIS);
-        let others = (0..machines.len()).filter(|other| *other != index);
-        tracing::info!(?fault, name = machine.name, until = ?until, "injecting fault");
+    fn inject(&mut self, fault: Fault) {
+        let index = fastrand::usize(..self.members.len());
+        let Member { machine, process } = &self.members[index];
+        let duration = random(DURATION_MILLIS);
+        let until = Instant::now() + duration;
+        let address = |index: usize| self.members[index].machine.interface.address;
+        tracing::info!(?fault, name = machine.name, ?duration, "injecting fault");
         match fault {
             Fault::Kill => machine.disk.set_fault(Some(DiskFault::Stopped(StopKind::Kill))),
             Fault::KillMidway => machine.disk.set_fault(stops_soon(StopKind::Kill)),
             Fault::PowerLoss => machine.disk.set_fault(Some(DiskFault::Stopped(StopKind::PowerLoss))),
             Fault::PowerLossMidway => machine.disk.set_fault(stops_soon(StopKind::PowerLoss)),
             Fault::PowerCut => {
-                let all = machines.iter();
-                all.for_each(|machine| machine.disk.set_fault(Some(DiskFault::Stopped(StopKind::PowerLoss))));
+                for member in &self.members {
+                    member.machine.disk.set_fault(Some(DiskFault::Stopped(StopKind::PowerLoss)));
+                }
             }
             Fault::SyncFails => machine.disk.set_fault(Some(DiskFault::SyncFails)),
             Fault::SlowDisk => {
                 machine.disk.set_fault(Some(DiskFault::Slow));
                 self.repairs.push((until, Repair::RestoreDiskSpeed(index)));
             }
-            Fault::Restart => machine.stop.borrow().cancel(),
-            Fault::CutOff => others.for_each(|other| {
-                sim.partition(machine.address, machines[other].address);
-                self.repairs.push((until, Repair::Reconnect(index, other)));
-            }),
+            Fault::Restart => process.terminate(),
             Fault::CutOneWay => {
-                let other = (index + 1) % machines.len();
-                sim.partition_oneway(machine.address, machines[other].address);
+                let other = (index + 1) % self.members.len();
+                self.links.block((address(index), address(other)), Blockage::Cut);
                 self.repairs.push((until, Repair::Reconnect(index, other)));
             }
-            Fault::Hold => others.for_each(|other| {
-                sim.hold(machine.address, machines[other].address);
-                self.repairs.push((until, Repair::Release(index, other)));
-            }),
+            Fault::CutOff | Fault::Hold => {
+                let blockage = if fault == Fault::Hold { Blockage::Held } else { Blockage::Cut };
+                for other in (0..self.members.len()).filter(|other| *other != index) {
+                    self.links.block((address(index), address(other)), blockage);
+                    self.links.block((address(other), address(index)), blockage);
+                    self.repairs.push((until, Repair::Reconnect(index, other)));
+                }
+            }
         }
     }
-}
 
-fn heal(repair: Repair, sim: &mut Sim<'_>, machines: &[Machine]) {
-    tracing::info!(?repair, "healed");
-    match repair {
-        Repair::Start(index) => {
-            machines[index].stop.replace(CancellationToken::new());
-            sim.bounce(machines[index].name.as_str());
-        }
-        Repair::RestoreDiskSpeed(index) => {
-            let disk = &machines[index].disk;
-            if disk.fault() == Some(DiskFault::Slow) {
-                disk.set_fault(None);
+    fn repair(&mut self, repair: Repair) -> io::Result<()> {
+        tracing::info!(?repair, "healed");
+        let machine = |index: usize| &self.members[index].machine;
+        match repair {
+            Repair::Start(index) => self.members[index].process = machine(index).start()?,
+            Repair::RestoreDiskSpeed(index) => {
+                let disk = &machine(index).disk;
+                if disk.fault() == Some(DiskFault::Slow) {
+                    disk.set_fault(None);
+                }
+            }
+            Repair::Reconnect(one, other) => {
+                self.links.repair(machine(one).interface.address, machine(other).interface.address);
             }
         }
-        Repair::Reconnect(a, b) => sim.repair(machines[a].address, machines[b].address),
-        Repair::Release(a, b) => sim.release(machines[a].address, machines[b].address),
+        Ok(())
     }
 }
 
 fn stops_soon(end: StopKind) -> Option<DiskFault> {
-    Some(DiskFault::StopsAfter(random_count(OPERATIONS_BEFORE_STOP), end))
+    Some(DiskFault::StopsAfter(fastrand::u64(OPERATIONS_BEFORE_STOP), end))
 }
 
 fn random(millis: std::ops::Range<u64>) -> Duration {
-    Duration::from_millis(random_count(millis))
-}
-
-fn random_count(range: std::ops::Range<u64>) -> u64 {
-    fastrand::u64(range)
+    Duration::from_millis(fastrand::u64(millis))
 }

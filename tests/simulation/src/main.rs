@@ -2,13 +2,14 @@
 //! so every failure is reproducible. The apiservers run the production code. The clients are the same as in `ctl soak`:
 //! they record every request and response in a ledger, which is checked for lost writes and stale reads.
 //!
-//! - `disk` and `network` simulate the machines, and `cluster` starts the apiservers on them.
+//! - `disk`, `network` and `links` simulate the machines, and `cluster` starts the apiservers on them.
 //! - `faults` injects faults.
 //! - `run` runs one seed, and `many` runs many seeds.
 
 mod cluster;
 mod disk;
 mod faults;
+mod links;
 mod many;
 mod network;
 mod run;
@@ -95,7 +96,6 @@ fn run_one_seed(arguments: &Arguments) -> (String, u8) {
 
 fn run_on_this_thread(arguments: &Arguments) -> (String, u8) {
     squall_entropy::seed_this_thread(arguments.seed);
-    fastrand::seed(arguments.seed);
     let _watchdog = start_watchdog(arguments.seed);
     let lines = tracing_subscriber::fmt::layer().with_writer(stderr).with_ansi(false).with_timer(run::VirtualTime);
     tracing_subscriber::registry().with(lines.with_filter(arguments.log.clone())).init();

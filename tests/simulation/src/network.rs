@@ -1,66 +1,72 @@
-//! The simulated network: turmoil's TCP under tonic.
+//! One machine's access to the network: its listener, and its gRPC connections over the links.
 
 use std::io;
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, Stream, stream};
-use hyper_util::rt::TokioIo;
 use squall_apiserver::platform::Network;
+use squall_platform::net::{TcpListener, TcpStream};
+use squall_server::grpc;
 use squall_server::identity::Caller;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
 use tonic::codegen::http::Uri;
 use tonic::transport::server::Connected;
 use tonic::transport::{Channel, Endpoint, Error};
-use turmoil::net::{TcpListener, TcpStream};
+
+use crate::links::Links;
 
 /// The port of every apiserver, each on its own machine.
 pub const PORT: u16 = 6443;
 
-/// The total number of connection attempts by all machines.
 static ATTEMPTS: AtomicU64 = AtomicU64::new(0);
 
-/// Returns the number of connection attempts so far.
+/// Returns how often all machines have tried to open a gRPC connection.
 pub fn attempts() -> u64 {
     ATTEMPTS.load(Ordering::Relaxed)
 }
 
-/// The network between the simulated machines.
-pub struct SimulatedNetwork;
+/// The network, as one machine sees it.
+#[derive(Clone)]
+pub struct Interface {
+    pub address: IpAddr,
+    pub links: Links,
+}
 
-impl Network for SimulatedNetwork {
+impl Interface {
+    /// Listens, and returns the incoming connections.
+    pub fn incoming(&self) -> io::Result<impl Stream<Item = io::Result<Accepted>> + use<>> {
+        let listener = TcpListener::bind(SocketAddr::new(self.address, PORT))?;
+        Ok(stream::unfold(listener, async |listener| {
+            let accepted = listener.accept().await.map(|(stream, _)| Accepted(stream));
+            Some((accepted, listener))
+        }))
+    }
+
+    async fn connect(self, address: String) -> io::Result<DuplexStream> {
+        self.links.connect(self.address, address.parse().map_err(io::Error::other)?).await
+    }
+}
+
+impl Network for Interface {
     fn channel(&self, endpoint: Endpoint) -> Result<Channel, Error> {
-        channel(&endpoint)
+        let interface = self.clone();
+        Ok(grpc::channel(endpoint, move |uri: Uri| {
+            ATTEMPTS.fetch_add(1, Ordering::Relaxed);
+            interface.clone().connect(uri.authority().map(ToString::to_string).unwrap_or_default())
+        }))
     }
 
     fn kubelet(&self, endpoint: Endpoint) -> Result<Channel, Error> {
-        channel(&endpoint)
+        self.channel(endpoint)
     }
 
     fn probe(&self, address: String) -> BoxFuture<'static, io::Result<()>> {
-        async move { TcpStream::connect(address).await.map(drop) }.boxed()
+        self.clone().connect(address).map(|connected| connected.map(drop)).boxed()
     }
-}
-
-/// Returns a connection over the simulated network.
-pub fn channel(endpoint: &Endpoint) -> Result<Channel, Error> {
-    Ok(endpoint.connect_with_connector_lazy(tower::service_fn(|uri: Uri| async move {
-        ATTEMPTS.fetch_add(1, Ordering::Relaxed);
-        let address = format!("{}:{}", uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(PORT));
-        Ok::<_, io::Error>(TokioIo::new(TcpStream::connect(address).await?))
-    })))
-}
-
-/// Listens on this machine and returns the incoming connections.
-pub async fn incoming() -> io::Result<impl Stream<Item = io::Result<Accepted>>> {
-    let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, PORT)).await?;
-    Ok(stream::unfold(listener, async |listener| {
-        let accepted = listener.accept().await.map(|(stream, _)| Accepted(stream));
-        Some((accepted, listener))
-    }))
 }
 
 /// An accepted connection.

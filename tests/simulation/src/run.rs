@@ -2,36 +2,32 @@
 
 use std::cell::RefCell;
 use std::fmt;
-use std::rc::Rc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
+use anyhow::Context;
 use futures_util::future::{join, join_all};
 use squall_api::Kind;
 use squall_checkers::agreement;
 use squall_checkers::clients::{self, KEYS_PER_WRITER, ReadClients};
 use squall_checkers::definitions::{CrdStats, churn_crd};
 use squall_checkers::ledger::Ledger;
-use squall_client::{ResourceRef, wait_for};
+use squall_client::{Client, ResourceRef, wait_for};
+use squall_platform::sim;
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::FormatTime;
-use turmoil::Builder;
 
-use crate::cluster::{self, Machine};
+use crate::cluster;
 use crate::faults::{Fault, Faults};
+use crate::links::Links;
 use crate::network;
 
-/// The minimum and the maximum latency of a message between machines.
-const LATENCY: (Duration, Duration) = (Duration::from_micros(200), Duration::from_millis(8));
-/// The step of the simulation.
-const TICK: Duration = Duration::from_millis(2);
-/// The start time of every simulation: 2026-01-01.
-const EPOCH: Duration = Duration::from_secs(1_767_225_600);
 /// The limit of simulated time.
 const MAX_SIMULATED_TIME: Duration = Duration::from_secs(300);
 /// The maximum number of connection attempts per second across all machines. A higher rate counts as a reconnect storm.
-/// For comparison, the two highest rates among the first 200 seeds are 88 and 80 per second.
-const MAX_CONNECTS_PER_SECOND: u64 = 160;
+/// For comparison, the two highest rates among the first 200 seeds are 152 and 143 per second.
+const MAX_CONNECTS_PER_SECOND: u64 = 300;
 /// How long the clients continue after all faults are healed.
 const POST_HEAL_DURATION: Duration = Duration::from_millis(1_500);
 const READ_CLIENTS: ReadClients = ReadClients { readers: 2, watchers: 3 };
@@ -74,60 +70,41 @@ pub struct Report {
     pub violations: Vec<String>,
 }
 
-/// The phase of the clients.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Phase {
-    /// The clients create their keys.
-    Preparing,
-    /// The clients send requests.
-    Running,
-}
-
 /// Runs a plan. An error means that the run did not finish.
 pub fn run(plan: Plan) -> anyhow::Result<Report> {
-    let mut sim = Builder::new()
-        .rng_seed(plan.seed)
-        .epoch(SystemTime::UNIX_EPOCH + EPOCH)
-        .simulation_duration(MAX_SIMULATED_TIME)
-        .tick_duration(TICK)
-        .min_message_latency(LATENCY.0)
-        .max_message_latency(LATENCY.1)
-        .tcp_capacity(1 << 16)
-        .build();
-    let machines = cluster::start(&mut sim, plan.lying_disks);
-    let urls = machines.iter().map(Machine::url).collect();
-    let ledger = Rc::new(RefCell::new(Ledger::new(plan.writers * KEYS_PER_WRITER)));
-    let phase = Rc::new(RefCell::new(Phase::Preparing));
-    let stop = CancellationToken::new();
-    let state = Rc::new(RefCell::new(AgreedState::default()));
-    // In runs with an even seed, a client also creates, changes and deletes a CRD.
-    let crd_stats = Rc::new(RefCell::new(CrdStats::default()));
-    let crd_churn = plan.seed.is_multiple_of(2).then(|| crd_stats.clone());
-    let workload =
-        run_clients(urls, plan.writers, ledger.clone(), phase.clone(), stop.clone(), state.clone(), crd_churn);
-    sim.client("clients", async { workload.await.map_err(Into::into) });
+    squall_checkers::rely_on_network_latency();
+    let seed = plan.seed;
+    let limited = async { timeout(MAX_SIMULATED_TIME, Box::pin(simulate(plan))).await };
+    sim::run(seed, cluster::program, limited)?.with_context(|| format!("simulating {MAX_SIMULATED_TIME:?}"))?
+}
 
-    let mut faults = None;
-    let mut healed_at = None;
-    while !sim.step().map_err(|error| anyhow::anyhow!("{error}"))? {
-        if *phase.borrow() == Phase::Preparing {
-            continue;
-        }
-        let now = sim.elapsed();
-        let faults = faults.get_or_insert_with(|| Faults::new(plan.kinds.clone(), plan.faults, now));
-        faults.step(&mut sim, &machines);
-        if !faults.is_over(&mut sim, &machines) {
-            continue;
-        }
-        let (since, acknowledged) = *healed_at.get_or_insert_with(|| (now, ledger.borrow().acknowledged()));
+async fn simulate(plan: Plan) -> anyhow::Result<Report> {
+    let started = Instant::now();
+    let links = Links::start();
+    let members = cluster::start(&links, plan.lying_disks)?;
+    let client = cluster::client(&members, &links)?;
+    let ledger = RefCell::new(Ledger::new(plan.writers * KEYS_PER_WRITER));
+    let (prepared, stop) = (CancellationToken::new(), CancellationToken::new());
+    let mut faults = Faults::new(members, links);
+    let disturb = async {
+        prepared.cancelled().await;
+        faults.inject_all(&plan.kinds, plan.faults).await?;
+        faults.repair_until(Faults::is_healed).await?;
         // After all faults, the clients must make progress.
-        if now >= since + POST_HEAL_DURATION && ledger.borrow().acknowledged() > acknowledged {
-            stop.cancel();
-        }
-    }
-    let mut ledger = ledger.borrow_mut();
+        let (end, acknowledged) = (Instant::now() + POST_HEAL_DURATION, ledger.borrow().acknowledged());
+        let has_progress = || Instant::now() >= end && ledger.borrow().acknowledged() > acknowledged;
+        faults.repair_until(|faults| faults.is_healed() && has_progress()).await?;
+        stop.cancel();
+        faults.repair_until(|_| false).await
+    };
+    let (state, crd_stats) = tokio::select! {
+        finished = run_clients(&client, &plan, &ledger, &prepared, &stop) => finished?,
+        Err(error) = disturb => return Err(error).context("starting a member"),
+    };
+    tracing::info!(attempts = network::attempts(), "the clients have finished");
+    let mut ledger = ledger.into_inner();
     ledger.check_watches();
-    if let Some(storm) = reconnect_storm(sim.elapsed()) {
+    if let Some(storm) = reconnect_storm(started.elapsed()) {
         ledger.record_violation(storm);
     }
     Ok(Report {
@@ -136,11 +113,11 @@ pub fn run(plan: Plan) -> anyhow::Result<Report> {
         unknown: ledger.unknown,
         reads: ledger.reads,
         watched: ledger.watched(),
-        faults: faults.map(|faults| faults.injected.into_iter().collect()).unwrap_or_default(),
-        elapsed: sim.elapsed(),
-        state: *state.borrow(),
-        crd_stats: *crd_stats.borrow(),
-        violations: std::mem::take(&mut ledger.violations),
+        faults: faults.injected.into_iter().collect(),
+        elapsed: started.elapsed(),
+        state,
+        crd_stats,
+        violations: ledger.violations,
     })
 }
 
@@ -152,35 +129,30 @@ fn reconnect_storm(elapsed: Duration) -> Option<String> {
         .then(|| format!("{attempts} connection attempts in {elapsed:?}: more than {max} is a reconnect storm"))
 }
 
-/// Runs the clients: creates their keys, runs the workload, and finally reads every key back.
+/// Runs the clients: creates their keys and cancels `prepared`, runs the workload until `stop` is cancelled, and finally
+/// reads every key back.
 async fn run_clients(
-    urls: Vec<String>,
-    writers: usize,
-    ledger: Rc<RefCell<Ledger>>,
-    phase: Rc<RefCell<Phase>>,
-    stop: CancellationToken,
-    state: Rc<RefCell<AgreedState>>,
-    crd_churn: Option<Rc<RefCell<CrdStats>>>,
-) -> anyhow::Result<()> {
-    let client = cluster::client(&urls)?;
+    client: &Client,
+    plan: &Plan,
+    ledger: &RefCell<Ledger>,
+    prepared: &CancellationToken,
+    stop: &CancellationToken,
+) -> anyhow::Result<(AgreedState, CrdStats)> {
     let namespace = ResourceRef::object(Kind::Namespace, "", "default");
     wait_for("the first objects", || client.get(&namespace, "")).await?;
-    let writers: Vec<_> = clients::writers(&client, writers).collect();
-    join_all(writers.iter().map(|writer| writer.prepare(&ledger))).await.into_iter().collect::<Result<(), _>>()?;
-    phase.replace(Phase::Running);
-    let workload = clients::run(&client, writers, READ_CLIENTS, &ledger, stop.clone());
-    match crd_churn {
-        Some(kind) => {
-            let ((), used) = join(workload, churn_crd(&client, &ledger, stop)).await;
-            kind.replace(used);
-        }
-        None => workload.await,
-    }
-    let members = wait_for("all members to agree", || agreement::check_agreement(&client)).await?;
-    if let Some(member) = members.first() {
-        state.replace(AgreedState { revision: member.revision, hash: member.state_hash });
-    }
-    clients::read_back(&client, &ledger).await
+    let writers: Vec<_> = clients::writers(client, plan.writers).collect();
+    join_all(writers.iter().map(|writer| writer.prepare(ledger))).await.into_iter().collect::<Result<(), _>>()?;
+    prepared.cancel();
+    let workload = clients::run(client, writers, READ_CLIENTS, ledger, stop.clone());
+    // In runs with an even seed, a client also creates, changes and deletes a CRD.
+    let churn = async {
+        if plan.seed.is_multiple_of(2) { churn_crd(client, ledger, stop.clone()).await } else { CrdStats::default() }
+    };
+    let ((), crd_stats) = join(workload, churn).await;
+    let members = wait_for("all members to agree", || agreement::check_agreement(client)).await?;
+    let state = members.first().map(|member| AgreedState { revision: member.revision, hash: member.state_hash });
+    clients::read_back(client, ledger).await?;
+    Ok((state.unwrap_or_default(), crd_stats))
 }
 
 impl fmt::Display for Report {
@@ -206,11 +178,12 @@ impl fmt::Display for Report {
     }
 }
 
-/// Shows the simulation's time in log lines.
+/// Shows the simulation's time in log lines, and the process that writes them.
 pub struct VirtualTime;
 
 impl FormatTime for VirtualTime {
     fn format_time(&self, w: &mut Writer<'_>) -> fmt::Result {
-        write!(w, "{:.6}", turmoil::sim_elapsed().unwrap_or_default().as_secs_f64())
+        let elapsed = squall_platform::time::now().duration_since(sim::START).as_secs_f64();
+        write!(w, "{elapsed:.3} {}", sim::current().as_ref().map_or("", |process| &process.command().program))
     }
 }
