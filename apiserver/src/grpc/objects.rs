@@ -7,6 +7,7 @@ use squall_api::Error;
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::objects_server::{Objects, ObjectsServer};
 use squall_proto::squall::api::v1::watch_reply::Type;
+use squall_server::grpc::RARE_BOOKMARKS;
 use tonic::{Request, Response, Status};
 use uuid::Uuid;
 
@@ -93,6 +94,7 @@ impl Objects for ObjectsService {
     async fn watch(&self, request: Request<proto::WatchRequest>) -> Result<Response<Self::WatchStream>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
         stream_response(async {
+            let has_rare_bookmarks = request.metadata().contains_key(RARE_BOOKMARKS);
             let request = request.into_inner();
             let resource = resource_of(&self.registry, request.resource).await?;
             let query = WatchQuery {
@@ -105,6 +107,7 @@ impl Objects for ObjectsService {
                     ..ListQuery::default()
                 },
                 bookmarks: request.bookmarks,
+                has_rare_bookmarks,
                 timeout_seconds: u64::try_from(request.timeout_seconds).unwrap_or(0),
             };
             let watcher = handlers.watch(&resource, &query).await?;

@@ -53,6 +53,8 @@ pub struct WatchQuery {
     pub list: ListQuery,
     /// `allowWatchBookmarks`.
     pub bookmarks: bool,
+    /// Whether the client reopens the watch when it needs a bookmark.
+    pub has_rare_bookmarks: bool,
     /// `timeoutSeconds`; 0 selects a default.
     pub timeout_seconds: u64,
 }
@@ -231,6 +233,7 @@ impl Handlers {
         };
         let deadline = later(Instant::now(), Duration::from_secs(seconds));
         let watcher = Watcher::start(self.registry.clone(), selection, start, query.bookmarks, deadline).await?;
+        let watcher = if query.has_rare_bookmarks { watcher.with_rare_bookmarks() } else { watcher };
         Ok(match stored {
             Some(_) => watcher.convert_to(resource.served()),
             None if is_pod_network => watcher.reduce_to_network_fields(),

@@ -69,6 +69,7 @@ impl Query {
     /// Returns the parameters of a watch.
     pub fn watch(&self) -> Result<WatchQuery, Error> {
         Ok(WatchQuery {
+            has_rare_bookmarks: false,
             list: self.list()?,
             bookmarks: self.flag("allowWatchBookmarks"),
             timeout_seconds: self

@@ -26,6 +26,8 @@ const BATCH_LIMIT: Limit = Limit { count: 256, bytes: 16 << 10 };
 const MAX_WATCHES: i64 = 16_384;
 /// Interval of bookmarks, for clients that request them.
 const BOOKMARK_INTERVAL: Duration = Duration::from_secs(5);
+/// The interval for clients that reopen the watch when they need a bookmark. It is that of Kubernetes.
+const RARE_BOOKMARK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The type of a watch event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -86,6 +88,7 @@ pub struct Watcher {
     /// Everything up to this revision has been sent.
     last_sent: Revision,
     bookmarks: bool,
+    bookmark_interval: Duration,
     /// When the next bookmark is due.
     bookmark_at: Instant,
     /// When the watch ends.
@@ -138,6 +141,7 @@ impl Watcher {
             position: 0,
             last_sent: 0,
             bookmarks,
+            bookmark_interval: BOOKMARK_INTERVAL,
             bookmark_at: later(Instant::now(), BOOKMARK_INTERVAL),
             deadline,
             initial: VecDeque::new(),
@@ -204,6 +208,13 @@ impl Watcher {
     #[must_use]
     pub fn reduce_to_network_fields(mut self) -> Self {
         self.is_reduced = true;
+        self
+    }
+
+    /// Sends a bookmark as soon as the watch has caught up. After that, bookmarks are rare.
+    #[must_use]
+    pub fn with_rare_bookmarks(mut self) -> Self {
+        (self.bookmark_at, self.bookmark_interval) = (Instant::now(), RARE_BOOKMARK_INTERVAL);
         self
     }
 
@@ -329,14 +340,18 @@ impl Watcher {
             changed = self.relevant.changed() => Some(changed),
             changed = namespaces.changed() => Some(changed),
             changed = elections.changed() => Some(changed),
-            changed = self.catch_up.changed() => Some(changed),
+            changed = self.catch_up.changed() => {
+                // Without a bookmark, the client could soon not resume from its last revision.
+                self.bookmark_at = self.bookmark_at.min(later(Instant::now(), BOOKMARK_INTERVAL));
+                Some(changed)
+            }
             _ = self.lost.wait_for(|lost| *lost) => return Err(contact_lost_error()),
             () = tokio::time::sleep_until(due) => None,
         };
         if let Some(changed) = changed {
             return changed.map(|()| None).map_err(|_| Error::unavailable("the apiserver is shutting down"));
         }
-        self.bookmark_at = later(Instant::now(), BOOKMARK_INTERVAL);
+        self.bookmark_at = later(Instant::now(), self.bookmark_interval);
         let should_send = self.bookmarks && self.position > self.last_sent;
         self.last_sent = self.position;
         Ok(should_send.then_some(Event::Bookmark { revision: self.position, initial_events_end: false }))

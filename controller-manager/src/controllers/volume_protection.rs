@@ -84,7 +84,7 @@ impl Controller for ClaimProtection {
         let usage = if claim.metadata.deletion_timestamp.is_some() {
             let written = parse_resource_version(&claim.metadata.resource_version).unwrap_or_default();
             let pods = caches.pods.in_namespace(&key.namespace);
-            claim_usage(&claim, pods.iter().map(AsRef::as_ref), caches.reached(CachedKind::Pod) >= written)
+            claim_usage(&claim, pods.iter().map(AsRef::as_ref), caches.has_reached(CachedKind::Pod, written))
         } else {
             Usage::InUse
         };

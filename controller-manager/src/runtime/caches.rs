@@ -23,7 +23,7 @@ use squall_client::{Cache, Change, Client, Error, Selection, Shown};
 use squall_server::first_of;
 use tokio::sync::broadcast;
 
-use futures_util::future::{BoxFuture, FutureExt};
+use futures_util::future::{BoxFuture, FutureExt, join_all};
 
 use super::graph::Graph;
 use super::untyped::UntypedCaches;
@@ -147,7 +147,7 @@ macro_rules! caches {
 
             /// Waits until every typed cache has reached a revision.
             pub async fn wait_for_all(&self, revision: u64) {
-                $(self.$field.wait_for(revision).await;)*
+                join_all([$(self.$field.wait_for(revision).boxed()),*]).await;
             }
 
             /// Waits until the cache of a kind has reached a revision.
@@ -168,6 +168,15 @@ macro_rules! caches {
                 match kind {
                     $(CachedKind::$kind => self.$field.reached_revision(),)*
                     CachedKind::Untyped(kind) => self.untyped.cache(kind).map_or(0, |cache| cache.reached_revision()),
+                }
+            }
+
+            /// Returns whether the cache of a kind has reached a revision. If not, it soon will.
+            #[must_use]
+            pub fn has_reached(&self, kind: CachedKind, revision: u64) -> bool {
+                match kind {
+                    $(CachedKind::$kind => self.$field.has_reached(revision),)*
+                    CachedKind::Untyped(kind) => self.untyped.cache(kind).map_or(revision == 0, |cache| cache.has_reached(revision)),
                 }
             }
 

@@ -106,8 +106,8 @@ impl<C: Controller> Runner<C> {
     async fn watch_changes(self: Arc<Self>) {
         // The typed caches contain all writes of previous leaders, but the caches of schema-defined kinds may lag
         // behind. It is enough for them to reach the lowest revision of any typed cache. Waiting for the highest
-        // revision would take seconds, because Leases advance it constantly and a cache without changes learns of new
-        // revisions only periodically.
+        // revision would take seconds, because Leases advance it constantly and a cache without changes has to ask for
+        // new revisions.
         let revision = CachedKind::ALL.iter().map(|kind| self.caches.reached(*kind)).min().unwrap_or_default();
         for kind in self.controller.schema_defined_kinds() {
             self.caches.wait_for(CachedKind::Untyped(kind), revision).await;

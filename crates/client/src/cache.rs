@@ -3,15 +3,22 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use parking_lot::{RwLock, RwLockReadGuard};
 use squall_api::kinds::Meta;
 use squall_api::{Kind, Object, meta};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 use crate::client::Client;
 use crate::error::Error;
 use crate::watch::{Event, Selection, Watch};
+
+/// How long a cache waits for the changes up to a revision that a reader needs. If none comes, the revision is probably
+/// a change of another collection, and the cache asks the apiserver to confirm that.
+const PROGRESS_DELAY: Duration = Duration::from_secs(2);
 
 /// The namespace and name of an object, shared by all indexes.
 type Key = Arc<(String, String)>;
@@ -42,6 +49,10 @@ struct Inner<K> {
     objects: RwLock<Objects<K>>,
     /// The revision up to which the cache is complete, or 0 before the first sync.
     revision: watch::Sender<u64>,
+    /// The highest revision that a reader has needed.
+    needed: AtomicU64,
+    /// Notified when a reader needs a revision that the cache has not reached.
+    is_behind: Notify,
 }
 
 struct Objects<K> {
@@ -138,7 +149,12 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
     #[must_use]
     pub fn grouped(group_of: fn(&K) -> &str) -> Self {
         let objects = Objects { by_key: BTreeMap::new(), by_owner: HashMap::new(), by_group: HashMap::new(), group_of };
-        let inner = Arc::new(Inner { objects: RwLock::new(objects), revision: watch::Sender::new(0) });
+        let inner = Arc::new(Inner {
+            objects: RwLock::new(objects),
+            revision: watch::Sender::new(0),
+            needed: AtomicU64::new(0),
+            is_behind: Notify::new(),
+        });
         Self { inner, transform: std::convert::identity }
     }
 
@@ -151,14 +167,29 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
 
     /// Follows the collection and calls `changed` after each change. Returns only on an error that a retry cannot fix.
     pub async fn follow(&self, client: Client, selection: Selection, changed: impl Fn(Change<K>)) -> Error {
-        let mut watch = Watch::new(client, selection);
-        let mut relisted_keys: Option<BTreeSet<Key>> = None;
-        loop {
-            match watch.next().await.and_then(|event| self.apply_event(event, &mut relisted_keys, &changed)) {
-                Ok(()) => {}
-                Err(error) => return error,
+        let following = async {
+            let mut watch = Watch::with_rare_bookmarks(client, selection);
+            let mut relisted_keys: Option<BTreeSet<Key>> = None;
+            loop {
+                let event = watch.next_or_progress(&|| self.stays_behind()).await;
+                if let Err(error) = event.and_then(|event| self.apply_event(event, &mut relisted_keys, &changed)) {
+                    return error;
+                }
             }
+        };
+        // A task often follows many caches. This set polls the watch only when the watch itself has been woken.
+        match FuturesUnordered::from_iter([following]).next().await {
+            Some(error) => error,
+            None => std::future::pending().await,
         }
+    }
+
+    /// Completes once the cache has lacked a needed revision for [`PROGRESS_DELAY`].
+    async fn stays_behind(&self) {
+        while self.reached_revision() >= self.inner.needed.load(Ordering::Relaxed) {
+            self.inner.is_behind.notified().await;
+        }
+        tokio::time::sleep(PROGRESS_DELAY).await;
     }
 
     fn apply_event(
@@ -232,14 +263,29 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
         });
     }
 
-    /// Returns the revision up to which the cache is complete, or 0 before the first sync.
+    /// Returns the revision up to which the cache is complete, or 0 before the first sync. While its collection
+    /// does not change, this may lag by a minute; [`Self::has_reached`] does not.
     #[must_use]
     pub fn reached_revision(&self) -> u64 {
         *self.inner.revision.borrow()
     }
 
+    /// Returns whether the cache is complete up to `revision`. If not, it will be within seconds, even if its collection
+    /// does not change.
+    #[must_use]
+    pub fn has_reached(&self, revision: u64) -> bool {
+        let has_reached = self.reached_revision() >= revision;
+        if !has_reached && self.inner.needed.fetch_max(revision, Ordering::Relaxed) < revision {
+            self.inner.is_behind.notify_one();
+        }
+        has_reached
+    }
+
     /// Waits until the cache is complete up to `revision`. Pass 1 to wait for the first sync.
     pub async fn wait_for(&self, revision: u64) {
+        if self.has_reached(revision) {
+            return;
+        }
         let mut current = self.inner.revision.subscribe();
         // This cannot fail, because the sender lives as long as this cache.
         drop(current.wait_for(|current| *current >= revision).await);

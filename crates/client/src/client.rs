@@ -15,9 +15,11 @@ use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::objects_client::ObjectsClient;
 use squall_proto::squall::journal::v1::Shown;
 use squall_server::flags::TlsFlags;
+use squall_server::grpc::RARE_BOOKMARKS;
 use squall_server::identity::Caller;
 use squall_server::tls;
 use tokio::time::Instant;
+use tonic::metadata::MetadataValue;
 use tonic::transport::{Certificate, ClientTlsConfig, Identity};
 use tonic::{Code, Request, Response, Status};
 use uuid::Uuid;
@@ -30,6 +32,7 @@ use crate::retry::with_retries;
 use crate::status::api_error;
 use crate::trace::Observer;
 use crate::transport::{is_connection_refused, is_transport_error, timed_out, unreachable_error};
+use crate::watch::Bookmarks;
 use crate::write_batch::WriteBatcher;
 
 /// The name in every apiserver's certificate.
@@ -230,9 +233,14 @@ impl Client {
     pub(crate) async fn watch(
         &self,
         request: proto::WatchRequest,
+        bookmarks: Bookmarks,
     ) -> Result<(usize, tonic::Streaming<proto::WatchReply>), Error> {
         let (index, mut client) = self.objects();
-        match tokio::time::timeout(MAX_ATTEMPT_TIMEOUT, client.watch(self.new_request(request)?)).await {
+        let mut request = self.new_request(request)?;
+        if bookmarks == Bookmarks::Rare {
+            request.metadata_mut().insert(RARE_BOOKMARKS, MetadataValue::from_static("true"));
+        }
+        match tokio::time::timeout(MAX_ATTEMPT_TIMEOUT, client.watch(request)).await {
             Ok(Ok(stream)) => Ok((index, stream.into_inner())),
             Ok(Err(status)) => {
                 if is_transport_error(&status) {

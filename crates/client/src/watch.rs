@@ -61,6 +61,15 @@ fn is_transient(error: &squall_api::Error) -> bool {
     retry_after(error).is_some() || matches!(error.reason(), Some(Reason::ServiceUnavailable | Reason::Timeout))
 }
 
+/// How often the apiserver says how far an unchanged collection is complete.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Bookmarks {
+    /// Every few seconds.
+    Frequent,
+    /// Whenever the watch is opened, and otherwise only as often as it needs to resume.
+    Rare,
+}
+
 /// A watch that reconnects by itself.
 pub struct Watch {
     client: Client,
@@ -69,6 +78,7 @@ pub struct Watch {
     stream: Option<(usize, Streaming<proto::WatchReply>)>,
     /// The revision to resume from, or `None` to relist.
     position: Option<u64>,
+    bookmarks: Bookmarks,
     backoff: Duration,
     /// The next event. It is held here while the client's gate, a hook that delays watch events, has not released it.
     held: Option<Event>,
@@ -78,7 +88,20 @@ impl Watch {
     /// Creates a watch that starts with all existing objects.
     #[must_use]
     pub fn new(client: Client, selection: Selection) -> Self {
-        Self { client, selection, stream: None, position: None, backoff: INITIAL_BACKOFF, held: None }
+        Self {
+            client,
+            selection,
+            stream: None,
+            position: None,
+            bookmarks: Bookmarks::Frequent,
+            backoff: INITIAL_BACKOFF,
+            held: None,
+        }
+    }
+
+    /// Like [`Self::new`], for a caller that asks for [`Event::Progress`] when it needs it.
+    pub(crate) fn with_rare_bookmarks(client: Client, selection: Selection) -> Self {
+        Self { bookmarks: Bookmarks::Rare, ..Self::new(client, selection) }
     }
 
     /// Creates a watch of the changes after a revision.
@@ -89,8 +112,16 @@ impl Watch {
 
     /// Waits for the next event. Fails only on an error that a retry cannot fix.
     pub async fn next(&mut self) -> Result<Event, Error> {
+        self.next_or_progress(&std::future::pending).await
+    }
+
+    /// Like [`Self::next`]. If the future from `needs_progress` completes first, asks for an [`Event::Progress`].
+    pub(crate) async fn next_or_progress<F>(&mut self, needs_progress: &impl Fn() -> F) -> Result<Event, Error>
+    where
+        F: Future<Output = ()>,
+    {
         if self.held.is_none() {
-            self.held = Some(self.receive().await?);
+            self.held = Some(self.receive(needs_progress).await?);
         }
         // If the caller stops waiting here, the event stays in `held`.
         if let Some(Event::Applied(object, _) | Event::Deleted(object, _)) = &self.held {
@@ -98,11 +129,11 @@ impl Watch {
         }
         match self.held.take() {
             Some(event) => Ok(event),
-            None => self.receive().await,
+            None => self.receive(needs_progress).await,
         }
     }
 
-    async fn receive(&mut self) -> Result<Event, Error> {
+    async fn receive<F: Future<Output = ()>>(&mut self, needs_progress: &impl Fn() -> F) -> Result<Event, Error> {
         loop {
             let Some((index, stream)) = &mut self.stream else {
                 if self.open().await? && self.position.is_none() {
@@ -111,7 +142,13 @@ impl Watch {
                 continue;
             };
             let index = *index;
-            match stream.message().await {
+            let message = tokio::select! {
+                biased;
+                message = stream.message() => message,
+                // Reopening the stream during a relist would start the relist again.
+                () = needs_progress(), if self.position.is_some() => Ok(None),
+            };
+            match message {
                 Ok(Some(reply)) => {
                     self.backoff = INITIAL_BACKOFF;
                     if let Some(event) = self.read(reply)? {
@@ -143,7 +180,7 @@ impl Watch {
             bookmarks: true,
             ..proto::WatchRequest::default()
         };
-        match self.client.watch(request).await {
+        match self.client.watch(request, self.bookmarks).await {
             Ok(stream) => {
                 self.stream = Some(stream);
                 return Ok(true);

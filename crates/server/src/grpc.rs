@@ -23,6 +23,10 @@ use crate::direct;
 use crate::identity::{Caller, Connection};
 use crate::listener::ACCEPT_RETRY_DELAY;
 
+/// The request header with which a watch asks for one bookmark at its start, and after that only for those that it needs
+/// to resume. Such a client reopens the watch when it has to know how far its collection is complete.
+pub const RARE_BOOKMARKS: &str = "squall-rare-bookmarks";
+
 /// Returns a channel that opens its connections with `connect`. It connects on first use, and again after a failure.
 pub fn channel<S, F>(endpoint: Endpoint, connect: impl Fn(Uri) -> F + Send + 'static) -> Channel
 where

@@ -4,12 +4,13 @@
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use serde_json::{Value, json};
-use squall_api::core::v1::ConfigMap;
+use squall_api::core::v1::{ConfigMap, Secret};
 use squall_api::{Kind, Object};
-use squall_client::{Api, Client, Event, Selection, Watch};
+use squall_client::{Api, Cache, Client, Event, Selection, Watch};
 use squall_cluster::MemberName;
 use squall_tests::{Lab, Rest};
 
@@ -150,4 +151,25 @@ async fn paginated_list_survives_history_compaction() {
         (&json!("a-0002"), &Value::Null)
     );
     assert_eq!(second["metadata"]["remainingItemCount"], first["remainingItemCount"].as_u64().unwrap() - 2);
+}
+
+#[tokio::test]
+async fn cache_of_an_unchanged_collection_reaches_a_needed_revision() {
+    let lab = Lab::with_size(1, 1, 0).await.unwrap();
+    let secrets = Cache::<Secret>::new();
+    let following = secrets.follow(lab.client.clone(), Selection::all(Kind::Secret), |_| {});
+    let reached = async {
+        secrets.wait_for(1).await;
+        // Periodic bookmarks would take three minutes for these rounds.
+        for number in 0..3 {
+            let created = Api::new(lab.client.clone(), "default").create(config_map(number, "a")).await.unwrap();
+            let revision = revision_of(&created.into());
+            secrets.wait_for(revision).await;
+            assert!(secrets.has_reached(revision));
+        }
+    };
+    tokio::select! {
+        error = following => unreachable!("the watch failed: {error}"),
+        reached = tokio::time::timeout(Duration::from_secs(100), reached) => reached.unwrap(),
+    }
 }

@@ -193,7 +193,7 @@ fn owner_state(owner: &OwnerReference, dependent: &ObjectMeta, caches: &Caches) 
         Lookup::Found(_) | Lookup::Deleted => OwnerState::Deleted,
         // An owner is created before a dependent refers to it. If the cache has reached the dependent's revision and
         // does not contain the owner, the owner must have been deleted.
-        Lookup::Unseen if caches.reached(kind) >= revision(dependent) => OwnerState::Deleted,
+        Lookup::Unseen if revision(dependent).is_some_and(|at| caches.has_reached(kind, at)) => OwnerState::Deleted,
         Lookup::Unseen => OwnerState::Unseen,
     }
 }
@@ -203,8 +203,8 @@ fn is_cross_namespace(owner: &OwnerReference, dependent: &ObjectMeta, caches: &C
     !actual.namespace.is_empty() && actual.namespace != dependent.namespace
 }
 
-fn revision(meta: &ObjectMeta) -> u64 {
-    squall_api::meta::parse_resource_version(&meta.resource_version).unwrap_or(u64::MAX)
+fn revision(meta: &ObjectMeta) -> Option<u64> {
+    squall_api::meta::parse_resource_version(&meta.resource_version).ok()
 }
 
 #[cfg(test)]

@@ -51,10 +51,12 @@ impl Controller for NamespaceController {
         let all: Vec<CachedKind> = caches.kinds().into_iter().filter(|kind| kind.info().is_namespaced()).collect();
         let kinds = all.iter().filter(|_| is_terminating);
         let objects = kinds.flat_map(|kind| caches.objects(*kind)).filter(|object| object.meta().namespace == key.name);
-        let deleted = parse_resource_version(&namespace.metadata.resource_version).unwrap_or(u64::MAX);
+        let deleted = parse_resource_version(&namespace.metadata.resource_version).ok().filter(|_| is_terminating);
         // Wait for the CRD cache too: a kind that was defined before the deletion may have objects in this namespace.
         let needed = all.iter().chain([&CachedKind::CustomResourceDefinition]);
-        let caches_synced = needed.into_iter().all(|kind| caches.reached(*kind) >= deleted);
+        // Ask every cache, so that they all catch up at the same time.
+        let caches_synced =
+            deleted.is_some_and(|at| needed.filter(|kind| !caches.has_reached(**kind, at)).count() == 0);
         let custom_kinds = all.iter().map(|kind| kind.kind()).filter(|kind| kind.is_custom());
         Some(Observed { content: objects.collect(), custom_kinds: custom_kinds.collect(), caches_synced, namespace })
     }

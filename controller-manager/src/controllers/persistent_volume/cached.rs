@@ -122,7 +122,7 @@ fn read(volume: &SchemaDefinedObject) -> Option<Volume> {
 /// Returns whether the cache of `kind` has caught up with the resource version of `written`.
 fn is_cache_synced(caches: &Caches, kind: Option<Kind>, written: &ObjectMeta) -> bool {
     let version = parse_resource_version(&written.resource_version).unwrap_or_default();
-    kind.is_some_and(|kind| caches.reached(CachedKind::Untyped(kind)) >= version)
+    kind.is_some_and(|kind| caches.has_reached(CachedKind::Untyped(kind), version))
 }
 
 /// Collects the state needed to reconcile a claim.
