@@ -37,8 +37,8 @@ async fn run_manager(flags: ControllerManagerFlags, stopping: CancellationToken)
         namespace: "kube-system".to_owned(),
         name: flags.leader_elect_resource_name.clone(),
         identity: flags.name.clone(),
-        duration: timing.leader_lease,
-        retry: timing.leader_retry,
+        duration: timing.leader_lease.saturating_mul(flags.leader_elect_slowdown),
+        retry: timing.leader_retry.saturating_mul(flags.leader_elect_slowdown),
         clock: squall_server::faults::now,
     };
     let (idle, is_idle) = watch::channel(false);

@@ -10,6 +10,8 @@ use super::Registry;
 
 /// The interval for recreating missing initial objects while the cluster is active. Kubernetes uses 10 s.
 const RECONCILE_INTERVAL: Duration = Duration::from_secs(1);
+/// The same in a simulation, where each pass costs as much as several writes.
+const SIMULATED_RECONCILE_INTERVAL: Duration = Duration::from_secs(10);
 /// The minimum interval between bootstrap passes, so that many new namespaces are handled in one pass.
 const MIN_RECONCILE_INTERVAL: Duration = Duration::from_millis(50);
 /// The interval for recounting quotas. A recount reads the objects in each quota's namespace. Kubernetes recounts every
@@ -41,9 +43,11 @@ async fn run_bootstrap(registry: &Registry) -> Infallible {
         return std::future::pending().await;
     }
     let mut namespaces = registry.watch_namespaces();
+    let interval = if squall_platform::is_simulated() { SIMULATED_RECONCILE_INTERVAL } else { RECONCILE_INTERVAL };
     loop {
         namespaces.mark_unchanged();
         let changed = changed(registry);
+        let group_changed = registry.member().group_changed();
         // Only the leader performs the first bootstrap. The other members wait for it, and then check that nothing is
         // missing.
         if !registry.is_bootstrapped() && !registry.is_leader() {
@@ -58,7 +62,8 @@ async fn run_bootstrap(registry: &Registry) -> Infallible {
         tokio::time::sleep(MIN_RECONCILE_INTERVAL).await;
         tokio::select! {
             Ok(()) = namespaces.changed(), if registry.is_leader() => {}
-            ((), ()) = join(tokio::time::sleep(RECONCILE_INTERVAL), changed) => {}
+            ((), ()) = join(tokio::time::sleep(RECONCILE_INTERVAL), group_changed) => {}
+            ((), ()) = join(tokio::time::sleep(interval), changed) => {}
         }
     }
 }

@@ -23,6 +23,9 @@ use crate::programs::Programs;
 pub const LOSSES: &str = "logs/lost-connections.jsonl";
 /// The maximum size of each apiserver's journal, which is its history of all changes to objects.
 pub const JOURNAL_MIB: u64 = 1024;
+/// How much less often a leader without rivals renews its Lease. Otherwise, most writes of an idle simulation would be
+/// renewals.
+const UNCONTESTED_SLOWDOWN: u32 = 30;
 
 /// Returns the command that starts a member. The command's working directory is the cluster directory, which is how a
 /// process is later recognized as part of the cluster. All paths are relative, because the directory may be moved and
@@ -112,10 +115,17 @@ fn controller_manager(dir: &ClusterDir, member: MemberName) -> ControllerManager
         timing: dir.options().timing,
         controllers,
         leader_elect_resource_name: lease(&dir.options().without).to_owned(),
+        leader_elect_slowdown: if has_uncontested_leader(dir) { UNCONTESTED_SLOWDOWN } else { 1 },
         link_port: link_port(dir, member),
         faults: fault_flags(dir, member),
         tls: tls(member),
     }
+}
+
+/// Returns whether this is a simulation in which no other controller-manager waits for the leader's Lease, and no fault
+/// can delay its renewal.
+fn has_uncontested_leader(dir: &ClusterDir) -> bool {
+    squall_server::direct::is_allowed() && dir.options().apiservers == 1 && dir.options().controller_managers == 1
 }
 
 /// Returns the `--controllers` values for a cluster that runs without the given parts.

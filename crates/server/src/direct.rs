@@ -55,7 +55,8 @@ pub fn allow() {
 }
 
 /// Returns whether this thread runs a simulation that allows direct calls.
-fn is_allowed() -> bool {
+#[must_use]
+pub fn is_allowed() -> bool {
     SERVERS.with_borrow(Option::is_some)
 }
 

@@ -238,6 +238,7 @@ fn controller_manager(layout: &Layout, index: usize) -> ControllerManagerFlags {
         timing: layout.timing,
         controllers: vec!["*".to_owned()],
         leader_elect_resource_name: LEASE.to_owned(),
+        leader_elect_slowdown: 1,
         link_port: None,
         faults: FaultFlags::default(),
         tls: tls(member),

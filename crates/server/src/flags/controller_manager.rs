@@ -33,6 +33,10 @@ pub struct ControllerManagerFlags {
     #[arg(long, value_name = "NAME", default_value = LEASE)]
     pub leader_elect_resource_name: String,
 
+    /// Make the leader's Lease last, and the time between its renewals, this many times as long
+    #[arg(long, value_name = "FACTOR", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    pub leader_elect_slowdown: u32,
+
     /// Connect to apiservers through link proxies on this port
     ///
     /// A link proxy forwards traffic so that faults can cut or delay it. The proxy listens on the IP address of the
@@ -53,13 +57,24 @@ impl ControllerManagerFlags {
     /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> ArgList {
-        let Self { name, apiserver, timing, controllers, leader_elect_resource_name, link_port, faults, tls } = self;
+        let Self {
+            name,
+            apiserver,
+            timing,
+            controllers,
+            leader_elect_resource_name,
+            leader_elect_slowdown,
+            link_port,
+            faults,
+            tls,
+        } = self;
         ArgList::default()
             .flag(crate::flags::NAME, name)
             .repeated("apiserver", apiserver)
             .flag("timing", timing.as_str())
             .flag("controllers", controllers.join(","))
             .flag("leader-elect-resource-name", leader_elect_resource_name)
+            .option("leader-elect-slowdown", (*leader_elect_slowdown != 1).then(|| leader_elect_slowdown.to_string()))
             .option("link-port", link_port.map(|port| port.to_string()))
             .and(faults.to_args())
             .and(tls.to_args())
@@ -80,6 +95,7 @@ mod tests {
             timing: TimingProfile::Fast,
             controllers: vec!["*".to_owned()],
             leader_elect_resource_name: LEASE.to_owned(),
+            leader_elect_slowdown: 1,
             link_port: None,
             faults: FaultFlags::default(),
             tls: tls::example(),
@@ -89,6 +105,7 @@ mod tests {
             timing: TimingProfile::K8s,
             controllers: vec!["-scheduler".to_owned(), "*".to_owned()],
             leader_elect_resource_name: "other".to_owned(),
+            leader_elect_slowdown: 30,
             link_port: Some(10_401),
             faults: fault::example(),
             ..minimal.clone()
