@@ -10,6 +10,7 @@
 //! - The failures on established connections and between containers are in `connection_cause`.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use super::cause::{self, Span, describe_fault, latest_fault};
@@ -44,6 +45,8 @@ pub struct CauseFinder<'a> {
     outages: Vec<&'a Outage>,
     listings: Vec<Listing>,
     targets: Targets,
+    /// The address of the pod and the time of each connection that failed.
+    refusals: BTreeSet<(IpAddr, Duration)>,
     pub(super) exits: Vec<PodExit>,
     pub(super) lifetimes: Vec<PodLifetime>,
     pub(super) routing: Routing,
@@ -90,6 +93,9 @@ impl<'a> CauseFinder<'a> {
             outages: outages.iter().filter(|outage| outage.arm == arm.name).collect(),
             listings: listings(history, arm.namespace(), service),
             targets: arm.load.as_ref().map(|load| Targets::new(history, arm.namespace(), load)).unwrap_or_default(),
+            refusals: (arm.requests.failures.iter().filter(|failure| failure.mode == FailureMode::ConnectionError))
+                .filter_map(|failure| Some((failure.pod_ip?, failure.at)))
+                .collect(),
             exits: pod_exits(history, arm.namespace()),
             lifetimes: pod_lifetimes(history, arm.namespace()),
         }
@@ -175,9 +181,9 @@ impl<'a> CauseFinder<'a> {
                 format!("the pod {}, which got requests before it listened", lifetime.pod),
             )
         };
-        // The pod was new, and the request failed before the pod started terminating. Blame the slow start, even though
-        // the pod was deleted later.
-        if is_starting && lifetime.terminating_since.is_some_and(|terminating_since| during.to < terminating_since) {
+        // Blame the slow start of a new pod that was deleted later, or that was deleted before it listened.
+        let is_before_exit = |deleted| during.to < deleted || self.is_still_refusing(failure, lifetime, deleted);
+        if is_starting && lifetime.terminating_since.is_some_and(is_before_exit) {
             return Some(early());
         }
         if lifetime.is_terminating_at(during.to) {
@@ -191,6 +197,13 @@ impl<'a> CauseFinder<'a> {
             return Some(Cause::crash(&lifetime.pod));
         }
         is_starting.then(early)
+    }
+
+    /// Returns whether a pod refused connections just before it was `deleted`, and still ran after `failure`.
+    fn is_still_refusing(&self, failure: &FailedRequest, lifetime: &PodLifetime, deleted: Duration) -> bool {
+        let since = deleted.saturating_sub(self.endpoint_propagation).max(lifetime.from).min(deleted);
+        failure.pod_ip.is_some_and(|ip| self.refusals.range((ip, since)..(ip, deleted)).next().is_some())
+            && self.exited_before(failure.at + failure.duration).all(|exit| exit.pod != lifetime.pod)
     }
 
     fn recorded_pod(&self, failure: &FailedRequest, during: Span) -> Option<&PodLifetime> {
@@ -447,6 +460,35 @@ mod tests {
             let history = rollout(then);
             let found = CauseFinder::new(&arm, &faults, &[], &history).find_cause(&failure).text;
             assert!(found.starts_with(cause), "{pod}: {found}");
+        }
+    }
+
+    /// Pod `a` is deleted at 10 s, and refuses a request at 10.3 s.
+    #[test]
+    fn pod_that_is_deleted_before_it_listens_has_not_exited_early() {
+        for (refused_before, exits_at, kind) in [
+            (Some(9_500), 15_000, CauseKind::EarlyStart),
+            (Some(9_500), 10_200, CauseKind::EarlyEnd),
+            // The pod has served since then, so it has closed its listener.
+            (Some(2_000), 15_000, CauseKind::EarlyEnd),
+            (None, 15_000, CauseKind::EarlyEnd),
+        ] {
+            let states = [(1_000, PodState::Running), (10_000, PodState::Terminating), (exits_at, PodState::Exited)];
+            let changes = states.map(|(at, state)| {
+                let Subject::Pod(mut pod) = pod("a", "node-0", state) else { panic!("not a pod") };
+                std::sync::Arc::make_mut(&mut pod).status.pod_ip = "127.0.0.9".to_owned();
+                (at, Subject::Pod(pod))
+            });
+            let refused = |at| FailedRequest {
+                at: Duration::from_millis(at),
+                mode: RESET,
+                pod_ip: "127.0.0.9".parse().ok(),
+                ..FailedRequest::default()
+            };
+            let mut arm = arm(&[]);
+            arm.requests.failures = refused_before.into_iter().chain([10_300]).map(refused).collect();
+            let found = CauseFinder::new(&arm, &[], &[], &rollout(changes.into())).find_cause(&refused(10_300));
+            assert_eq!(found.kind, kind, "{refused_before:?}, {exits_at}");
         }
     }
 
