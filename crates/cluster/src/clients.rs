@@ -134,6 +134,8 @@ impl Cluster {
         environment: &[(String, String)],
     ) -> anyhow::Result<ClientProcess> {
         let output = self.dir().join("logs").join(&command.log);
+        // The command has another working directory.
+        let kubeconfig = &std::path::absolute(kubeconfig)?;
         let env = environment.iter().map(|(name, value)| (name.clone(), expand_kubeconfig(value, kubeconfig).into()));
         let handle = self.backend.start_client(ClientSpec {
             program: command.program.as_deref(),

@@ -34,7 +34,11 @@ const UNFINISHED_MARKER: &[u8] = b"ctl is creating a cluster in this folder\n";
 pub fn prepare(path: &Path, options: &Options) -> anyhow::Result<(PathBuf, DirLock)> {
     check(options)?;
     make_dir(path)?;
-    let path = path.canonicalize().with_context(|| format!("finding {}", path.display()))?;
+    // A simulation can be copied to another directory, provided that it reaches its own as `../NAME`.
+    let path = match squall_platform::is_simulated() && path.starts_with("..") {
+        true => path.to_owned(),
+        false => path.canonicalize().with_context(|| format!("finding {}", path.display()))?,
+    };
     check_owner(&path)?;
     let lock = DirLock::acquire(&path)?;
     Ok((path, lock))

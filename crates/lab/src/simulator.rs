@@ -2,21 +2,28 @@
 //! it for [`Backend::Simulation`]. With [`host`], it runs another [`Job`] instead.
 //!
 //! Each simulation needs a new process, because libraries keep counters that would carry over from one run to the next.
-//! It also keeps the seeded random numbers away from every real key.
+//! It also keeps the seeded random numbers away from every real key. For [`Checkpoints`](crate::runner::Checkpoints),
+//! that process is a copy of a simulator that has paused.
 
+#![expect(clippy::disallowed_methods, reason = "these threads host the simulation and are not part of it")]
+
+use std::convert::Infallible;
 use std::io::{self, Read, Write};
+use std::path::Path;
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
 use std::time::Duration;
 
 use anyhow::Context;
 use futures_util::future::LocalBoxFuture;
+use squall_fork::{Role, Snapshot};
 use squall_platform::sim::{self, Programs};
 use tokio_util::sync::CancellationToken;
 
-use crate::runner::protocol::{Report, Request, frame};
-use crate::runner::{Backend, Observer, RunOptions, View, run_and_judge};
+use crate::runner::protocol::{Continuation, Ending, Report, Request, frame};
+use crate::runner::{Backend, CLUSTER_DIRECTORY, Observer, Record, RunOptions, StartedRun, View};
+use crate::scenario::Scenario;
 use crate::wire::decode;
 
 /// The stack of the one thread that runs every simulated process. Only the pages that it touches take memory.
@@ -26,12 +33,23 @@ const STACK_BYTES: usize = 256 << 20;
 /// one, so that the time in which this process is suspended does not count.
 const STUCK_SECONDS: u32 = 120;
 
+/// The directory of a branched run, as seen from the working directory. Each copy has another one, so no simulated
+/// process may know its absolute path.
+const RUN_DIRECTORY: &str = "..";
+
 /// Set at each virtual second, and cleared at each real second.
 static CLOCK_HAS_ADVANCED: AtomicBool = AtomicBool::new(false);
+/// Whether the thread that watches the clock has started. Until then, it may hold a lock of the allocator.
+static IS_WATCHED: AtomicBool = AtomicBool::new(false);
+/// Whether the simulation waits for requests for copies.
+static IS_PAUSED: AtomicBool = AtomicBool::new(false);
+
+/// The first process of a simulation.
+type Work = LocalBoxFuture<'static, ()>;
 
 /// Decodes a request, and returns the first process of the simulation. The token is cancelled when the parent asks the
 /// job to end early.
-pub type Job = fn(seed: u64, request: &[u8], CancellationToken) -> anyhow::Result<LocalBoxFuture<'static, ()>>;
+pub type Job = fn(seed: u64, request: &[u8], CancellationToken) -> anyhow::Result<Work>;
 
 /// Returns whether the program that runs simulations can be found.
 #[must_use]
@@ -40,21 +58,21 @@ pub fn is_available() -> bool {
 }
 
 /// Runs the simulator. `programs` finds the entry points of the simulated processes, and `seed_thread` makes all
-/// randomness of the calling thread follow from a seed. The process must exit when this function returns.
+/// randomness of the calling thread follow from a seed. Any thread may end the process.
 #[must_use]
 pub fn main(programs: Programs, seed_thread: fn(u64)) -> ExitCode {
-    host(programs, seed_thread, scenario_job)
+    exit_after(serve(programs, seed_thread, scenario_job))
 }
 
 /// Like [`main`], but for any job. The parent writes [`input`] to the standard input, and keeps it open for as long as
 /// the simulation may run.
 #[must_use]
 pub fn host(programs: Programs, seed_thread: fn(u64), job: Job) -> ExitCode {
-    serve(programs, seed_thread, job).unwrap_or_else(|error| {
-        // If writing fails, there is nowhere else to report it.
-        drop(writeln!(io::stderr(), "{error:#}"));
-        ExitCode::FAILURE
-    })
+    exit_after(serve(programs, seed_thread, move |seed, request| {
+        let cancel = CancellationToken::new();
+        watch_input(cancel.clone())?;
+        job(seed, request, cancel)
+    }))
 }
 
 /// Encodes a request for [`host`].
@@ -63,58 +81,67 @@ pub fn input(seed: u64, request: &[u8]) -> Vec<u8> {
     [&seed.to_le_bytes(), &(request.len() as u64).to_le_bytes(), request].concat()
 }
 
-#[expect(clippy::disallowed_methods, reason = "these threads host the simulation and are not part of it")]
-fn serve(programs: Programs, seed_thread: fn(u64), job: Job) -> anyhow::Result<ExitCode> {
+/// Reports a failure, and ends the process. A copy has no main thread to return to.
+fn exit_after(Err(error): anyhow::Result<Infallible>) -> ! {
+    // If writing fails, there is nowhere else to report it.
+    drop(writeln!(io::stderr(), "{error:#}"));
+    std::process::exit(1)
+}
+
+fn serve(
+    programs: Programs,
+    seed_thread: fn(u64),
+    job: impl FnOnce(u64, &[u8]) -> anyhow::Result<Work> + Send + 'static,
+) -> anyhow::Result<Infallible> {
     squall_server::prepare_simulation()?;
-    let (seed, request) = read_request().context("reading the request from standard input")?;
-    let cancel = CancellationToken::new();
-    let (exit, on_exit) = mpsc::channel();
-    let simulation = {
-        let (cancel, exit) = (cancel.clone(), exit.clone());
-        move || {
-            // Decoding may create hash maps, so it must come after this.
-            seed_thread(seed);
-            let Err(error) = job(seed, &request, cancel).and_then(|work| simulate(seed, programs, work, &exit));
-            exit.send(Err(error)).ok();
-        }
-    };
-    std::thread::Builder::new().name("simulation".to_owned()).stack_size(STACK_BYTES).spawn(simulation)?;
-    std::thread::Builder::new().spawn(move || {
-        while io::stdin().read_exact(&mut [0]).is_ok() {
-            cancel.cancel();
-        }
-        // The parent has exited or has given up.
-        exit.send(Ok(ExitCode::FAILURE)).ok();
+    let read = || io::Result::Ok((read_number()?, read_frame()?));
+    let (seed, request) = read().context("reading the request from standard input")?;
+    thread::Builder::new().name("simulation".to_owned()).stack_size(STACK_BYTES).spawn(move || {
+        // Decoding may create hash maps, so it must come after this.
+        seed_thread(seed);
+        exit_after(job(seed, &request).and_then(|work| simulate(seed, programs, work)))
     })?;
+    watch_clock()
+}
+
+/// Returns once the simulation is stuck. It takes no lock until then, so the process can be copied meanwhile.
+fn watch_clock() -> anyhow::Result<Infallible> {
+    IS_WATCHED.store(true, Ordering::Release);
     let mut stalled_seconds = 0;
     while stalled_seconds < STUCK_SECONDS {
-        match on_exit.recv_timeout(Duration::from_secs(1)) {
-            Err(RecvTimeoutError::Timeout) if CLOCK_HAS_ADVANCED.swap(false, Ordering::Relaxed) => stalled_seconds = 0,
-            Err(RecvTimeoutError::Timeout) => stalled_seconds += 1,
-            result => return result?,
-        }
+        thread::sleep(Duration::from_secs(1));
+        let is_healthy = CLOCK_HAS_ADVANCED.swap(false, Ordering::Relaxed) || IS_PAUSED.load(Ordering::Relaxed);
+        stalled_seconds = if is_healthy { 0 } else { stalled_seconds + 1 };
     }
     anyhow::bail!("the virtual clock has not advanced for {STUCK_SECONDS} s, which is a bug in Squall")
 }
 
-fn read_request() -> io::Result<(u64, Vec<u8>)> {
-    let read_number = || {
-        let mut bytes = [0; 8];
-        io::stdin().read_exact(&mut bytes).map(|()| u64::from_le_bytes(bytes))
+/// Starts a thread that cancels the token at the next byte of the standard input, and ends the process at its end.
+fn watch_input(cancel: CancellationToken) -> io::Result<()> {
+    let watch = move || {
+        while io::stdin().read_exact(&mut [0]).is_ok() {
+            cancel.cancel();
+        }
+        // The parent has exited, has given up, or has its result.
+        std::process::exit(1)
     };
-    let (seed, length) = (read_number()?, read_number()?);
-    let mut request = Vec::new();
-    io::stdin().take(length).read_to_end(&mut request)?;
-    Ok((seed, request))
+    thread::Builder::new().spawn(watch).map(drop)
 }
 
-/// Runs `work`, and asks the process to exit. Returns only if the simulation cannot start.
-fn simulate(
-    seed: u64,
-    programs: Programs,
-    work: LocalBoxFuture<'static, ()>,
-    exit: &mpsc::Sender<anyhow::Result<ExitCode>>,
-) -> anyhow::Result<std::convert::Infallible> {
+fn read_number() -> io::Result<u64> {
+    let mut bytes = [0; 8];
+    io::stdin().read_exact(&mut bytes).map(|()| u64::from_le_bytes(bytes))
+}
+
+fn read_frame() -> io::Result<Vec<u8>> {
+    let length = read_number()?;
+    let mut message = Vec::new();
+    io::stdin().take(length).read_to_end(&mut message)?;
+    Ok(message)
+}
+
+/// Runs `work`, and ends the process. Returns only if the simulation cannot start.
+fn simulate(seed: u64, programs: Programs, work: Work) -> anyhow::Result<Infallible> {
     let run = async {
         squall_platform::task::spawn(async {
             loop {
@@ -123,33 +150,91 @@ fn simulate(
             }
         });
         work.await;
-        exit.send(Ok(ExitCode::SUCCESS)).ok();
         // Returning would free every simulated process, which the exit does much faster.
-        loop {
-            std::thread::park();
-        }
+        std::process::exit(0)
     };
     sim::run(seed, programs, run).context("starting the simulation")
 }
 
-/// The [`Job`] that runs a scenario and reports its result.
-fn scenario_job(seed: u64, request: &[u8], cancel: CancellationToken) -> anyhow::Result<LocalBoxFuture<'static, ()>> {
-    let Request { scenario, timing, mutant, dir, process_images, program_directory, wants_views } =
+/// Runs a scenario and reports its result.
+fn scenario_job(seed: u64, request: &[u8]) -> anyhow::Result<Work> {
+    let Request { scenario, timing, mutant, dir, process_images, program_directory, wants_views, ending } =
         decode(request).context("decoding the scenario")?;
-    let program_directory = Some(program_directory);
-    let backend = Backend::Simulation;
-    let options = RunOptions { backend, seed, timing, mutant, dir, cancel, process_images, program_directory };
-    let mut observer = Observer::for_notes(|note| send(&Report::Note(note.clone())));
-    if wants_views {
-        observer.view = Some(Box::new(|view: View| send(&Report::View(view))));
-    }
+    let options = RunOptions {
+        backend: Backend::Simulation,
+        seed,
+        process_images,
+        program_directory: Some(program_directory),
+        ..RunOptions::new(timing, mutant, dir)
+    };
     Ok(Box::pin(async move {
-        let result = run_and_judge(&scenario, &options, observer).await;
+        let result = match ending {
+            Ending::Finish => run_whole(&scenario, &options, wants_views).await,
+            Ending::Pause => run_in_stages(scenario, options).await,
+        };
         let report = Report::Finished(result.map(Box::new).map_err(|error| format!("{error:#}")));
         send(&report);
         // The process is about to exit, which frees the record much faster.
         std::mem::forget(report);
     }))
+}
+
+async fn run_whole(scenario: &Scenario, options: &RunOptions, wants_views: bool) -> anyhow::Result<Record> {
+    watch_input(options.cancel.clone())?;
+    let mut observer = Observer::for_notes(|note| send(&Report::Note(note.clone())));
+    if wants_views {
+        observer.view = Some(Box::new(|view: View| send(&Report::View(view))));
+    }
+    let run = StartedRun::start(scenario, options, observer).await?;
+    run.finish(scenario, options).await.map(Record::with_history_hash)
+}
+
+/// Runs the first stage, and each further one in a copy of this process.
+async fn run_in_stages(first: Scenario, options: RunOptions) -> anyhow::Result<Record> {
+    enter(&options.dir)?;
+    let options = RunOptions { dir: RUN_DIRECTORY.into(), ..options };
+    let mut scenario = Scenario { dir: RUN_DIRECTORY.into(), ..first };
+    let mut run = StartedRun::start(&scenario, &options, Observer::for_notes(|_| {})).await?;
+    loop {
+        run.run_steps(&scenario).await?;
+        let next = continue_in_copy()?;
+        scenario = Scenario { dir: RUN_DIRECTORY.into(), ..next.scenario };
+        // The runtimes of a simulation follow changes of this file.
+        scenario.catalog(&options.dir)?;
+        if next.ending == Ending::Finish {
+            watch_input(options.cancel.clone())?;
+            return run.finish(&scenario, &options).await;
+        }
+    }
+}
+
+/// Pauses the simulation. Returns in each copy that the parent asks for, with what that copy must run. The original
+/// exits when the parent needs no more copies.
+fn continue_in_copy() -> anyhow::Result<Continuation> {
+    let files = Snapshot::take(Path::new(RUN_DIRECTORY)).context("reading the files of a checkpoint")?;
+    while !IS_WATCHED.swap(false, Ordering::Acquire) {
+        thread::yield_now();
+    }
+    IS_PAUSED.store(true, Ordering::Relaxed);
+    send(&Report::Paused);
+    if squall_fork::serve_copies().context("copying the simulator")? == Role::Original {
+        std::process::exit(0);
+    }
+    IS_PAUSED.store(false, Ordering::Relaxed);
+    let next: Continuation = decode(&read_frame()?).context("decoding the next stage")?;
+    files.restore(&next.dir).with_context(|| format!("writing the files of a checkpoint to {}", next.dir.display()))?;
+    enter(&next.dir)?;
+    // The files take less time to leak than to free, which would copy their pages.
+    std::mem::forget(files);
+    thread::Builder::new().spawn(|| exit_after(watch_clock()))?;
+    Ok(next)
+}
+
+/// Makes the cluster of the run in `directory` the working directory.
+fn enter(directory: &Path) -> anyhow::Result<()> {
+    let cluster = directory.join(CLUSTER_DIRECTORY);
+    let entered = std::fs::create_dir_all(&cluster).and_then(|()| std::env::set_current_dir(&cluster));
+    entered.with_context(|| format!("entering {}", cluster.display()))
 }
 
 fn send(report: &Report) {

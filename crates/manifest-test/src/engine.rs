@@ -101,7 +101,7 @@ pub fn test(models: Vec<Model>, options: &Options, progress: ProgressCallback) -
         let mut seen = BTreeSet::new();
         outcome.warnings.retain(|warning| seen.insert(warning.clone()));
         Outcome {
-            runs: runner.finish(),
+            runs: runner.finish().await,
             seed: options.seed,
             checks: options.checks.clone(),
             duration: start.elapsed(),

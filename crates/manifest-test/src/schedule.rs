@@ -1,4 +1,4 @@
-//! Splits a test into jobs. Each job runs one check with one seed on a fresh cluster, so no check can affect another.
+//! Splits a test into jobs. Each job runs one check with one seed on its own cluster, so no check can affect another.
 //! The split depends only on the manifests and the selected checks, never on the machine.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -9,6 +9,7 @@ mod lookup;
 mod process;
 mod project;
 mod real;
+mod source;
 mod stop_signal;
 
 pub use image::{HttpResponse, Image, ProgramKind, Shutdown, Upstream};
@@ -18,4 +19,5 @@ pub use lookup::{Catalog, UnknownImages};
 pub use process::{PROCESS_PREFIX, ResolvedProcess, SEARCH_PATH};
 pub use project::Project;
 pub use real::RealSource;
+pub use source::CatalogSource;
 pub use stop_signal::StopSignal;

@@ -13,7 +13,7 @@ use tonic::Status;
 
 use super::RuntimeConfig;
 use super::process::{Fetched, Program, RealImage, fetch};
-use crate::catalog::{Image, PROCESS_PREFIX, RealSource, simulated_image_id};
+use crate::catalog::{Catalog, Image, PROCESS_PREFIX, RealSource, simulated_image_id};
 
 /// The reported size of each image that is not a real one.
 const IMAGE_BYTES: i64 = 50_000_000;
@@ -74,7 +74,8 @@ impl PulledImages {
     }
 
     async fn resolve(&self, config: &RuntimeConfig, name: &str, policy: PullPolicy) -> Result<Runnable, Status> {
-        let Some(source) = config.catalog.real_source(name) else { return find_described(config, name, None) };
+        let catalog = config.catalog.current().map_err(|error| Status::internal(format!("{error:#}")))?;
+        let Some(source) = catalog.real_source(name) else { return find_described(config, &catalog, name, None) };
         let failed = |reason: &str| Status::not_found(format!("failed to pull and unpack image {name:?}: {reason}"));
         if is_simulated() {
             return Err(failed("a simulation cannot run real images; use --backend processes"));
@@ -83,10 +84,10 @@ impl PulledImages {
         let (reference, policy, pull_time) = match source {
             RealSource::Named(name) => (name, policy, Duration::ZERO),
             RealSource::Cached(cached) => {
-                (cached, PullPolicy::Never, config.catalog.find(name).map(|image| image.pull_time).unwrap_or_default())
+                (cached, PullPolicy::Never, catalog.find(name).map(|image| image.pull_time).unwrap_or_default())
             }
         };
-        let fetching = Box::pin(fetch(supervisors, config.catalog.image_cache.clone(), reference, policy));
+        let fetching = Box::pin(fetch(supervisors, catalog.image_cache.clone(), reference, policy));
         match fetching.await.map_err(|error| failed(&error.to_string()))? {
             Fetched::Image(image) => {
                 let mut real = self.real.lock();
@@ -97,7 +98,7 @@ impl PulledImages {
             }
             Fetched::NoNamespaces { reason } => {
                 let warning = format!("The container is simulated, because a real image needs namespaces. {reason}");
-                find_described(config, name, Some(warning)).map_err(|_| failed(&reason))
+                find_described(config, &catalog, name, Some(warning)).map_err(|_| failed(&reason))
             }
         }
     }
@@ -115,13 +116,18 @@ impl PulledImages {
 }
 
 /// Looks up the description of an image. If the image runs a real program, also locates that program.
-fn find_described(config: &RuntimeConfig, name: &str, warning: Option<String>) -> Result<Runnable, Status> {
+fn find_described(
+    config: &RuntimeConfig,
+    catalog: &Catalog,
+    name: &str,
+    warning: Option<String>,
+) -> Result<Runnable, Status> {
     let missing = |reason: &str| {
         Status::not_found(format!(
             "failed to pull and unpack image {name:?}: failed to resolve reference {name:?}: not found: {reason}"
         ))
     };
-    let image = config.catalog.find(name).ok_or_else(|| missing("the image catalog does not have it"))?;
+    let image = catalog.find(name).ok_or_else(|| missing("the image catalog does not have it"))?;
     let Some(process) = &image.process else { return Ok(Runnable::Simulated { image: Box::new(image), warning }) };
     let no_program = |reason: String| Status::not_found(format!("no program for image {name:?}: {reason}"));
     if is_simulated() {

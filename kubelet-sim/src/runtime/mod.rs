@@ -33,7 +33,7 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 
-use crate::catalog::{Catalog, Project, UnknownImages};
+use crate::catalog::{CatalogSource, Project, UnknownImages};
 use network::Services;
 use network::dialer::{Dialer, LinkLookup};
 use network::loss_log::LossLog;
@@ -48,7 +48,7 @@ pub use simulated::command::SIMULATED_NOTICE;
 /// The configuration and shared state of a runtime.
 #[derive(Clone)]
 pub struct RuntimeConfig {
-    catalog: Arc<Catalog>,
+    catalog: CatalogSource,
     dialer: Dialer,
     retries: Retries,
     /// The Services that containers can resolve.
@@ -68,7 +68,7 @@ impl RuntimeConfig {
     pub fn from_flags(flags: &ContainerFlags, gateway: Gateway) -> anyhow::Result<Self> {
         let retries = if flags.retry_backends { Retries::EachBackend } else { Retries::None };
         let unknown_images = if flags.strict_images { UnknownImages::Reject } else { UnknownImages::Run };
-        let catalog = Arc::new(Catalog::load(flags.images.as_deref())?.with_unknown_images(unknown_images));
+        let catalog = CatalogSource::open(flags.images.as_deref(), unknown_images)?;
         let listeners = Arc::new(Semaphore::new(Semaphore::MAX_PERMITS));
         let dialer = Dialer::new(gateway, LossLog::open(flags.losses.as_deref())?);
         let services = Services::default();

@@ -5,6 +5,7 @@ mod argo_rollouts;
 mod backends;
 mod chaos;
 mod checkout;
+mod checkpoints;
 mod clients;
 mod code_scanning;
 mod connections;

@@ -26,7 +26,7 @@ const EXCLUSIVE_DEPENDENCIES: [(&str, &[&str]); 4] = [
     ("openraft", &["apiserver"]),
     ("prost-build", &["proto"]),
     ("rcgen", &["apiserver", "cluster"]),
-    ("libc", &["entropy", "sandbox"]),
+    ("libc", &["entropy", "fork", "sandbox"]),
 ];
 
 fn root() -> PathBuf {

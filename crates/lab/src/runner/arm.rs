@@ -79,19 +79,31 @@ impl ArmRunner {
         }
     }
 
-    /// Runs the steps. An error in a step or in one of the arm's programs stops the arm, but not the scenario.
+    /// Replaces the arm with one that has further steps.
+    pub fn extended(self, arm: Arm) -> Self {
+        Self { arm: Arc::new(arm), ..self }
+    }
+
+    pub fn name(&self) -> &str {
+        &self.state.name
+    }
+
+    pub fn namespace(&self) -> &str {
+        &self.state.namespace
+    }
+
+    /// Runs the steps that have not run yet. An error in a step or in one of the arm's programs stops the arm, but not the scenario.
     pub async fn run(&mut self) -> anyhow::Result<()> {
         let arm = self.arm.clone();
         let state = self.state.clone();
-        // A pod with a readiness gate becomes ready only while its edge runs.
-        state.runner.edges.start(&state.runner.client).await?;
         if state.has_programs {
             // The program may be Argo's controller.
             argo::disable_controller(&state.runner.client)
                 .await
                 .context("disabling the built-in Rollout controller")?;
         }
-        for step in &arm.steps {
+        let done = if self.stopped.is_some() { arm.steps.len() } else { self.steps.len() };
+        for step in arm.steps.iter().skip(done) {
             let from = self.state.runner.now();
             let result = tokio::select! {
                 biased;

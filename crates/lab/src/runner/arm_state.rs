@@ -120,7 +120,7 @@ impl ArmState {
         let exited = self.commands.exited();
         let namespace = &self.namespace;
         let acknowledged = self.runner.acknowledged();
-        let object_log = self.runner.objects.as_ref().map(Objects::read);
+        let object_log = self.runner.objects.get().map(Objects::read);
         if let Some(failure) = object_log.as_ref().and_then(|object_log| object_log.failure.clone()) {
             return Err(Unmet { actual: failure, prospect: Prospect::Impossible });
         }

@@ -1,49 +1,57 @@
 //! The barriers at which arms wait for each other. An arm is one of a scenario's step lists, which run concurrently.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tokio::sync::watch;
 
 use crate::scenario::{Arm, Step};
 
-/// A pair of names, `(barrier, arm)`, that stands for the arm's arrival at the barrier.
-type Arrival = (String, String);
-
 /// Tracks which arms have reached which barriers.
-pub struct Barriers {
-    expected: BTreeSet<Arrival>,
-    arrived: watch::Sender<BTreeSet<Arrival>>,
+#[derive(Default)]
+pub struct Barriers(watch::Sender<BTreeMap<String, Barrier>>);
+
+/// The names of the arms that have a step with the barrier's name.
+#[derive(Default)]
+struct Barrier {
+    missing: BTreeSet<String>,
+    arrived: BTreeSet<String>,
 }
 
 impl Barriers {
-    /// Creates the barriers. Each barrier waits for the arms that have a step with its name.
-    pub fn new(arms: &[Arm]) -> Self {
-        let arrivals = arms.iter().flat_map(|arm| {
-            arm.steps.iter().filter_map(|step| match step {
-                Step::Barrier(barrier) => Some((barrier.name.clone(), arm.name.clone())),
-                _ => None,
-            })
+    /// Makes each barrier wait for the arms that have a step with its name, unless they have already arrived.
+    pub fn expect(&self, arms: &[Arm]) {
+        self.0.send_modify(|barriers| {
+            for arm in arms {
+                for step in &arm.steps {
+                    let Step::Barrier(step) = step else { continue };
+                    let barrier = barriers.entry(step.name.clone()).or_default();
+                    barrier.missing.extend((!barrier.arrived.contains(&arm.name)).then(|| arm.name.clone()));
+                }
+            }
         });
-        Self { expected: arrivals.collect(), arrived: watch::Sender::default() }
     }
 
     /// Waits at `barrier` until every other expected arm has reached it or has finished.
     pub async fn wait(&self, barrier: &str, arm: &str) {
-        self.arrived.send_modify(|arrived| {
-            arrived.insert((barrier.to_owned(), arm.to_owned()));
-        });
-        let all_arrived = |arrived: &BTreeSet<Arrival>| {
-            let mut expected = self.expected.iter().filter(|(at, _)| at == barrier);
-            expected.all(|arrival| arrived.contains(arrival))
-        };
+        self.0.send_if_modified(|barriers| barriers.get_mut(barrier).is_some_and(|barrier| barrier.arrive(arm)));
+        let is_open =
+            |barriers: &BTreeMap<String, Barrier>| barriers.get(barrier).is_none_or(|one| one.missing.is_empty());
         // The sender is in `self`, so this cannot fail.
-        drop(self.arrived.subscribe().wait_for(all_arrived).await);
+        drop(self.0.subscribe().wait_for(is_open).await);
     }
 
     /// Marks a finished arm as having reached all its barriers.
     pub fn leave(&self, arm: &str) {
-        let arrivals = self.expected.iter().filter(|(_, arm_name)| arm_name == arm);
-        self.arrived.send_modify(|arrived| arrived.extend(arrivals.cloned()));
+        self.0.send_if_modified(|barriers| barriers.values_mut().fold(false, |opened, one| one.arrive(arm) | opened));
+    }
+}
+
+impl Barrier {
+    /// Returns whether the arm was the last one to arrive.
+    fn arrive(&mut self, arm: &str) -> bool {
+        let Some(arm) = self.missing.take(arm) else { return false };
+        self.arrived.insert(arm);
+        self.missing.is_empty()
     }
 }
 
@@ -62,7 +70,8 @@ mod tests {
                 .concat();
         let text = format!("name: n\ntitle: t\nexplain: e\narms:\n{arms}");
         let scenario = Scenario::read(&text, "x.yaml", Path::new(".")).unwrap();
-        let barriers = Barriers::new(&scenario.arms);
+        let barriers = Barriers::default();
+        barriers.expect(&scenario.arms);
         assert!(barriers.wait("x", "a").now_or_never().is_none());
         assert!(barriers.wait("x", "b").now_or_never().is_none(), "c has not reached the barrier");
         barriers.leave("c");

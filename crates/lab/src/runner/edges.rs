@@ -4,18 +4,15 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use anyhow::Context;
+use parking_lot::Mutex;
 use squall_client::Client;
 use squall_edge::{Config, Edge, Settings};
-use tokio::sync::OnceCell;
 
 use crate::scenario::{Arm, Load, Step};
 
 /// The edges of a run. They stop when this is dropped.
-pub struct Edges {
-    specs: Vec<EdgeSpec>,
-    /// The edge for each of the `specs`.
-    running: OnceCell<Vec<Arc<Edge>>>,
-}
+#[derive(Default)]
+pub struct Edges(Mutex<Vec<(EdgeSpec, Arc<Edge>)>>);
 
 /// What a load needs of its edge. Loads with equal needs share one.
 #[derive(PartialEq, Eq)]
@@ -26,45 +23,30 @@ struct EdgeSpec {
 }
 
 impl Edges {
-    /// Collects the edges that the loads of `arms` need, without starting them.
-    pub fn new(arms: &[Arm]) -> Self {
-        let mut specs = Vec::new();
+    /// Starts the edges that the loads of `arms` need, unless they are running.
+    pub async fn start(&self, arms: &[Arm], client: &Client) -> anyhow::Result<()> {
         for arm in arms {
             for step in &arm.steps {
-                if let Step::Load(step) = step
-                    && let Some(spec) = EdgeSpec::of(arm.namespace(), &step.load)
-                    && !specs.contains(&spec)
-                {
-                    specs.push(spec);
-                }
-            }
-        }
-        Self { specs, running: OnceCell::new() }
-    }
-
-    /// Starts all edges, unless they are running.
-    pub async fn start(&self, client: &Client) -> anyhow::Result<()> {
-        let start_all = || async {
-            let mut edges = Vec::new();
-            for EdgeSpec { settings, default_backend } in &self.specs {
+                let Step::Load(step) = step else { continue };
+                let is_missing = |_: &EdgeSpec| self.find(arm.namespace(), &step.load).is_none();
+                let Some(spec) = EdgeSpec::of(arm.namespace(), &step.load).filter(is_missing) else { continue };
                 let config = Config {
                     address: (Ipv4Addr::LOCALHOST, 0).into(),
-                    settings: settings.clone(),
-                    default_backend: default_backend.clone(),
+                    settings: spec.settings.clone(),
+                    default_backend: spec.default_backend.clone(),
                     sets_readiness_gates: true,
                 };
-                edges.push(Arc::new(Edge::start(client.clone(), config).await.context("starting an edge")?));
+                let edge = Edge::start(client.clone(), config).await.context("starting an edge")?;
+                self.0.lock().push((spec, Arc::new(edge)));
             }
-            anyhow::Ok(edges)
-        };
-        self.running.get_or_try_init(start_all).await.map(drop)
+        }
+        Ok(())
     }
 
     /// Returns the running edge of a load in `namespace`, if the load has one.
     pub fn find(&self, namespace: &str, load: &Load) -> Option<Arc<Edge>> {
         let wanted = EdgeSpec::of(namespace, load)?;
-        let index = self.specs.iter().position(|spec| *spec == wanted)?;
-        self.running.get()?.get(index).cloned()
+        self.0.lock().iter().find(|(spec, _)| *spec == wanted).map(|(_, edge)| edge.clone())
     }
 }
 

@@ -1,8 +1,9 @@
 //! Runs a scenario: starts a cluster, records what happens in it, and runs the scenario's arms. An *arm* is a list of
 //! steps, and all arms run concurrently.
 //!
-//! - `run` drives a run from start to finish. `state` holds the state that all arms share, including their `barriers`.
+//! - `run` drives a run from start to finish, and `arms` its arms. `state` holds the state that all arms share, including their `barriers`.
 //! - `options` configures a run. `simulation` hands a run to the simulator, with the messages of `protocol`.
+//!   `branching` lets several simulations share their beginnings.
 //! - `arm` runs the steps of one arm. It uses `arm_state` to check conditions, `drain` to drain nodes, and `faults` to
 //!   inject faults.
 //! - `wakeups` decides when a condition must be checked again.
@@ -23,8 +24,10 @@
 
 mod arm;
 mod arm_state;
+mod arms;
 mod barriers;
 mod blocked;
+mod branching;
 mod command_exit;
 mod cpu;
 mod destination;
@@ -51,10 +54,11 @@ mod view;
 mod wakeups;
 mod zombies;
 
+pub use branching::{Checkpoints, Stage};
 pub use losses::{ProgramLine, ProgramLog};
 pub use options::{Backend, RunOptions};
 pub use record::{Note, NoteKind, Record};
 pub use run::run;
-pub(crate) use run::run_and_judge;
+pub(crate) use run::{CLUSTER_DIRECTORY, StartedRun};
 pub use state::Observer;
 pub use view::{VersionPods, View};

@@ -3,6 +3,8 @@
 //! The runner writes the seed and a [`Request`] to the child's standard input. One more byte cancels the run, and the
 //! end of the input makes the child exit. The child writes [`Report`]s to its standard output. Each message is a
 //! *frame*: its length in eight bytes, and then its encoding.
+//!
+//! A simulator that has paused reads only the requests of [`squall_fork`]. Each copy then reads a [`Continuation`].
 
 use std::path::PathBuf;
 
@@ -26,12 +28,34 @@ pub struct Request {
     pub program_directory: PathBuf,
     /// Whether the observer has a callback for views.
     pub wants_views: bool,
+    pub ending: Ending,
+}
+
+/// What the copy of a paused simulator must run.
+#[derive(Debug)]
+pub struct Continuation {
+    /// The scenario so far, with further steps.
+    pub scenario: Scenario,
+    /// The directory that receives the files of the checkpoint.
+    pub dir: PathBuf,
+    pub ending: Ending,
+}
+
+/// What the simulator does after the steps of a scenario.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Ending {
+    /// It judges the run, and exits.
+    Finish,
+    /// It waits for requests for copies.
+    Pause,
 }
 
 /// A message from the simulator.
 pub enum Report {
     Note(Note),
     View(View),
+    /// The steps have run, and the simulator can be copied.
+    Paused,
     /// The last message: the record, or why the scenario could not be run.
     Finished(Result<Box<Record>, String>),
 }
@@ -43,7 +67,8 @@ pub fn frame(message: &impl Wire) -> Vec<u8> {
 }
 
 wire_struct! {
-    Request { scenario, timing, mutant, dir, process_images, program_directory, wants_views }
+    Request { scenario, timing, mutant, dir, process_images, program_directory, wants_views, ending }
+    Continuation { scenario, dir, ending }
     Scenario { name, title, explain, cluster, limit, settle, mutant, arms, faults_may_miss, images, dir }
     Arm { name, namespace, steps, expect, clients_may_fail, never_fewer }
 
@@ -59,7 +84,8 @@ wire_struct! {
 }
 
 wire_enum! {
-    Report { 0 => Note(note), 1 => View(view), 2 => Finished(result) }
+    Report { 0 => Note(note), 1 => View(view), 2 => Finished(result), 3 => Paused }
+    Ending { 0 => Finish, 1 => Pause }
     NoteKind {
         0 => CommandStarted { args },
         1 => FaultInjected { name },

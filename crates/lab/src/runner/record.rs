@@ -111,17 +111,20 @@ pub enum NoteKind {
     Other,
 }
 
-/// Returns the value of [`Record::history_hash`].
-pub fn history_hash(history: &History, arms: &[ArmRecord], faults: &[FaultRecord], notes: &[Note]) -> String {
-    let mut bytes = Vec::new();
-    history.put(&mut bytes);
-    arms.iter().for_each(|arm| arm.put(&mut bytes));
-    faults.iter().for_each(|fault| fault.put(&mut bytes));
-    notes.iter().for_each(|note| note.put(&mut bytes));
-    // A hasher from `new` has fixed keys.
-    let mut hasher = DefaultHasher::new();
-    hasher.write(&bytes);
-    format!("{:016x}", hasher.finish())
+impl Record {
+    /// Computes [`Self::history_hash`].
+    #[must_use]
+    pub fn with_history_hash(self) -> Self {
+        let mut bytes = Vec::new();
+        self.history.put(&mut bytes);
+        self.arms.iter().for_each(|arm| arm.put(&mut bytes));
+        self.faults.iter().for_each(|fault| fault.put(&mut bytes));
+        self.notes.iter().for_each(|note| note.put(&mut bytes));
+        // A hasher from `new` has fixed keys.
+        let mut hasher = DefaultHasher::new();
+        hasher.write(&bytes);
+        Self { history_hash: format!("{:016x}", hasher.finish()), ..self }
+    }
 }
 
 /// Summarizes the requests of a `load` step, with times relative to `start`. The causes of failures are filled in

@@ -1,15 +1,21 @@
 //! Runs a scenario in the simulator, which is a child process, and passes its reports on.
 
+#![expect(clippy::disallowed_types, reason = "this code runs outside the simulation")]
+
 use std::fs::File;
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream as BlockingStream;
 use std::path::Path;
-use std::process::Stdio;
+use std::process::ExitStatus;
 
 use anyhow::{Context, anyhow};
-use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
-use tokio::process::{ChildStdout, Command};
+use rustix::process::{Pid, Signal, kill_process_group};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::net::UnixStream;
+use tokio::process::{Child, Command};
 
 use super::options::RunOptions;
-use super::protocol::{Report, Request, frame};
+use super::protocol::{Ending, Report, Request, frame};
 use super::record::Record;
 use super::state::Observer;
 use crate::scenario::Scenario;
@@ -20,46 +26,81 @@ const LOG: &str = "simulator.log";
 /// How many of the last lines of the log an error shows.
 const SHOWN_LOG_LINES: usize = 12;
 
+/// A simulator process. Dropping it kills the process and all of its copies.
+pub(super) struct Simulator(Child);
+
+/// How the output of a simulator has ended.
+pub(super) enum LastReport {
+    Finished(Result<Box<Record>, String>),
+    Paused,
+    /// The simulator has exited without a result.
+    None,
+}
+
 /// Simulates a scenario. Dropping the future kills the simulator.
 pub async fn run(scenario: &Scenario, options: &RunOptions, observer: Observer) -> anyhow::Result<Record> {
-    let request = request(scenario, options, &observer)?;
-    std::fs::create_dir_all(&request.dir).with_context(|| format!("creating {}", request.dir.display()))?;
-    let log = request.dir.join(LOG);
-    let mut child = Command::from(squall_cluster::simulator_command()?)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(File::create(&log).with_context(|| format!("creating {}", log.display()))?)
-        // Ctrl-C must reach only this process, which decides whether to cancel the run or to abandon it.
-        .process_group(0)
-        .kill_on_drop(true)
-        .spawn()
-        .context("starting the simulator")?;
-    let (mut input, output) = child.stdin.take().zip(child.stdout.take()).context("the simulator has no pipes")?;
-    let send = async {
-        // Writing fails only if the simulator has exited, which also ends its output.
-        drop(input.write_all(&[options.seed.to_le_bytes().to_vec(), frame(&request)].concat()).await);
-        options.cancel.cancelled().await;
-        drop(input.write_all(&[0]).await);
-        std::future::pending().await
-    };
-    let received = tokio::select! {
-        received = receive(output, &observer) => received,
-        never = send => never,
-    };
-    drop(input);
-    let status = child.wait().await.context("waiting for the simulator")?;
-    let seed = options.seed;
-    match received.with_context(|| format!("reading the output of the simulation with seed {seed}"))? {
-        Some(Ok(record)) => Ok(*record),
-        Some(Err(error)) => Err(anyhow!("{error} (simulation with seed {seed})")),
-        None => Err(anyhow!("the simulation with seed {seed} crashed ({status}){}", last_lines(&log))),
+    let request = first_request(scenario, options, &observer, Ending::Finish)?;
+    std::fs::create_dir_all(&options.dir).with_context(|| format!("creating {}", options.dir.display()))?;
+    let (simulator, mut connection) = Simulator::start(&options.dir)?;
+    let last = exchange(&mut connection, &request, options.cancel.cancelled(), &observer).await;
+    drop(connection);
+    let status = simulator.wait().await.context("waiting for the simulator")?;
+    interpret(last, options.seed, &options.dir, &format!(" ({status})"))?.context("the simulator has paused")
+}
+
+impl Simulator {
+    /// Starts a simulator that logs to `directory`, and returns the connection to its standard input and output.
+    pub fn start(directory: &Path) -> anyhow::Result<(Self, UnixStream)> {
+        let log = directory.join(LOG);
+        let (ours, theirs) = BlockingStream::pair().context("creating a socket for the simulator")?;
+        let theirs = OwnedFd::from(theirs);
+        let child = Command::from(squall_cluster::simulator_command()?)
+            .stdin(theirs.try_clone().context("creating a socket for the simulator")?)
+            .stdout(theirs)
+            .stderr(File::create(&log).with_context(|| format!("creating {}", log.display()))?)
+            // Otherwise `RUST_BACKTRACE` would make every failed request capture a backtrace. Panics still print one.
+            .env("RUST_LIB_BACKTRACE", "0")
+            // Ctrl-C must reach only this process, which decides whether to cancel the run or to abandon it.
+            .process_group(0)
+            .spawn()
+            .context("starting the simulator")?;
+        Ok((Self(child), into_async(ours)?))
+    }
+
+    pub fn is_running(&mut self) -> bool {
+        matches!(self.0.try_wait(), Ok(None))
+    }
+
+    pub async fn wait(mut self) -> std::io::Result<ExitStatus> {
+        self.0.wait().await
     }
 }
 
-fn request(scenario: &Scenario, options: &RunOptions, observer: &Observer) -> anyhow::Result<Request> {
-    let RunOptions { backend: _, seed: _, cancel: _, timing, mutant, dir, process_images, program_directory } = options;
+impl Drop for Simulator {
+    fn drop(&mut self) {
+        // A process that has been waited for has no ID, so the group cannot be another one with the same number.
+        if let Some(group) = self.0.id().and_then(|id| Pid::from_raw(id.cast_signed())) {
+            // This fails only if the processes are gone.
+            kill_process_group(group, Signal::KILL).ok();
+        }
+    }
+}
+
+pub(super) fn into_async(connection: BlockingStream) -> std::io::Result<UnixStream> {
+    connection.set_nonblocking(true)?;
+    UnixStream::from_std(connection)
+}
+
+/// Returns what a new simulator must read.
+pub(super) fn first_request(
+    scenario: &Scenario,
+    options: &RunOptions,
+    observer: &Observer,
+    ending: Ending,
+) -> anyhow::Result<Vec<u8>> {
+    let RunOptions { backend: _, cancel: _, seed, timing, mutant, dir, process_images, program_directory } = options;
     let here = std::env::current_dir().context("finding the working directory")?;
-    Ok(Request {
+    let request = Request {
         scenario: Scenario { dir: here.join(&scenario.dir), ..scenario.clone() },
         timing: *timing,
         mutant: mutant.clone(),
@@ -67,11 +108,33 @@ fn request(scenario: &Scenario, options: &RunOptions, observer: &Observer) -> an
         process_images: *process_images,
         program_directory: here.join(program_directory.as_deref().unwrap_or(&here)),
         wants_views: observer.view.is_some(),
-    })
+        ending,
+    };
+    Ok([seed.to_le_bytes().to_vec(), frame(&request)].concat())
 }
 
-/// Passes notes and views to the observer, and returns the result of the run. Returns `None` if the output ends first.
-async fn receive(output: ChildStdout, observer: &Observer) -> anyhow::Result<Option<Result<Box<Record>, String>>> {
+/// Sends a request, and passes notes and views to the observer until the simulator has done what the request asks for.
+pub(super) async fn exchange(
+    connection: &mut UnixStream,
+    request: &[u8],
+    cancelled: impl Future<Output = ()>,
+    observer: &Observer,
+) -> anyhow::Result<LastReport> {
+    let (output, mut input) = connection.split();
+    let send = async {
+        // Writing fails only if the simulator has exited, which also ends its output.
+        drop(input.write_all(request).await);
+        cancelled.await;
+        drop(input.write_all(&[0]).await);
+        std::future::pending().await
+    };
+    tokio::select! {
+        received = receive(output, observer) => received,
+        never = send => never,
+    }
+}
+
+async fn receive(output: impl AsyncRead + Unpin, observer: &Observer) -> anyhow::Result<LastReport> {
     let mut output = BufReader::new(output);
     while let Ok(length) = output.read_u64_le().await {
         anyhow::ensure!(u32::try_from(length).is_ok(), "the output is not a message");
@@ -86,10 +149,28 @@ async fn receive(output: ChildStdout, observer: &Observer) -> anyhow::Result<Opt
                     callback(view);
                 }
             }
-            Report::Finished(result) => return Ok(Some(result)),
+            Report::Paused => return Ok(LastReport::Paused),
+            Report::Finished(result) => return Ok(LastReport::Finished(result)),
         }
     }
-    Ok(None)
+    Ok(LastReport::None)
+}
+
+/// Returns the record of a simulator that ran in `directory`, or `None` if it has paused. `status` says how it exited.
+pub(super) fn interpret(
+    last: anyhow::Result<LastReport>,
+    seed: u64,
+    directory: &Path,
+    status: &str,
+) -> anyhow::Result<Option<Record>> {
+    match last.with_context(|| format!("reading the output of the simulation with seed {seed}"))? {
+        LastReport::Finished(Ok(record)) => Ok(Some(*record)),
+        LastReport::Paused => Ok(None),
+        LastReport::Finished(Err(error)) => Err(anyhow!("{error} (simulation with seed {seed})")),
+        LastReport::None => {
+            Err(anyhow!("the simulation with seed {seed} crashed{status}{}", last_lines(&directory.join(LOG))))
+        }
+    }
 }
 
 /// Returns the last lines of a log, each after a line break.

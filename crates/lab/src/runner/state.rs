@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -48,7 +48,7 @@ pub struct Runner {
     pub client: Client,
     pub state_reader: StateReader,
     /// The objects of every kind, if a condition needs them.
-    pub objects: Option<Objects>,
+    pub objects: OnceLock<Objects>,
     pub start: Instant,
     /// The directory that contains the files used by commands.
     pub dir: PathBuf,
@@ -82,16 +82,15 @@ impl Runner {
         acknowledged: Arc<AtomicU64>,
         observer: Observer,
     ) -> Self {
-        let mut conditions = scenario.arms.iter().flat_map(Arm::conditions);
         Self {
-            objects: conditions.any(Condition::needs_all_objects).then(|| Objects::follow(client)),
+            objects: OnceLock::new(),
             cluster: AsyncMutex::new(cluster),
             client: client.clone(),
             state_reader: recorder.reader(),
             start: recorder.start_time(),
             dir: scenario.dir.clone(),
-            barriers: Barriers::new(&scenario.arms),
-            edges: Edges::new(&scenario.arms),
+            barriers: Barriers::default(),
+            edges: Edges::default(),
             fault_changed: Notify::new(),
             timing,
             used_client_slots: AtomicUsize::default(),
@@ -103,9 +102,13 @@ impl Runner {
         }
     }
 
-    /// Reserves the first client slots for the arms.
-    pub fn reserve_client_slots(&self, arms: usize) {
-        self.used_client_slots.store(arms, Ordering::Relaxed);
+    /// Provides what the arms of `scenario` need, and reserves the first client slots for them.
+    pub fn prepare(&self, scenario: &Scenario) {
+        self.used_client_slots.fetch_max(scenario.arms.len(), Ordering::Relaxed);
+        self.barriers.expect(&scenario.arms);
+        if scenario.arms.iter().flat_map(Arm::conditions).any(Condition::needs_all_objects) {
+            self.objects.get_or_init(|| Objects::follow(&self.client));
+        }
     }
 
     /// Allocates a separate client slot for the program of a `run` step. Returns `None` if no slot is left.

@@ -25,7 +25,7 @@ impl Wakeups {
         let (namespace, selector) = (namespace.to_owned(), condition.clone());
         Self {
             recorded: runner.state_reader.subscribe(move |update| selector.reads(&namespace, update)),
-            all_objects: runner.objects.as_ref().filter(|_| condition.needs_all_objects()).map(Objects::updates),
+            all_objects: runner.objects.get().filter(|_| condition.needs_all_objects()).map(Objects::updates),
             is_polled: condition.needs_polling(),
         }
     }

@@ -49,7 +49,11 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
         if must_lose_pod && observation.as_ref().is_some_and(|observation| observation.surviving_pods > 0) {
             result.warnings.push(format!("node-lost missed {}: its pod ran on another node", workload.title));
         }
-        let serving_after = arm.load.as_ref().map(|load| load.from);
+        // After the first barrier, the arm waits for other workloads, which says nothing about this one.
+        let setup = plan.scenario.arms[workload_arm.arm].steps.iter().zip(&arm.steps).take(workload_arm.setup_steps);
+        let barriers = setup.filter(|(step, _)| matches!(step, Step::Barrier(_))).skip(1);
+        let waited: Duration = barriers.map(|(_, step)| step.to.saturating_sub(step.from)).sum();
+        let serving_after = arm.load.as_ref().map(|load| load.from.saturating_sub(waited));
         let mut own = WorkloadResult { start_failure: None, serving_after, observation };
         if let Some(problem) = &arm.stopped {
             own.start_failure = start_failure(workload, workload_arm, arm).filter(|_| is_reliable);

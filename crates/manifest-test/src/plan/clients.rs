@@ -14,7 +14,7 @@ use squall_manifest_model::{Edge, MAX_GRPC_STATUS, Model, Role, Shutdown, Worklo
 use super::batch::Batch;
 use super::rates::{RATE, REDUCED_RATE};
 use super::size::tested_replicas;
-use super::step::{DEPLOYED, arm, barrier, barrier_after, pause, rolled_out, started, wait};
+use super::step::{DEPLOYED, STARTED, arm, barrier, barrier_after, pause, rolled_out, started, wait};
 use super::timing::{self, MAX_DELAY};
 use super::{argo, images};
 use crate::check::Check;
@@ -23,10 +23,11 @@ use crate::check::Check;
 const LOAD_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a response may take beyond the time that the app is known to need.
 const RESPONSE_MARGIN: Duration = Duration::from_secs(5);
-/// The number of clients that keep their connection to a simulated app. Each meets a pod's exit about once, so with
-/// fewer of them chance would often hide a loss.
-const KEPT_CLIENTS: usize = 12;
-/// The same for a real program, where each client sends up to 200 requests per second.
+/// The number of clients that keep their connection to a simulated app, for each pod and at most. Each meets a pod's
+/// exit about once, so with fewer of them chance would often hide a loss.
+const KEPT_CLIENTS_PER_POD: usize = 4;
+const MAX_KEPT_CLIENTS: usize = 12;
+/// The number for a real program, where each client sends up to 200 requests per second.
 const KEPT_PROGRAM_CLIENTS: usize = 4;
 /// The least time that a simulated app spends on a request on a kept connection. The next request follows at once, so
 /// one is always in flight at little cost.
@@ -140,13 +141,13 @@ fn start_steps(workload: &Workload, load: Load, kind: ClientKind) -> Vec<Step> {
     let deployed = barrier(DEPLOYED);
     match edge {
         Some(edge) if edge.has_readiness_gates => {
-            vec![deployed, Step::Load(StartLoad { load, within: within + timeout }), started]
+            vec![deployed, Step::Load(StartLoad { load, within: within + timeout }), started, barrier(STARTED)]
         }
         // The first response shows only that one pod is registered.
         Some(_) => {
-            vec![deployed, started, Step::Load(StartLoad { load, within }), Step::sleep(registration)]
+            vec![deployed, started, Step::Load(StartLoad { load, within }), Step::sleep(registration), barrier(STARTED)]
         }
-        None => vec![deployed, started, Step::Load(StartLoad { load, within })],
+        None => vec![barrier(STARTED), started, Step::Load(StartLoad { load, within })],
     }
 }
 
@@ -228,7 +229,9 @@ pub fn base_load(model: &Model, workload: &Workload) -> Option<Load> {
 }
 
 fn kept_load(workload: &Workload, protocol: Protocol, base: Load) -> Load {
-    let kept = Load { connections: Connections::Kept, clients: KEPT_CLIENTS, ..base };
+    let pods = tested_replicas(workload).max(1).unsigned_abs() as usize;
+    let clients = pods.saturating_mul(KEPT_CLIENTS_PER_POD).min(MAX_KEPT_CLIENTS);
+    let kept = Load { connections: Connections::Kept, clients, ..base };
     match protocol {
         // Without requests, a client only waits for its connection to be closed.
         Protocol::Tcp => Load { pause: KEPT_HOLD, ..with_protocol(kept, protocol) },

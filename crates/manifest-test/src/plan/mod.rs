@@ -15,7 +15,8 @@
 //!
 //! In addition, `images` describes the versions of each app, `timing` derives timeouts, `steps` defines the steps of
 //! each check from the constructors in `step`, and `clients` defines the requests. `upgrade` and `upgrade_objects` plan
-//! the checks that deploy two versions, and `measurement` plans the run that measures real images.
+//! the checks that deploy two versions, and `measurement` plans the run that measures real images. `stages`
+//! splits a plan so that simulations share their beginnings.
 
 mod argo;
 mod arms;
@@ -35,6 +36,7 @@ mod scenario;
 mod secrets;
 mod setup;
 mod size;
+mod stages;
 mod step;
 mod steps;
 #[cfg(test)]

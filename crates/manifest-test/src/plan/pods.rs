@@ -80,8 +80,22 @@ pub fn template(model: &Model, workload: &Workload, check: Check) -> PodTemplate
         pod.security_context = None;
         pod.termination_grace_period_seconds = Some(workload.grace_seconds().min(timing::MAX_DELAY_SECONDS.into()));
     }
+    if !model.has_real_containers() {
+        remove_unread_inputs(pod);
+    }
     remove_repeated_entries(pod, workload);
     template
+}
+
+/// Removes the API token and the literal variables, which no simulated container reads. Every write of a pod costs time
+/// in proportion to its size. Variables that refer to other objects stay, because they can keep a pod from starting.
+fn remove_unread_inputs(pod: &mut PodSpec) {
+    pod.automount_service_account_token = Some(false);
+    for container in pod.containers.iter_mut().chain(&mut pod.init_containers) {
+        if container.volume_mounts.iter().all(|mount| mount.sub_path_expr.is_empty()) {
+            container.env.retain(|variable| variable.value_from.is_some());
+        }
+    }
 }
 
 /// Makes the keys of list entries unique. Helm and kubectl accept repetitions, but the test

@@ -20,6 +20,8 @@ const ARGO_RESOURCE: &str = "rollouts.argoproj.io";
 const ABORTED_SECONDS: u64 = 10;
 /// The barrier after which all objects have been applied.
 pub const DEPLOYED: &str = "all is deployed";
+/// The barrier after which all workloads run. The steps before it must not depend on the check without need.
+pub const STARTED: &str = "all has started";
 
 /// Returns an arm whose failed requests do not fail the scenario.
 pub fn arm(name: String, namespace: &str, steps: Vec<Step>) -> Arm {

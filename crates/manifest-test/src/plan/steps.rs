@@ -20,8 +20,8 @@ use super::objects::{CLUSTER_FILE, ClusterManifests, WEBHOOKS_FILE, namespace_fi
 use super::setup::Setup;
 use super::size::{self, ADDED_REPLICAS, tested_replicas};
 use super::step::{
-    DEPLOYED, allow_failure, apply, apply_objects, arm, barrier, barrier_after, barrier_in_effect, ctl, kill, pause,
-    resource, rolled_out, scale, set_image, started, undo, wait, wait_unless_blocked,
+    DEPLOYED, STARTED, allow_failure, apply, apply_objects, arm, barrier, barrier_after, barrier_in_effect, ctl, kill,
+    pause, resource, rolled_out, scale, set_image, started, undo, wait, wait_unless_blocked,
 };
 use super::{argo, clients, images, nodes, timing};
 use crate::check::Check;
@@ -61,8 +61,7 @@ impl Script<'_> {
             let mut steps = if is_first { self.prepare_cluster() } else { Vec::new() };
             steps.extend([barrier("the cluster is prepared"), apply(&namespace_file(namespace, self.check))]);
             steps.extend(self.forget_field_owners(namespace));
-            steps.push(barrier(DEPLOYED));
-            steps.push(barrier(self.check.name()));
+            steps.extend([DEPLOYED, STARTED, self.check.name()].map(barrier));
             steps.extend(self.in_namespace(namespace));
             steps.extend(self.in_cluster().into_iter().filter(|_| is_first));
             steps.push(barrier_after(self.check));
@@ -159,7 +158,7 @@ impl Script<'_> {
         let workload = &self.model.workloads[index];
         let timeout = timing::rollout_timeout(workload);
         let check = self.check;
-        let mut steps = vec![barrier(DEPLOYED), first_version(workload, check)];
+        let mut steps = vec![barrier(DEPLOYED), first_version(workload, check), barrier(STARTED)];
         let is_observed = self.batch.observed.contains(&index);
         // The check `no-room` only asks whether a rollout proceeds.
         let has_load = is_observed && check != Check::NoRoom;

@@ -16,8 +16,8 @@ use anyhow::Context as _;
 use futures_util::stream::{self, StreamExt};
 pub use progress::{Progress, ProgressCallback};
 use squall_lab::report::Summary;
-use squall_lab::runner::Backend;
 use squall_lab::runner::measurement::{Measurements, measure};
+use squall_lab::runner::{Backend, Checkpoints};
 
 use self::files::{JOURNAL, SPACE_TO_FINISH, SPACE_TO_START, ensure_space, remove_run, run_directory};
 use self::results::{FinishedRun, Results};
@@ -32,6 +32,8 @@ use crate::schedule::Job;
 /// The default number of clusters of real processes for each CPU. They mostly wait, so several fit on one CPU.
 const PROCESS_CLUSTERS_PER_CPU: usize = 4;
 const MAX_PROCESS_CLUSTERS: usize = 16;
+/// How many simulations are planned beyond those that run. While some wait for a checkpoint, others can use the CPUs.
+const WAITING_SIMULATIONS: usize = 14;
 
 /// What the results of jobs are needed for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,6 +52,7 @@ pub struct Runner<'a> {
     runs: usize,
     reported: ReportedRuns,
     results: Results<'a>,
+    checkpoints: Checkpoints,
 }
 
 /// The runs that a report can refer to, by their numbers.
@@ -75,11 +78,13 @@ impl ReportedRuns {
 impl<'a> Runner<'a> {
     pub fn new(options: &'a Options, progress: ProgressCallback) -> Self {
         let results = Results::new(options, progress);
-        Self { options, progress, runs: 0, reported: ReportedRuns::default(), results }
+        let checkpoints = Checkpoints::new(&options.directory, parallelism(options, Backend::Simulation));
+        Self { options, progress, runs: 0, reported: ReportedRuns::default(), results, checkpoints }
     }
 
     /// Ends the test.
-    pub fn finish(self) -> ReportedRuns {
+    pub async fn finish(self) -> ReportedRuns {
+        self.checkpoints.close().await;
         self.results.finish();
         self.reported
     }
@@ -115,7 +120,8 @@ impl<'a> Runner<'a> {
                 }
                 (number, is_reported(job).then_some(run), finished)
             });
-            let mut runs = stream::iter(runs).buffer_unordered(parallelism(options, backend));
+            let waiting = if backend == Backend::Simulation { WAITING_SIMULATIONS } else { 0 };
+            let mut runs = stream::iter(runs).buffer_unordered(parallelism(options, backend).saturating_add(waiting));
             while let Some((number, run, result)) = runs.next().await {
                 reported.extend(run.map(|run| (number, run)));
                 finished.insert(number, result);
@@ -136,7 +142,7 @@ impl<'a> Runner<'a> {
     /// Returns the result of a run. A simulation repeats exactly, so it runs only if no equal one has.
     async fn result_of(&self, job: &Job<'_>, run: &Run, needs_timeline: bool) -> FinishedRun {
         let fresh = async {
-            let mut record = run.record(self.options).await?;
+            let mut record = run.record(self.options, &self.checkpoints).await?;
             // Only real containers get the values, and they never run in a simulation.
             if job.setup.backend == Backend::Processes {
                 SecretValues::of([job.model]).redact_record(&mut record);

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use squall_cluster::{ProcessImages, TimingProfile};
-use squall_lab::runner::{self, Backend, Observer, Record, RunOptions};
+use squall_lab::runner::{self, Backend, Checkpoints, Observer, Record, RunOptions};
 
 use super::files::{self, JOURNAL, SPACE_TO_FINISH, SPACE_TO_START, ensure_space, run_directory};
 use crate::cache::Key;
@@ -30,12 +30,15 @@ impl Run {
         Self { plan, number, seed, key }
     }
 
-    /// Runs the plan on a new cluster.
-    pub async fn record(&self, options: &Options) -> anyhow::Result<Record> {
+    /// Runs the plan on a cluster of its own. A simulated one is a copy of a checkpoint.
+    pub async fn record(&self, options: &Options, checkpoints: &Checkpoints) -> anyhow::Result<Record> {
         ensure_space(&options.directory, SPACE_TO_START)?;
+        let run_options = RunOptions { seed: self.seed, ..run_options(options, &self.plan) };
         let record = async {
+            if self.plan.setup.backend == Backend::Simulation {
+                return checkpoints.run(&self.plan.stages(), &run_options).await;
+            }
             self.plan.write_files(&self.plan.scenario.dir)?;
-            let run_options = RunOptions { seed: self.seed, ..run_options(options, &self.plan) };
             runner::run(&self.plan.scenario, &run_options, Observer::for_notes(|_| {})).await
         };
         let record = record.await;
@@ -52,7 +55,11 @@ impl Run {
         match &cached {
             _ if path.exists() || self.key.is_none() => {}
             Some(packed) => files::unpack(packed, path).with_context(|| format!("writing {}", path.display()))?,
-            None => drop(self.record(options).await?),
+            None => {
+                let checkpoints = Checkpoints::new(&options.directory, 1);
+                self.record(options, &checkpoints).await?;
+                checkpoints.close().await;
+            }
         }
         if let Some((cache, key)) = entry.filter(|_| cached.is_none()) {
             // A cache that cannot be written has been reported with the results. The next test repeats this run.

@@ -40,7 +40,11 @@ pub struct FaultClient {
 impl FaultClient {
     /// Creates a client for the process that listens on `socket` in `dir`.
     pub fn of(dir: &Path, socket: &str) -> anyhow::Result<Self> {
-        let dir = dir.canonicalize().with_context(|| format!("opening {}", dir.display()))?;
+        // A simulation knows a socket only by the path with which it was bound.
+        let dir = match squall_platform::is_simulated() {
+            true => dir.to_owned(),
+            false => dir.canonicalize().with_context(|| format!("opening {}", dir.display()))?,
+        };
         let socket = socket.to_owned();
         // The address is a placeholder: the connector ignores it.
         let channel = grpc::channel(Endpoint::from_static("http://faults").timeout(TIMEOUT), move |_| {

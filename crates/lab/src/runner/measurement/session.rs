@@ -25,8 +25,9 @@ use super::held::Held;
 use super::jobs::failed_jobs;
 use super::pods::{POLL_INTERVAL, Pods, is_running};
 use super::trace::{ContainerTrace, Endpoint, Exit, Failure, Measurements, PodTrace, Subject};
+use crate::runner::arms::Arms;
 use crate::runner::options::RunOptions;
-use crate::runner::run::{run_arms, start_cluster};
+use crate::runner::run::start_cluster;
 use crate::runner::state::{Observer, Runner};
 use crate::scenario::Scenario;
 
@@ -62,7 +63,7 @@ pub fn measure<'a>(
         let observer = Observer::for_notes(|_| {});
         let runner = Runner::new(cluster, &client, &recorder, scenario, options.timing, Arc::default(), observer);
         let runner = &Arc::new(runner);
-        let arms = run_arms(scenario, runner, options.cancel.clone()).await?;
+        let arms = Arms::new(runner.clone()).finish(scenario, &options.cancel).await?;
         if let Some(problem) = arms.iter().flat_map(|arm| &arm.steps).find_map(|step| step.missed.as_ref()) {
             bail!("deploying the manifests: {problem}");
         }

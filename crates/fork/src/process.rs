@@ -1,0 +1,95 @@
+//! Copies this process on request.
+//!
+//! The standard input of the original is a Unix socket. Each request on it carries a new socket, which becomes the
+//! standard input and output of the copy. A copy can serve copies of its own.
+
+use std::io::{self, IoSlice, IoSliceMut};
+use std::mem::MaybeUninit;
+use std::os::fd::{AsFd, OwnedFd};
+use std::os::unix::net::UnixStream;
+
+use rustix::io::{Errno, retry_on_intr};
+use rustix::net::{
+    RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer, SendAncillaryMessage, SendFlags,
+};
+use rustix::process::{WaitOptions, wait};
+
+/// The process in which [`serve_copies`] has returned.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Role {
+    /// The original. Its standard input has ended, and all of its copies have exited.
+    Original,
+    /// A copy. The calling thread is its only thread.
+    Copy,
+}
+
+/// Asks the process at the other end of `original` for a copy, and returns the connection to that copy.
+///
+/// # Errors
+/// If the process has exited, or no socket can be created.
+pub fn request_copy(original: impl AsFd) -> io::Result<UnixStream> {
+    let (ours, theirs) = UnixStream::pair()?;
+    let descriptors = [theirs.as_fd()];
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+    let mut control = SendAncillaryBuffer::new(&mut space);
+    control.push(SendAncillaryMessage::ScmRights(&descriptors));
+    retry_on_intr(|| rustix::net::sendmsg(&original, &[IoSlice::new(&[0])], &mut control, SendFlags::empty()))?;
+    Ok(ours)
+}
+
+/// Creates a copy of this process for each [`request_copy`], and returns in each of them.
+///
+/// No other thread may hold a lock meanwhile, because nothing would release that lock in a copy.
+///
+/// # Errors
+/// If the standard input is not a socket, or no process can be created.
+pub fn serve_copies() -> io::Result<Role> {
+    while let Some(connection) = receive_request()? {
+        if fork()? == Role::Copy {
+            crate::redirect(&connection, libc::STDIN_FILENO)?;
+            crate::redirect(&connection, libc::STDOUT_FILENO)?;
+            return Ok(Role::Copy);
+        }
+        reap_copies(WaitOptions::NOHANG)?;
+    }
+    reap_copies(WaitOptions::empty())?;
+    Ok(Role::Original)
+}
+
+/// Returns the socket of the next request, or `None` at the end of the standard input.
+fn receive_request() -> io::Result<Option<OwnedFd>> {
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+    let mut control = RecvAncillaryBuffer::new(&mut space);
+    let receive =
+        || rustix::net::recvmsg(io::stdin(), &mut [IoSliceMut::new(&mut [0])], &mut control, RecvFlags::empty());
+    if retry_on_intr(receive)?.bytes == 0 {
+        return Ok(None);
+    }
+    let socket = control.drain().find_map(|message| match message {
+        RecvAncillaryMessage::ScmRights(mut descriptors) => descriptors.next(),
+        _ => None,
+    });
+    socket.map(Some).ok_or_else(|| io::Error::other("the request for a copy has no socket; too many files may be open"))
+}
+
+#[expect(unsafe_code, reason = "the standard library cannot fork without executing a program")]
+fn fork() -> io::Result<Role> {
+    // SAFETY: the copy has the memory of the original, and only this thread. What the other threads own is leaked. The
+    // caller of `serve_copies` makes sure that they hold no lock, so they leave no shared state half changed.
+    match unsafe { libc::fork() } {
+        -1 => Err(io::Error::last_os_error()),
+        0 => Ok(Role::Copy),
+        _ => Ok(Role::Original),
+    }
+}
+
+/// Collects the copies that have exited, which also adds their CPU time to that of this process.
+fn reap_copies(options: WaitOptions) -> io::Result<()> {
+    loop {
+        match wait(options) {
+            Ok(Some(_)) | Err(Errno::INTR) => {}
+            Ok(None) | Err(Errno::CHILD) => return Ok(()),
+            Err(error) => return Err(error.into()),
+        }
+    }
+}
