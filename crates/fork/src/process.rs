@@ -42,13 +42,15 @@ pub fn request_copy(original: impl AsFd) -> io::Result<UnixStream> {
 /// No other thread may hold a lock meanwhile, because nothing would release that lock in a copy.
 ///
 /// # Errors
-/// If the standard input is not a socket, or no process can be created.
+/// If the standard input is not a socket, or no process can be created. In the latter case, the standard output
+/// leads to whoever waits for the copy, so that the caller can report the error.
 pub fn serve_copies() -> io::Result<Role> {
     while let Some(connection) = receive_request()? {
-        if fork()? == Role::Copy {
+        let forked = fork();
+        if !matches!(forked, Ok(Role::Original)) {
             crate::redirect(&connection, libc::STDIN_FILENO)?;
             crate::redirect(&connection, libc::STDOUT_FILENO)?;
-            return Ok(Role::Copy);
+            return forked;
         }
         reap_copies(WaitOptions::NOHANG)?;
     }

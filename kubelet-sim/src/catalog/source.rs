@@ -9,9 +9,16 @@ use anyhow::Context;
 use super::lookup::{Catalog, UnknownImages};
 
 thread_local! {
-    /// The catalog that a runtime of this simulation has read last, with what it was made from. All runtimes have the
-    /// same file, so only the first one parses it.
-    static LATEST: RefCell<Option<(Vec<u8>, UnknownImages, Arc<Catalog>)>> = const { RefCell::new(None) };
+    /// The catalog that a runtime of this simulation has read last. All runtimes have the same file, so only the first
+    /// one parses it.
+    static LATEST: RefCell<Option<Parsed>> = const { RefCell::new(None) };
+}
+
+/// A catalog, and what it was made from.
+struct Parsed {
+    text: Vec<u8>,
+    unknown_images: UnknownImages,
+    catalog: Arc<Catalog>,
 }
 
 /// Where a runtime gets its catalog.
@@ -43,10 +50,10 @@ impl CatalogSource {
         };
         let text = std::fs::read(file).with_context(|| format!("reading {}", file.display()))?;
         LATEST.with_borrow_mut(|latest| match latest {
-            Some((known, policy, catalog)) if *known == text && *policy == unknown_images => Ok(catalog.clone()),
+            Some(known) if known.text == text && known.unknown_images == unknown_images => Ok(known.catalog.clone()),
             _ => {
                 let catalog = Arc::new(Catalog::load(Some(file))?.with_unknown_images(unknown_images));
-                *latest = Some((text, unknown_images, catalog.clone()));
+                *latest = Some(Parsed { text, unknown_images, catalog: catalog.clone() });
                 Ok(catalog)
             }
         })

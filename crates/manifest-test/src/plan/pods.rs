@@ -80,10 +80,10 @@ pub fn template(model: &Model, workload: &Workload, check: Check) -> PodTemplate
         pod.security_context = None;
         pod.termination_grace_period_seconds = Some(workload.grace_seconds().min(timing::MAX_DELAY_SECONDS.into()));
     }
+    remove_repeated_entries(pod, workload);
     if !model.has_real_containers() {
         remove_unread_inputs(pod);
     }
-    remove_repeated_entries(pod, workload);
     template
 }
 

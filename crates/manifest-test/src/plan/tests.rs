@@ -55,12 +55,14 @@ fn container_listens_wherever_services_and_probes_point() {
 
 #[test]
 fn repeated_variables_and_ports_get_unique_keys() {
+    let variable = |path| format!("{{name: A, valueFrom: {{fieldRef: {{apiVersion: v1, fieldPath: {path}}}}}}}");
+    let [old, new] = ["metadata.name", "spec.nodeName"].map(variable);
     let pod = pod(&[
-        ["        image:", "        env: [{name: A, value: old}, {name: A, value: new}]\n        image:"],
+        ["        image:", &format!("        env: [{old}, {new}, {{name: UNREAD, value: b}}]\n        image:")],
         ["{containerPort: 8080}", "{containerPort: 8080}, {name: metrics, containerPort: 8080}"],
     ]);
     assert_ne!(pod["containers"][0]["ports"][1]["containerPort"], 8080);
-    assert_eq!(pod["containers"][0]["env"], yaml("[{name: A, value: new}]"));
+    assert_eq!(pod["containers"][0]["env"], yaml(&format!("[{new}]")));
 }
 
 #[test]
