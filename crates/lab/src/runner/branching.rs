@@ -28,7 +28,7 @@ use crate::scenario::Scenario;
 use crate::wire::{Wire, encode};
 
 /// How many checkpoints are kept while no run needs them. Each is a process with tens of megabytes.
-const MAX_IDLE_CHECKPOINTS: usize = 12;
+const MAX_IDLE_CHECKPOINTS: usize = 8;
 
 /// A scenario up to some point.
 pub struct Stage<'a> {

@@ -33,7 +33,7 @@ use crate::schedule::Job;
 const PROCESS_CLUSTERS_PER_CPU: usize = 4;
 const MAX_PROCESS_CLUSTERS: usize = 16;
 /// How many simulations are planned beyond those that run. While some wait for a checkpoint, others can use the CPUs.
-const WAITING_SIMULATIONS: usize = 14;
+const WAITING_SIMULATIONS: usize = 8;
 
 /// What the results of jobs are needed for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
