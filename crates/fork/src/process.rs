@@ -43,7 +43,7 @@ pub fn request_copy(original: impl AsFd) -> io::Result<UnixStream> {
 ///
 /// # Errors
 /// If the standard input is not a socket, or no process can be created. In the latter case, the standard output
-/// leads to whoever waits for the copy, so that the caller can report the error.
+/// is the socket of the failed request, so that the caller can report the error.
 pub fn serve_copies() -> io::Result<Role> {
     while let Some(connection) = receive_request()? {
         let forked = fork();
