@@ -12,7 +12,7 @@ use squall_platform::net::TcpListener;
 use squall_server::flags::{ApiserverFlags, TlsFlags};
 use squall_server::identity::{self, Caller};
 use squall_server::tls::{self, ServerConfig};
-use squall_server::{Gateway, Work, accept_shared, direct};
+use squall_server::{Gateway, Work, accept_shared, direct, lean};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
@@ -99,6 +99,7 @@ async fn serve_locally(flags: ApiserverFlags, stopping: CancellationToken) -> an
         heartbeat,
         election: (election, election.saturating_mul(2)),
         log: LogLimits::default(),
+        skips_log: lean::is_enabled() && direct::is_allowed() && flags.founder.len() == 1,
     };
     let tls = tls::server(&flags.tls).context("loading the certificate")?;
     let shared = flags.shared_listen.zip(flags.handover);
@@ -186,6 +187,7 @@ where
     let service = CatchPanicLayer { panics: member.metrics().panics.clone() }.layer(routes.prepare());
     let context = ServeContext { service, fairness: Fairness::default(), registry: registry.clone() };
     let direct_context = context.clone();
+    let direct_objects = direct::serve_objects(setup.url.clone(), Arc::new(ObjectsService::new(registry.clone())));
     let direct_calls = direct::serve(setup.url, move |caller, request| {
         let context = direct_context.clone();
         async move { connections::handle_request(context, &caller, request).await }
@@ -195,6 +197,7 @@ where
         tokio::select! {
             () = connections => {}
             never = direct_calls => match never {},
+            never = direct_objects => match never {},
         }
     };
     tokio::pin!(server);

@@ -8,6 +8,7 @@ use futures_util::stream::BoxStream;
 use squall_api::timing::later;
 use squall_proto::squall::admin::v1 as proto;
 use squall_proto::squall::admin::v1::admin_server::{Admin, AdminServer};
+use squall_server::grpc::WITHOUT_CHECKSUMS;
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
@@ -99,14 +100,16 @@ impl Admin for AdminService {
         Ok(Response::new(proto::RemoveMemberReply {}))
     }
 
-    async fn status(&self, _: Request<proto::StatusRequest>) -> Result<Response<proto::StatusReply>, Status> {
+    async fn status(&self, request: Request<proto::StatusRequest>) -> Result<Response<proto::StatusReply>, Status> {
         let member = self.registry.member();
         let quorum = member.read_barrier(later(Instant::now(), READY_TIMEOUT)).await.is_ok();
         let ready = quorum && self.registry.is_bootstrapped();
         let status = member.status();
         let state = member.view().state();
         let now = (state.revision(), state.hash());
-        let recent = member.view().recent_hashes().into_iter().filter(|(revision, _)| *revision <= now.0).chain([now]);
+        let wants_checksums = !request.metadata().contains_key(WITHOUT_CHECKSUMS);
+        let recent = if wants_checksums { member.view().recent_hashes() } else { Vec::new() };
+        let recent = recent.into_iter().filter(|(revision, _)| *revision <= now.0).chain([now]);
         Ok(Response::new(proto::StatusReply {
             id: status.id,
             name: self.name.clone(),

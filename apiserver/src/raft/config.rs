@@ -35,6 +35,8 @@ pub struct Config {
     pub election: (Duration, Duration),
     /// When to close segments, take snapshots and purge entries.
     pub log: LogLimits,
+    /// Whether writes bypass Raft and its log (see `unlogged`). A restart then loses them all.
+    pub skips_log: bool,
 }
 
 impl Config {

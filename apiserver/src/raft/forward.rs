@@ -3,6 +3,7 @@
 use openraft::async_runtime::watch::WatchReceiver;
 use prost::Message;
 use squall_proto::squall::raft::v1 as proto;
+use squall_server::direct::unary;
 use tokio::time::Instant;
 
 use super::codec;
@@ -19,7 +20,7 @@ impl Member {
         let mut client = self.peers().client(address).map_err(|error| ProposeError::Unavailable(error.to_string()))?;
         let request = proto::ProposeRequest { transactions: transactions.into_iter().map(codec::to_proto).collect() };
         let _permit = self.acquire_write_permit(request.encoded_len(), deadline).await?;
-        let reply = self.call_leader(address, deadline, client.propose(request)).await?;
+        let reply = self.call_leader(address, deadline, client.propose(unary(request))).await?;
         let outcomes = reply.results.into_iter().map(|result| match result.failed_compare {
             0 => Outcome::Applied(result.revision),
             position => Outcome::CompareFailed((position as usize).saturating_sub(1), result.revision),
@@ -29,7 +30,7 @@ impl Member {
 
     pub(super) async fn forward_read_index(&self, address: &str, deadline: Instant) -> Result<u64, ProposeError> {
         let mut client = self.peers().client(address).map_err(|error| ProposeError::Unavailable(error.to_string()))?;
-        Ok(self.call_leader(address, deadline, client.read_index(proto::ReadIndexRequest {})).await?.index)
+        Ok(self.call_leader(address, deadline, client.read_index(unary(proto::ReadIndexRequest {}))).await?.index)
     }
 
     /// Waits for the response of the leader at `address`. Fails early if that member stops being the leader.

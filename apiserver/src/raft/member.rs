@@ -91,6 +91,7 @@ struct Inner {
     metrics: Arc<Metrics>,
     /// Keeps the data directory locked.
     dir: DataDirectory,
+    skips_log: bool,
 }
 
 impl Member {
@@ -128,9 +129,19 @@ impl Member {
         task::spawn(tasks::count_leader_changes(raft.clone(), metrics.leader_changes.clone()));
         let in_flight = InFlight::new();
         let proposals = propose::new_proposals();
-        let dir = config.dir;
-        let inner =
-            Inner { raft, view, peers, snapshots, in_flight, proposals, reads: reads::new_reads(), metrics, dir };
+        let Config { dir, skips_log, .. } = config;
+        let inner = Inner {
+            raft,
+            view,
+            peers,
+            snapshots,
+            in_flight,
+            proposals,
+            reads: reads::new_reads(),
+            metrics,
+            dir,
+            skips_log,
+        };
         Ok(Self { inner: Arc::new(inner) })
     }
 
@@ -163,6 +174,10 @@ impl Member {
 
     pub(super) fn raft(&self) -> &Raft {
         &self.inner.raft
+    }
+
+    pub(super) fn skips_log(&self) -> bool {
+        self.inner.skips_log
     }
 
     pub(super) fn proposals(&self) -> &Proposals {

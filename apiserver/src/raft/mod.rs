@@ -42,6 +42,7 @@ mod tasks;
 mod ticker;
 mod traced;
 mod types;
+mod unlogged;
 mod validate;
 mod wire;
 

@@ -64,8 +64,8 @@ impl Peers {
         let channel = match channels.get(address) {
             Some(channel) => channel.clone(),
             None => {
-                let channel = self.network.channel(endpoint(&self.route(address))?)?;
-                let channel = Channel::new(channel, address, Some(&Caller::member()));
+                let dialed = self.route(address);
+                let channel = Channel::new(self.network.channel(endpoint(&dialed)?)?, &dialed, Some(&Caller::member()));
                 channels.insert(address.to_owned(), channel.clone());
                 channel
             }

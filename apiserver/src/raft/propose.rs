@@ -65,6 +65,9 @@ impl Member {
     }
 
     async fn propose_until(&self, transaction: Transaction, deadline: Instant) -> Result<Outcome, ProposeError> {
+        if self.skips_log() {
+            return self.apply_unlogged(transaction, deadline).await;
+        }
         let mut last_error = "no leader is known".to_owned();
         let mut is_retry = false;
         let mut leadership = self.raft().server_metrics();

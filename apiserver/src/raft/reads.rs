@@ -35,6 +35,9 @@ impl Member {
 
     /// Waits until this member has applied everything that was acknowledged before the call.
     pub async fn read_barrier(&self, deadline: Instant) -> Result<(), ProposeError> {
+        if self.skips_log() {
+            return self.wait_for_last_entry(deadline).await;
+        }
         let mut last_error = None;
         let mut leadership = self.raft().server_metrics();
         while Instant::now() < deadline {

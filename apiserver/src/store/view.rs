@@ -27,8 +27,8 @@ const HISTORY_BYTES_PER_KEY: usize = 512;
 /// drops their position.
 const CATCH_UP_BYTES: usize = HISTORY_BYTES / 8;
 
-/// The latest state, the latest changes, and channels that announce new changes. Only the Raft state machine writes to
-/// the view.
+/// The latest state, the latest changes, and channels that announce new changes. Only the code that applies
+/// transactions writes to the view.
 #[derive(Debug)]
 pub struct View {
     state: ArcSwap<State>,

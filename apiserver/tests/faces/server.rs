@@ -63,6 +63,7 @@ impl Server {
             heartbeat: Duration::from_millis(50),
             election: (Duration::from_millis(100), Duration::from_millis(200)),
             log: LogLimits::default(),
+            skips_log: false,
         };
         let member = Member::start(config).await.unwrap();
         let range = Range::parse("127.64.0.0/20").unwrap();

@@ -166,8 +166,8 @@ macro_rules! caches {
             #[must_use]
             pub fn reached(&self, kind: CachedKind) -> u64 {
                 match kind {
-                    $(CachedKind::$kind => self.$field.reached_revision(),)*
-                    CachedKind::Untyped(kind) => self.untyped.cache(kind).map_or(0, |cache| cache.reached_revision()),
+                    $(CachedKind::$kind => self.$field.known_revision(),)*
+                    CachedKind::Untyped(kind) => self.untyped.cache(kind).map_or(0, |cache| cache.known_revision()),
                 }
             }
 
@@ -307,11 +307,11 @@ impl Caches {
     #[must_use]
     pub fn revisions(&self) -> Shown {
         Shown {
-            pods: self.pods.reached_revision(),
-            replica_sets: self.replica_sets.reached_revision(),
-            deployments: self.deployments.reached_revision(),
-            replication_controllers: self.replication_controllers.reached_revision(),
-            nodes: self.nodes.reached_revision(),
+            pods: self.pods.known_revision(),
+            replica_sets: self.replica_sets.known_revision(),
+            deployments: self.deployments.known_revision(),
+            replication_controllers: self.replication_controllers.known_revision(),
+            nodes: self.nodes.known_revision(),
         }
     }
 

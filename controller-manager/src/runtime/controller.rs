@@ -14,6 +14,7 @@ use squall_client::{Client, Error, Reason, Shown};
 use squall_platform::task::JoinSet;
 use squall_platform::time::Instant;
 use squall_server::faults::mutants::Mutant;
+use squall_server::{direct, lean};
 use tokio::sync::broadcast::error::RecvError;
 
 use super::action::{Action, Plan};
@@ -33,6 +34,9 @@ pub trait Controller: Send + Sync + 'static {
     const NAME: &'static str;
     /// Number of keys that are reconciled in parallel.
     const WORKERS: usize = 1;
+    /// The least pause after a write for a key, in a lean simulation without network faults. A controller without any
+    /// latency would write its status again for each of several changes that follow each other closely.
+    const LEAN_COOLDOWN: Duration = Duration::ZERO;
 
     /// Returns the schema-defined kinds that [`Self::observe`] reads. These are built-in kinds, such as Job, that are
     /// cached as JSON instead of in a typed cache. Reconciliation starts only after their caches have caught up with
@@ -156,9 +160,11 @@ impl<C: Controller> Runner<C> {
         if let Some(after) = plan.requeue_after {
             self.queue.add_after(key.clone(), after);
         }
-        let attempt =
-            if plan.actions.is_empty() { Attempt::Succeeded } else { self.execute(key, plan.actions, revisions).await };
-        (attempt, plan.cooldown)
+        if plan.actions.is_empty() {
+            return (Attempt::Succeeded, plan.cooldown);
+        }
+        let least = if lean::is_enabled() && direct::is_allowed() { C::LEAN_COOLDOWN } else { Duration::ZERO };
+        (self.execute(key, plan.actions, revisions).await, plan.cooldown.max(least))
     }
 
     /// Waits until the caches contain all previous writes for the key, so that no plan uses state older than the

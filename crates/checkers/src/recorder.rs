@@ -9,8 +9,9 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use parking_lot::{Mutex, MutexGuard};
 use squall_api::author::{Author, election};
+use squall_api::meta::parse_resource_version;
 use squall_api::{Kind, Object};
-use squall_client::{Client, Error, Journal};
+use squall_client::{Client, Error, Journal, ResourceRef};
 use squall_journal::{Change as JournalChange, Player, Step, Value};
 use squall_platform::task::JoinSet;
 use squall_platform::time::Instant;
@@ -256,7 +257,9 @@ impl Recorder {
 
     /// Returns the history so far and the revisions that it covers. Fails if any change was missed.
     pub async fn finish(&mut self) -> anyhow::Result<(RangeInclusive<u64>, History)> {
-        let now = mark(&self.client).await?;
+        // Unlike a marker, a read wakes no watch.
+        let (now, _) = self.client.list(&ResourceRef::collection(Kind::Lease, "default"), "", "", "").await?;
+        let now = parse_resource_version(&now)?;
         self.until_revision(now).await?;
         let range = self.start_revision..=now;
         ensure!(!range.is_empty(), "the history ends at revision {now}, before it began");

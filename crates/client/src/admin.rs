@@ -7,9 +7,12 @@ use squall_proto::squall::admin::v1::admin_client::AdminClient;
 use squall_proto::squall::admin::v1::{
     AddMemberRequest, MetricsRequest, RemoveMemberRequest, SnapshotRequest, StatusReply, StatusRequest,
 };
+use squall_server::direct;
+use squall_server::grpc::WITHOUT_CHECKSUMS;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 use tokio::time::Instant;
-use tonic::{Code, Request, Response, Status};
+use tonic::metadata::MetadataValue;
+use tonic::{Code, Response, Status};
 
 use crate::bearer::AuthChannel;
 use crate::client::Client;
@@ -25,11 +28,23 @@ const LEADER_CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 impl Client {
+    /// Returns a client whose [`Self::member_status`] leaves out the checksums of recent states. They are most of a
+    /// status.
+    #[must_use]
+    pub fn without_checksums(&self) -> Self {
+        let mut client = self.clone();
+        client.wants_checksums = false;
+        client
+    }
+
     /// Returns the status of one apiserver.
     pub async fn member_status(&self, endpoint: &str) -> Result<StatusReply, Error> {
         let channel = self.channel(endpoint)?;
-        let mut request = Request::new(StatusRequest {});
+        let mut request = direct::unary(StatusRequest {});
         request.set_timeout(self.deadline());
+        if !self.wants_checksums {
+            request.metadata_mut().insert(WITHOUT_CHECKSUMS, MetadataValue::from_static("true"));
+        }
         let mut admin = AdminClient::new(channel);
         let response =
             tokio::time::timeout(self.deadline(), admin.status(request)).await.unwrap_or_else(|_| Err(timed_out()));

@@ -186,7 +186,7 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
 
     /// Completes once the cache has lacked a needed revision for [`PROGRESS_DELAY`].
     async fn stays_behind(&self) {
-        while self.reached_revision() >= self.inner.needed.load(Ordering::Relaxed) {
+        while self.known_revision() >= self.inner.needed.load(Ordering::Relaxed) {
             self.inner.is_behind.notified().await;
         }
         tokio::time::sleep(PROGRESS_DELAY).await;
@@ -263,20 +263,35 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
         });
     }
 
-    /// Returns the revision up to which the cache is complete, or 0 before the first sync. While its collection
-    /// does not change, this may lag by a minute; [`Self::has_reached`] does not.
+    /// Returns the revision up to which the cache is complete, or 0 before the first sync. It advances within seconds of
+    /// a call, even if only other collections change.
     #[must_use]
     pub fn reached_revision(&self) -> u64 {
+        let reached = self.known_revision();
+        self.ask_for(reached.saturating_add(1));
+        reached
+    }
+
+    /// Like [`Self::reached_revision`], but costs no request. While the collection does not change, the result may lag by
+    /// a minute.
+    #[must_use]
+    pub fn known_revision(&self) -> u64 {
         *self.inner.revision.borrow()
+    }
+
+    fn ask_for(&self, revision: u64) {
+        if self.inner.needed.fetch_max(revision, Ordering::Relaxed) < revision {
+            self.inner.is_behind.notify_one();
+        }
     }
 
     /// Returns whether the cache is complete up to `revision`. If not, it will be within seconds, even if its collection
     /// does not change.
     #[must_use]
     pub fn has_reached(&self, revision: u64) -> bool {
-        let has_reached = self.reached_revision() >= revision;
-        if !has_reached && self.inner.needed.fetch_max(revision, Ordering::Relaxed) < revision {
-            self.inner.is_behind.notify_one();
+        let has_reached = self.known_revision() >= revision;
+        if !has_reached {
+            self.ask_for(revision);
         }
         has_reached
     }
@@ -362,6 +377,15 @@ mod tests {
             pod.metadata.owner_references.push(reference);
         }
         Box::new(pod.into())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn polling_the_revision_asks_for_progress() {
+        let cache = Cache::<Pod>::new();
+        cache.advance_revision(5);
+        let asks = async || tokio::time::timeout(PROGRESS_DELAY * 2, cache.stays_behind()).await.is_ok();
+        assert_eq!((cache.known_revision(), asks().await), (5, false));
+        assert_eq!((cache.reached_revision(), asks().await), (5, true));
     }
 
     #[test]

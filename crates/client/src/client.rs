@@ -12,7 +12,6 @@ use squall_api::error::Reason;
 use squall_api::timing::later;
 use squall_api::{Kind, Object};
 use squall_proto::squall::api::v1 as proto;
-use squall_proto::squall::api::v1::objects_client::ObjectsClient;
 use squall_proto::squall::journal::v1::Shown;
 use squall_server::flags::TlsFlags;
 use squall_server::grpc::RARE_BOOKMARKS;
@@ -25,11 +24,12 @@ use tonic::{Code, Request, Response, Status};
 use uuid::Uuid;
 
 use crate::bearer::{AuthChannel, Bearer};
-use crate::endpoints::{Connect, Endpoints, over_tls};
+use crate::endpoints::{Connect, Endpoints, Origin, over_tls};
 use crate::error::Error;
 use crate::kubeconfig::ClusterEntry;
 use crate::retry::with_retries;
 use crate::status::api_error;
+use crate::stub::{Stub, WatchStream};
 use crate::trace::Observer;
 use crate::transport::{is_connection_refused, is_transport_error, timed_out, unreachable_error};
 use crate::watch::Bookmarks;
@@ -45,8 +45,6 @@ const PERSISTENT_DEADLINE: Duration = Duration::from_secs(24 * 60 * 60);
 const MAX_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(12);
 /// The delay between two rounds of attempts over all apiservers.
 const RETRY_DELAY: Duration = Duration::from_millis(50);
-/// The maximum size of a reply. Lists of many objects are large.
-const MAX_REPLY_BYTES: usize = 1 << 30;
 
 /// A hook that delays a watch event. It receives the object's kind, namespace and name, and resolves when the event may
 /// be delivered.
@@ -79,6 +77,8 @@ pub struct Client {
     pub(crate) revision: Option<u64>,
     /// The user that the client impersonates.
     pub(crate) impersonation: Option<Arc<proto::Impersonation>>,
+    /// Whether the status of an apiserver includes the checksums of its recent states.
+    pub(crate) wants_checksums: bool,
 }
 
 impl Client {
@@ -88,7 +88,8 @@ impl Client {
         if !entry.certificate.is_empty() {
             tls = tls.identity(Identity::from_pem(&entry.certificate, &entry.key));
         }
-        let endpoints = Endpoints::new(&entry.endpoints, over_tls(tls, None), Caller::of_pem(&entry.certificate))?;
+        let origin = Caller::of_pem(&entry.certificate).map(|caller| Origin { caller, link_port: None });
+        let endpoints = Endpoints::new(&entry.endpoints, over_tls(tls, None), origin)?;
         Ok(Self::with_endpoints(endpoints.with_bearer(Bearer::new(&entry.token)?)))
     }
 
@@ -97,7 +98,8 @@ impl Client {
     pub fn for_component(endpoints: &[String], files: &TlsFlags, link_port: Option<u16>) -> Result<Self, Error> {
         let unreadable = |error| Error::Config(format!("{error:#}"));
         let connect = over_tls(tls::client(files).map_err(unreadable)?, link_port);
-        Endpoints::new(endpoints, connect, tls::caller(files).map_err(unreadable)?).map(Self::with_endpoints)
+        let origin = tls::caller(files).map_err(unreadable)?.map(|caller| Origin { caller, link_port });
+        Endpoints::new(endpoints, connect, origin).map(Self::with_endpoints)
     }
 
     /// Creates a client for `endpoints` that opens its connections with `connect`.
@@ -118,6 +120,7 @@ impl Client {
             batcher: None,
             revision: None,
             impersonation: None,
+            wants_checksums: true,
         }
     }
 
@@ -234,14 +237,14 @@ impl Client {
         &self,
         request: proto::WatchRequest,
         bookmarks: Bookmarks,
-    ) -> Result<(usize, tonic::Streaming<proto::WatchReply>), Error> {
-        let (index, mut client) = self.objects();
+    ) -> Result<(usize, WatchStream), Error> {
+        let (index, client) = self.endpoints.current();
         let mut request = self.new_request(request)?;
         if bookmarks == Bookmarks::Rare {
             request.metadata_mut().insert(RARE_BOOKMARKS, MetadataValue::from_static("true"));
         }
         match tokio::time::timeout(MAX_ATTEMPT_TIMEOUT, client.watch(request)).await {
-            Ok(Ok(stream)) => Ok((index, stream.into_inner())),
+            Ok(Ok(stream)) => Ok((index, stream)),
             Ok(Err(status)) => {
                 if is_transport_error(&status) {
                     self.endpoints.fail_over(index);
@@ -292,11 +295,6 @@ impl Client {
         share.min(MAX_ATTEMPT_TIMEOUT)
     }
 
-    fn objects(&self) -> (usize, ObjectsClient<AuthChannel>) {
-        let (index, channel) = self.endpoints.current();
-        (index, ObjectsClient::new(channel).max_decoding_message_size(MAX_REPLY_BYTES))
-    }
-
     /// Wraps a message in a request and adds the impersonation headers.
     fn new_request<Q>(&self, request: Q) -> Result<Request<Q>, Error> {
         let mut request = Request::new(request);
@@ -321,7 +319,7 @@ impl Client {
     pub(crate) async fn call<Q: Clone, A, F>(
         &self,
         request: Q,
-        call: impl Fn(ObjectsClient<AuthChannel>, Request<Q>) -> F,
+        call: impl Fn(Stub, Request<Q>) -> F,
     ) -> Result<A, Error>
     where
         F: Future<Output = Result<Response<A>, Status>>,
@@ -333,7 +331,7 @@ impl Client {
     pub(crate) async fn call_at<Q: Clone, A, F>(
         &self,
         request: Q,
-        call: impl Fn(usize, ObjectsClient<AuthChannel>, Request<Q>) -> F,
+        call: impl Fn(usize, Stub, Request<Q>) -> F,
     ) -> Result<A, Error>
     where
         F: Future<Output = Result<Response<A>, Status>>,
@@ -349,7 +347,7 @@ impl Client {
         &self,
         deadline: Instant,
         request: &Q,
-        call: &impl Fn(usize, ObjectsClient<AuthChannel>, Request<Q>) -> F,
+        call: &impl Fn(usize, Stub, Request<Q>) -> F,
     ) -> Result<A, Error>
     where
         F: Future<Output = Result<Response<A>, Status>>,
@@ -359,7 +357,7 @@ impl Client {
         for attempt in 1.. {
             // Wait outside the attempt's timeout, so that the delay does not count against the apiserver.
             self.wait_at_request_gate(deadline).await?;
-            let (index, client) = self.objects();
+            let (index, client) = self.endpoints.current();
             let timeout = deadline.saturating_duration_since(Instant::now()).min(self.attempt_timeout());
             let mut attempt_request = self.new_request(request.clone())?;
             attempt_request.set_timeout(timeout);

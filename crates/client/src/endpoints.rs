@@ -20,6 +20,7 @@ use tower::Service as _;
 use crate::bearer::{AuthChannel, Bearer};
 use crate::client::Client;
 use crate::error::Error;
+use crate::stub::Stub;
 use crate::watch::{Event, Selection, Watch};
 
 /// The connect timeout. It includes the TLS handshake, because the kernel accepts TCP connections for a frozen process.
@@ -33,27 +34,34 @@ pub type Connect = Arc<dyn Fn(Endpoint) -> Result<Channel, TransportError> + Sen
 /// An address, such as `https://127.64.48.1:6443`, and its channel, which connects on first use.
 type Connection = (String, direct::Channel);
 
+/// The origin of direct calls in a simulation.
+#[derive(Clone)]
+pub struct Origin {
+    pub caller: Caller,
+    /// The port that replaces the port of each apiserver.
+    pub link_port: Option<u16>,
+}
+
 /// The known apiservers; never empty.
 pub struct Endpoints {
     list: ArcSwap<Vec<Connection>>,
     /// The index of the apiserver that responded last.
     current: AtomicUsize,
     connect: Connect,
-    /// The caller of direct calls in a simulation.
-    caller: Option<Caller>,
+    origin: Option<Origin>,
     bearer: Bearer,
 }
 
 impl Endpoints {
     /// Starts with a random apiserver to spread the load.
-    pub fn new(addresses: &[String], connect: Connect, caller: Option<Caller>) -> Result<Self, Error> {
-        let list = addresses.iter().map(|address| new_connection(address, &connect, caller.as_ref()));
+    pub fn new(addresses: &[String], connect: Connect, origin: Option<Origin>) -> Result<Self, Error> {
+        let list = addresses.iter().map(|address| new_connection(address, &connect, origin.as_ref()));
         let list = list.collect::<Result<Vec<_>, _>>()?;
         if list.is_empty() {
             return Err(Error::Config("the kubeconfig lists no apiserver".to_owned()));
         }
         let current = AtomicUsize::new(fastrand::usize(..list.len()));
-        Ok(Self { list: ArcSwap::from_pointee(list), current, connect, caller, bearer: Bearer::default() })
+        Ok(Self { list: ArcSwap::from_pointee(list), current, connect, origin, bearer: Bearer::default() })
     }
 
     /// Sends this bearer token with each request.
@@ -68,7 +76,7 @@ impl Endpoints {
             list,
             current: AtomicUsize::new(index),
             connect: self.connect.clone(),
-            caller: self.caller.clone(),
+            origin: self.origin.clone(),
             bearer: self.bearer.clone(),
         }
     }
@@ -82,10 +90,10 @@ impl Endpoints {
     }
 
     /// Returns the index of the current apiserver, and its connection.
-    pub fn current(&self) -> (usize, AuthChannel) {
+    pub fn current(&self) -> (usize, Stub) {
         let list = self.list.load();
         let index = self.current.load(Ordering::Relaxed).checked_rem(list.len()).unwrap_or(0);
-        (index, self.authenticated(&list[index].1))
+        (index, Stub { channel: list[index].1.clone(), bearer: self.bearer.clone() })
     }
 
     /// Returns all apiservers, starting with the apiserver that responded last.
@@ -122,14 +130,14 @@ impl Endpoints {
         }
         let existing = |address: &String| old.iter().find(|(old, _)| old == address).cloned();
         let list = addresses.iter().map(|address| {
-            existing(address).map_or_else(|| new_connection(address, &self.connect, self.caller.as_ref()), Ok)
+            existing(address).map_or_else(|| new_connection(address, &self.connect, self.origin.as_ref()), Ok)
         });
         self.list.store(Arc::new(list.collect::<Result<_, _>>()?));
         Ok(())
     }
 }
 
-fn new_connection(address: &str, connect: &Connect, caller: Option<&Caller>) -> Result<Connection, Error> {
+fn new_connection(address: &str, connect: &Connect, origin: Option<&Origin>) -> Result<Connection, Error> {
     let channel = || -> Result<Channel, TransportError> {
         connect(
             Endpoint::from_shared(address.to_owned())?
@@ -140,7 +148,11 @@ fn new_connection(address: &str, connect: &Connect, caller: Option<&Caller>) -> 
         )
     };
     let channel = channel().map_err(|error| Error::Config(format!("setting up a connection to {address}: {error}")))?;
-    Ok((address.to_owned(), direct::Channel::new(channel, address, caller)))
+    let dialed = match origin.and_then(|origin| origin.link_port).zip(address.rsplit_once(':')) {
+        Some((port, (host, _))) => format!("{host}:{port}"),
+        None => address.to_owned(),
+    };
+    Ok((address.to_owned(), direct::Channel::new(channel, &dialed, origin.map(|origin| &origin.caller))))
 }
 
 /// Connects over TCP with TLS. If `link_port` is set, it replaces the port of each apiserver. The connection then goes

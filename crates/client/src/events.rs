@@ -8,7 +8,7 @@ use prost_types::Any;
 use squall_api::Object;
 use squall_api::core::v1::{Event, EventSource, ObjectReference};
 use squall_api::error::Reason;
-use squall_api::event_record::EventRecord;
+use squall_api::event_record::{EventRecord, EventType};
 use squall_api::metav1::v1::Time;
 use tokio::sync::mpsc;
 
@@ -66,6 +66,9 @@ impl Recorder {
 
     /// Queues an event; drops it if the queue is full.
     pub fn record(&self, record: EventRecord) {
+        if record.event_type == EventType::Normal && squall_server::lean::is_enabled() {
+            return;
+        }
         if let Err(error) = self.queue.try_send((record, self.host.clone(), squall_platform::time::now())) {
             tracing::debug!(%error, "dropped an event");
         }

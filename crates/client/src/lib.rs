@@ -55,6 +55,7 @@ mod requests;
 mod resource;
 mod retry;
 mod status;
+mod stub;
 mod trace;
 mod transport;
 mod wait;

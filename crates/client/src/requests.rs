@@ -9,18 +9,16 @@ use squall_api::metrics::{self, Metrics};
 use squall_api::{Object, patch};
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::manifest::Encoding;
-use squall_proto::squall::api::v1::objects_client::ObjectsClient;
 use squall_proto::squall::api::v1::operation::Write;
 use squall_server::traces::{Hop, Span};
 use tonic::{Request, Response, Status, Streaming};
 use uuid::Uuid;
 
-use crate::bearer::AuthChannel;
 use crate::client::Client;
 use crate::error::Error;
 use crate::resource::ResourceRef;
+use crate::stub::Stub;
 use crate::trace::{RequestBody, RequestInfo, ResponseObjects};
-use crate::write_batch::send_unbatched;
 
 /// The result of a write.
 #[derive(Debug)]
@@ -74,7 +72,7 @@ impl Client {
         let request =
             proto::GetRequest { resource: Some(resource.to_proto()), resource_version: resource_version.to_owned() };
         let response = async {
-            let reply = self.call(request, |mut client, request| async move { client.get(request).await }).await?;
+            let reply = self.call(request, Stub::get).await?;
             reply.object.ok_or_else(|| Error::Api(squall_api::Error::internal("the reply contains no object")))
         };
         self.observe(|| RequestInfo { verb: "GET", resource, query: Vec::new(), sent: None }, response).await
@@ -153,7 +151,7 @@ impl Client {
             ];
             RequestInfo { verb: "GET", resource, query, sent: None }
         };
-        let response = self.call(request.clone(), |mut client, request| async move { client.list(request).await });
+        let response = self.call(request.clone(), Stub::list);
         self.observe(request_info, response).await
     }
 
@@ -184,7 +182,7 @@ impl Client {
     pub async fn record(&self, namespace: &str, events: Vec<Any>) -> Result<Vec<String>, Error> {
         let request_id = Uuid::new_v4().into_bytes().to_vec().into();
         let request = proto::RecordRequest { namespace: namespace.to_owned(), events, request_id };
-        let reply = self.call(request, |mut client, request| async move { client.record(request).await }).await?;
+        let reply = self.call(request, Stub::record).await?;
         Ok(reply.errors)
     }
 
@@ -284,7 +282,9 @@ impl Client {
             propagation_policy: "Background".to_owned(),
             ..proto::DeleteCollectionRequest::default()
         };
-        self.call(request, |mut client, request| async move { client.delete_collection(request).await }).await.map(drop)
+        self.call(request, |stub, request| async move { stub.remote().delete_collection(request).await })
+            .await
+            .map(drop)
     }
 
     /// Reads the `scale` subresource: the desired and current number of replicas.
@@ -307,7 +307,7 @@ impl Client {
         params: proto::LogsRequest,
     ) -> Result<Streaming<proto::LogsReply>, Error> {
         let request = proto::LogsRequest { resource: Some(pod.to_proto()), ..params };
-        self.call(request, |mut client, request| async move { client.logs(request).await }).await
+        self.call(request, |stub, request| async move { stub.remote().logs(request).await }).await
     }
 
     /// Returns the resource usage of the named pod or node. Without a name, returns the usage of all pods or nodes that
@@ -320,7 +320,7 @@ impl Client {
             label_selector: labels.to_owned(),
             field_selector: fields.to_owned(),
         };
-        let reply = self.call(request, |mut client, request| async move { client.metrics(request).await }).await?;
+        let reply = self.call(request, |stub, request| async move { stub.remote().metrics(request).await }).await?;
         let read = |item: &Bytes| {
             serde_json::from_slice::<Metrics>(item)
                 .map_err(|error| Error::Api(squall_api::Error::internal(error.to_string())))
@@ -338,7 +338,7 @@ impl Client {
 
     async fn write(&self, write: Write) -> Result<Reply, Error> {
         let _span = request_id(&write).and_then(|id| Span::start(Hop::Client, id));
-        let reply = self.call_at(write, |index, client, request| self.send(index, client, request)).await?;
+        let reply = self.call_at(write, |index, stub, request| self.send(index, stub, request)).await?;
         let object =
             reply.object.ok_or_else(|| Error::Api(squall_api::Error::internal("the reply contains no object")))?;
         Ok(Reply { object, warnings: reply.warnings, deleted: reply.deleted })
@@ -347,12 +347,15 @@ impl Client {
     async fn send(
         &self,
         index: usize,
-        client: ObjectsClient<AuthChannel>,
+        stub: Stub,
         request: Request<Write>,
     ) -> Result<Response<proto::ObjectReply>, Status> {
-        let Some(batcher) = &self.batcher else { return send_unbatched(client, request).await };
+        // A direct call has no overhead that a batch would save.
+        let Some(batcher) = self.batcher.as_ref().filter(|_| !stub.is_direct()) else {
+            return stub.write(request).await;
+        };
         let impersonation = self.impersonation.as_deref().cloned();
-        batcher.send(index, client, proto::Operation { write: Some(request.into_inner()), impersonation }).await
+        batcher.send(index, stub.remote(), proto::Operation { write: Some(request.into_inner()), impersonation }).await
     }
 }
 

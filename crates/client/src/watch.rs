@@ -8,13 +8,13 @@ use squall_api::meta::parse_resource_version;
 use squall_api::{Kind, Object};
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::watch_reply::Type;
-use tonic::Streaming;
 
 use crate::client::Client;
 use crate::error::Error;
 use crate::resource::ResourceRef;
 use crate::retry::retry_after;
 use crate::status::api_error;
+use crate::stub::WatchStream;
 
 /// The bounds of the exponential backoff for reopening a watch.
 const INITIAL_BACKOFF: Duration = Duration::from_millis(20);
@@ -75,7 +75,7 @@ pub struct Watch {
     client: Client,
     selection: Selection,
     /// The index of the apiserver, and the stream from that apiserver.
-    stream: Option<(usize, Streaming<proto::WatchReply>)>,
+    stream: Option<(usize, WatchStream)>,
     /// The revision to resume from, or `None` to relist.
     position: Option<u64>,
     bookmarks: Bookmarks,

@@ -10,7 +10,6 @@ use parking_lot::Mutex;
 use prost::Message;
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::objects_client::ObjectsClient;
-use squall_proto::squall::api::v1::operation::Write;
 use squall_proto::squall::api::v1::write_reply::Outcome;
 use squall_server::batch::{Batcher, Bounds, Pending};
 use tokio::sync::oneshot;
@@ -84,17 +83,6 @@ fn into_result(outcome: Option<Outcome>) -> WriteResult {
             Err(Status::with_details(Code::from(failure.code), failure.message, failure.details))
         }
         None => Err(Status::internal("a write has no outcome")),
-    }
-}
-
-/// Sends a write in its own request.
-pub async fn send_unbatched(mut client: ObjectsClient<AuthChannel>, request: Request<Write>) -> WriteResult {
-    let (metadata, extensions, write) = request.into_parts();
-    match write {
-        Write::Create(request) => client.create(Request::from_parts(metadata, extensions, request)).await,
-        Write::Update(request) => client.update(Request::from_parts(metadata, extensions, request)).await,
-        Write::Patch(request) => client.patch(Request::from_parts(metadata, extensions, request)).await,
-        Write::Delete(request) => client.delete(Request::from_parts(metadata, extensions, request)).await,
     }
 }
 

@@ -26,6 +26,10 @@ pub const JOURNAL_MIB: u64 = 1024;
 /// How much less often a leader without rivals renews its Lease. Otherwise, most writes of an idle simulation would be
 /// renewals.
 const UNCONTESTED_SLOWDOWN: u32 = 30;
+/// Raft's timing in a lean simulation without network faults, where heartbeats would be most of the apiservers' work. The
+/// election timeout is that of etcd.
+const CALM_HEARTBEAT_MS: u64 = 400;
+const CALM_ELECTION_MS: u64 = 1_000;
 
 /// Returns the command that starts a member. The command's working directory is the cluster directory, which is how a
 /// process is later recognized as part of the cluster. All paths are relative, because the directory may be moved and
@@ -75,6 +79,7 @@ fn apiserver(dir: &ClusterDir, member: MemberName) -> anyhow::Result<ApiserverFl
     let is_shared = description.shared_address;
     let suite = options.suite.as_ref();
     let services = suite.and_then(|suite| suite.services.clone()).unwrap_or_else(|| network.services());
+    let is_calm = squall_server::lean::is_enabled() && squall_server::direct::is_allowed();
     Ok(ApiserverFlags {
         name: member.to_string(),
         id: raft_id(member.index),
@@ -90,8 +95,8 @@ fn apiserver(dir: &ClusterDir, member: MemberName) -> anyhow::Result<ApiserverFl
         gateway: gateway(dir, member),
         faults: fault_flags(dir, member),
         service_cidr: services.parse().map_err(anyhow::Error::msg)?,
-        heartbeat_ms: None,
-        election_ms: None,
+        heartbeat_ms: is_calm.then_some(CALM_HEARTBEAT_MS),
+        election_ms: is_calm.then_some(CALM_ELECTION_MS),
         read_only: options.read_only,
         journal_mib: if options.journal { JOURNAL_MIB } else { 0 },
         service_account_key: Some(format!("pki/{SERVICE_ACCOUNT_KEY}").into()),
@@ -109,6 +114,7 @@ fn controller_manager(dir: &ClusterDir, member: MemberName) -> ControllerManager
     if dir.options().suite.is_some() {
         controllers.extend(["-ingress-controller", "-argo-rollouts-controller"].map(str::to_owned));
     }
+    controllers.extend(squall_server::lean::is_enabled().then(|| "-endpoints-controller".to_owned()));
     ControllerManagerFlags {
         name: member.to_string(),
         apiserver: dir.apiserver_urls(),

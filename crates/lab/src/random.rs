@@ -74,11 +74,11 @@ pub fn scenario(seed: u64, duration: Duration) -> Scenario {
     }
 }
 
-/// Returns a generated scenario with the same actions and faults, but with clients that send fewer requests. The cost
-/// of a simulation is its CPU time, most of which goes to requests, and more seeds find more than more requests do.
+/// Returns a generated scenario with the same actions and faults, but on a lean cluster and with clients that send fewer
+/// requests. The cost of a simulation is its CPU time, and more seeds find more than more requests do.
 #[must_use]
 pub fn with_fewer_requests(mut scenario: Scenario) -> Scenario {
-    scenario.cluster = ClusterConfig { checkers: 1, readers: 1, watchers: 1, ..scenario.cluster };
+    scenario.cluster = ClusterConfig { lean: true, checkers: 1, readers: 1, watchers: 1, ..scenario.cluster };
     for step in scenario.arms.iter_mut().flat_map(|arm| &mut arm.steps) {
         if let Step::Load(start) = step {
             start.load.pause = LIGHT_LOAD_PAUSE;

@@ -179,6 +179,7 @@ pub fn scenario(plan: &Plan, apiservers: usize) -> Scenario {
         links: true,
         retry_backends: false,
         late_services: false,
+        lean: false,
         checkers: plan.writers,
         readers: plan.readers,
         watchers: plan.watchers,

@@ -27,6 +27,9 @@ use crate::listener::ACCEPT_RETRY_DELAY;
 /// to resume. Such a client reopens the watch when it has to know how far its collection is complete.
 pub const RARE_BOOKMARKS: &str = "squall-rare-bookmarks";
 
+/// The request header with which a status request asks the apiserver to leave out its recent checksums.
+pub const WITHOUT_CHECKSUMS: &str = "squall-without-checksums";
+
 /// Returns a channel that opens its connections with `connect`. It connects on first use, and again after a failure.
 pub fn channel<S, F>(endpoint: Endpoint, connect: impl Fn(Uri) -> F + Send + 'static) -> Channel
 where

@@ -12,6 +12,7 @@ mod gateway;
 pub mod grpc;
 mod huge_pages;
 pub mod identity;
+pub mod lean;
 mod listener;
 mod panics;
 pub mod privileged_ports;

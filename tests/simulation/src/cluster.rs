@@ -125,6 +125,7 @@ async fn serve() -> anyhow::Result<()> {
         heartbeat: HEARTBEAT,
         election: (ELECTION, ELECTION * 2),
         log: LOG,
+        skips_log: false,
     };
     let service_range = Range::parse("127.64.0.0/20").map_err(anyhow::Error::msg)?;
     let setup = ServerSetup {

@@ -49,7 +49,7 @@ pub fn observe(caches: &Caches, key: &Key) -> Option<Observed> {
     let observed = Observed { name: key.name.clone(), services, ..Observed::default() };
     let Some(found) = cache.get(&key.namespace, &key.name) else {
         // Before the first list, a Rollout that is not cached may still exist.
-        return (cache.reached_revision() > 0).then_some(observed);
+        return (cache.known_revision() > 0).then_some(observed);
     };
     let Object::Custom(rollout) = &found.0 else { return None };
     if handover::is_claimed(rollout.meta()) || rollout.meta().deletion_timestamp.is_some() {

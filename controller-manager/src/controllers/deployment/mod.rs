@@ -19,6 +19,7 @@ mod status;
 mod traces;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::apps::v1::{Deployment, ReplicaSet};
@@ -51,6 +52,7 @@ impl Controller for DeploymentController {
     type Observed = Observed;
     const NAME: &'static str = "deployment-controller";
     const WORKERS: usize = 5;
+    const LEAN_COOLDOWN: Duration = Duration::from_millis(40);
 
     fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
         let mut keys = Vec::new();

@@ -203,6 +203,7 @@ impl Controller for ReplicaSetController {
     type Observed = Observed;
     const NAME: &'static str = "replicaset-controller";
     const WORKERS: usize = 5;
+    const LEAN_COOLDOWN: Duration = Duration::from_millis(10);
 
     fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
         keys::<ReplicaSet>(change, &caches.replica_sets)

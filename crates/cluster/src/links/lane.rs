@@ -51,6 +51,11 @@ impl Lane {
         *self.condition.borrow()
     }
 
+    /// Returns whether no fault affects the direction.
+    pub fn is_healthy(&self) -> bool {
+        self.current_condition() == Condition::HEALTHY
+    }
+
     /// Returns whether the direction is open.
     pub fn is_open(&self) -> bool {
         self.current_condition().passage == Passage::Open

@@ -13,6 +13,7 @@ use anyhow::Context;
 use parking_lot::{Mutex, MutexGuard};
 use squall_platform::net::{TcpListener, TcpStream};
 use squall_platform::task;
+use squall_server::direct;
 use squall_server::faults::{Fault, InForce, LinkFault, Passage, Receipt, Target, What};
 
 use super::condition::{Condition, FaultEnds, affects, ends, is_link};
@@ -101,6 +102,8 @@ impl Proxy {
             return Ok(());
         }
         let lanes = Lanes { forward: state.lane(direction), back: state.lane(direction.reversed()) };
+        let Lanes { forward, back } = lanes.clone();
+        direct::add_link(listen_address, target, move || forward.is_healthy() && back.is_healthy());
         accept_loop(listen_address, move |stream| {
             let lanes = lanes.clone();
             async move { relay(stream, target, &lanes).await }

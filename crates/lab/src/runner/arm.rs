@@ -42,6 +42,7 @@ pub struct ArmRunner {
     stopped: Option<Problem>,
     /// The record of the running load, without its end.
     active_load: Option<LoadRecord>,
+    stopped_load: Option<StoppedLoad>,
     steps: Vec<StepRecord>,
     launcher: Launcher,
     /// The reason why the current step's condition did not become true, if any.
@@ -74,6 +75,7 @@ impl ArmRunner {
             drained: Vec::new(),
             stopped: None,
             active_load: None,
+            stopped_load: None,
             steps: Vec::new(),
             obstacle: None,
         }
@@ -334,18 +336,25 @@ impl ArmRunner {
         join_all(expect.iter().map(|expected| expectation::check(&self.state, expected, user_activity))).await
     }
 
-    /// Stops the load, and returns its requests and the time at which the last one ended.
-    pub async fn stop_load(&self) -> StoppedLoad {
-        load::stop(&self.state).await
+    /// Stops the load, unless it has been stopped.
+    pub async fn stop_load(&mut self) {
+        if self.stopped_load.is_none() {
+            self.stopped_load = Some(load::stop(&self.state).await);
+        }
     }
 
-    /// Stops the background commands, and returns the arm's record.
-    pub fn finish(self, expected: Vec<ExpectationResult>, load: StoppedLoad, losses: &LostConnections) -> ArmRecord {
+    /// Returns whether the arm has conditions that must hold at the end of the run.
+    pub fn has_expectations(&self) -> bool {
+        !self.arm.expect.is_empty()
+    }
+
+    /// Stops the background commands, and returns the arm's record. The load must have been stopped.
+    pub fn finish(self, expected: Vec<ExpectationResult>, losses: &LostConnections) -> ArmRecord {
         for (name, end) in self.state.commands.exited() {
             self.state.note(format!("{name} {end}"));
         }
         let clients_may_fail = self.arm.clients_may_fail;
-        let StoppedLoad { tally, requests, to } = load;
+        let StoppedLoad { tally, requests, to } = self.stopped_load.unwrap_or_default();
         let requests = summarize_requests(tally, requests, self.state.runner.start, losses);
         ArmRecord {
             name: self.state.name.clone(),

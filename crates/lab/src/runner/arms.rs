@@ -16,6 +16,7 @@ use super::arm::ArmRunner;
 use super::arm_state::{TimeLimitExceeded, UserActivity};
 use super::faults::Directive;
 use super::losses::LostConnections;
+use super::protocol::Ending;
 use super::state::Runner;
 use crate::scenario::{Arm, Scenario};
 
@@ -34,7 +35,7 @@ impl Arms {
     /// Runs the steps that have not run yet. A later call may add steps and arms.
     pub async fn run_steps(&mut self, scenario: &Scenario) -> anyhow::Result<()> {
         self.prepare(scenario).await?;
-        if let Err(error) = self.run_until(scenario, &CancellationToken::new()).await {
+        if let Err(error) = self.run_until(scenario, Ending::Pause, &CancellationToken::new()).await {
             self.arms.iter_mut().for_each(|arm| arm.stop_with_error(&error));
         }
         Ok(())
@@ -43,7 +44,7 @@ impl Arms {
     /// Runs the remaining steps, heals all faults, and checks the expectations.
     pub async fn finish(mut self, scenario: &Scenario, cancel: &CancellationToken) -> anyhow::Result<Vec<ArmRecord>> {
         self.prepare(scenario).await?;
-        let ended = self.run_until(scenario, cancel).await;
+        let ended = self.run_until(scenario, Ending::Finish, cancel).await;
         let Self { runner, mut arms } = self;
         // Heal every fault, whatever the result of the steps. A fault with a fixed duration first stays active for that
         // duration, unless the run timed out.
@@ -60,10 +61,9 @@ impl Arms {
             UserActivity::Finished
         };
         let expected = join_all(arms.iter().map(|arm| arm.expectations(user_activity))).await;
-        let loads = join_all(arms.iter().map(ArmRunner::stop_load)).await;
+        join_all(arms.iter_mut().map(ArmRunner::stop_load)).await;
         let losses = LostConnections::read(&runner.cluster.lock().await.dir().join(LOSSES));
-        let results = expected.into_iter().zip(loads);
-        Ok(arms.into_iter().zip(results).map(|(arm, (expected, load))| arm.finish(expected, load, &losses)).collect())
+        Ok(arms.into_iter().zip(expected).map(|(arm, expected)| arm.finish(expected, &losses)).collect())
     }
 
     /// Gives each arm its steps, and creates the arms that are new.
@@ -82,11 +82,23 @@ impl Arms {
         Ok(())
     }
 
-    async fn run_until(&mut self, scenario: &Scenario, cancel: &CancellationToken) -> anyhow::Result<()> {
+    async fn run_until(
+        &mut self,
+        scenario: &Scenario,
+        ending: Ending,
+        cancel: &CancellationToken,
+    ) -> anyhow::Result<()> {
+        let run = async |arm: &mut ArmRunner| {
+            arm.run().await?;
+            if scenario.cluster.lean && ending == Ending::Finish && !arm.has_expectations() {
+                arm.stop_load().await;
+            }
+            Ok(())
+        };
         let steps = async {
             // A pod with a readiness gate becomes ready only while its edge runs.
             self.runner.edges.start(&scenario.arms, &self.runner.client).await?;
-            join_all(self.arms.iter_mut().map(ArmRunner::run)).await.into_iter().collect::<anyhow::Result<()>>()
+            join_all(self.arms.iter_mut().map(&run)).await.into_iter().collect::<anyhow::Result<()>>()
         };
         with_timeout(scenario.limit, async { cancel.run_until_cancelled(steps).await.unwrap_or(Ok(())) }).await
     }

@@ -15,6 +15,7 @@ use squall_platform::task::JoinSet;
 use squall_referee::evidence::{Lane, LeaderRole};
 use squall_referee::history::{RevisionSample, Subject, World};
 use squall_server::flags::LEASE;
+use squall_server::{direct, lean};
 
 use super::state::Runner;
 
@@ -69,16 +70,18 @@ impl LeaderRecorder {
 }
 
 async fn poll_raft(runner: Arc<Runner>, log: Arc<Mutex<LeaderLog>>, apiservers: usize) -> Infallible {
-    let client = runner.client.with_deadline(QUERY_TIMEOUT);
+    let client = runner.client.with_deadline(QUERY_TIMEOUT).without_checksums();
     let reader = &runner.state_reader;
     let sets = reader.subscribe(|update| matches!(update.object, Subject::ReplicaSet(set) if needs_samples(set)));
     let mut alert_until = Duration::ZERO;
+    // Such a run tests manifests, not the controllers or the elections.
+    let is_coarse = lean::is_enabled() && direct::is_allowed();
     loop {
         let requested_at = runner.now();
         let leading = leaders::leading(&client).await;
         let now = runner.now();
-        let is_sampling = reader.with_state(|world| world.replica_sets().any(needs_samples));
-        let interval = match (is_sampling, leading.is_err() || (apiservers > 1 && now < alert_until)) {
+        let is_sampling = !is_coarse && reader.with_state(|world| world.replica_sets().any(needs_samples));
+        let interval = match (is_sampling, leading.is_err() || (apiservers > 1 && now < alert_until && !is_coarse)) {
             (false, false) => LONG_INTERVAL,
             (false, true) if is_simulated() => SIMULATED_INTERVAL,
             _ => SHORT_INTERVAL,
@@ -94,7 +97,7 @@ async fn poll_raft(runner: Arc<Runner>, log: Arc<Mutex<LeaderLog>>, apiservers: 
         tokio::select! {
             () = tokio::time::sleep(runner.scaled(interval)) => {}
             () = runner.fault_changed.notified() => alert_until = runner.now() + runner.scaled(ELECTION_WINDOW),
-            () = sets.changed(), if !is_sampling => {}
+            () = sets.changed(), if !is_sampling && !is_coarse => {}
         }
     }
 }

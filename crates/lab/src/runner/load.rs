@@ -23,6 +23,7 @@ const WARM_UP_TIMEOUT: Duration = Duration::from_secs(1);
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// The results of an arm's load. They are empty if the arm had no load.
+#[derive(Default)]
 pub struct StoppedLoad {
     pub tally: Tally,
     pub requests: Vec<Request>,

@@ -16,6 +16,7 @@ use squall_referee::evidence::{ArmRecord, CheckerResults, CpuSample, Lane, Probl
 use squall_referee::history::{History, Subject, World};
 use squall_referee::invariants::{daemon_nodes, owners};
 use squall_referee::verdict::{self, Evidence};
+use squall_server::{direct, lean};
 use tokio_util::sync::CancellationToken;
 
 use super::arms::{Arms, with_timeout};
@@ -207,15 +208,19 @@ pub(super) async fn start_cluster(scenario: &Scenario, run_options: &RunOptions)
         !config.links || scenario.arms.len() <= CLIENTS,
         "a scenario with links can have at most {CLIENTS} arms, because each arm needs its own client"
     );
+    if config.lean {
+        lean::enable();
+        direct::allow_on_healthy_links();
+    }
     if !needs_real_connections(scenario) {
-        squall_server::direct::allow();
+        direct::allow();
     }
     let options = Options {
         apiservers: config.apiservers,
         controller_managers: config.controller_managers,
         nodes: config.nodes,
-        // Faults need a separate process for each node.
-        crowd: false,
+        // Any fault but a kill needs a separate process for each node.
+        crowd: lean::is_enabled() && direct::is_allowed() && config.nodes > 0,
         timing: run_options.timing,
         images: scenario.catalog(&run_options.dir)?,
         links: config.links,
@@ -237,9 +242,11 @@ pub(super) async fn start_cluster(scenario: &Scenario, run_options: &RunOptions)
 /// Returns whether a simulation of the scenario depends on TLS and HTTP/2. A killed process breaks its direct calls just
 /// as it breaks its connections.
 pub(super) fn needs_real_connections(scenario: &Scenario) -> bool {
-    scenario.cluster.links
-        || scenario.cluster.checkers > 0
-        || scenario.faults().any(|(_, step)| !matches!(step.fault, Fault::Kill(_)))
+    let config = &scenario.cluster;
+    // With only direct calls, the single apiserver of a lean cluster keeps no log, and so must not be killed.
+    let may_kill_any = !config.lean || config.apiservers > 1;
+    let is_simple = |fault: &Fault| matches!(fault, Fault::Kill(kill) if may_kill_any || kill.is_of_node());
+    config.links || config.checkers > 0 || !scenario.faults().all(|(_, step)| is_simple(&step.fault))
 }
 
 /// Waits until orphaned objects are garbage collected and each node has its DaemonSet pods. A timeout is not an error

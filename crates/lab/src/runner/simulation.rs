@@ -60,6 +60,8 @@ impl Simulator {
             .stderr(File::create(&log).with_context(|| format!("creating {}", log.display()))?)
             // Otherwise `RUST_BACKTRACE` would make every failed request capture a backtrace. Panics still print one.
             .env("RUST_LIB_BACKTRACE", "0")
+            // A copy would clear two megabytes for each huge page, and use little of it.
+            .env("MIMALLOC_ALLOW_THP", "0")
             // Ctrl-C must reach only this process, which decides whether to cancel the run or to abandon it.
             .process_group(0)
             .spawn()

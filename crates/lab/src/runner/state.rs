@@ -132,7 +132,7 @@ impl Runner {
     /// Waits briefly until the recorded state includes every write so far, so that the next step sees its effects.
     pub async fn catch_up(&self) {
         let caught_up = async {
-            if let Ok(leader) = leaders::leading(&self.client).await {
+            if let Ok(leader) = leaders::leading(&self.client.without_checksums()).await {
                 self.state_reader.reach(leader.revision).await;
             }
         };

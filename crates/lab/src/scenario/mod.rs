@@ -117,6 +117,10 @@ pub struct ClusterConfig {
     /// Whether nodes apply endpoint changes late, as kube-proxy may. The delay is up to one second, scaled by the
     /// timing profile.
     pub late_services: bool,
+    /// Whether a simulation leaves out work that no pod and no request depends on, such as Events of the type `Normal`.
+    /// The requests of an arm without expectations then end with its last step.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lean: bool,
     /// The number of clients that write, read and watch ConfigMaps and check every response. 0 disables the checks.
     pub checkers: usize,
     /// The number of clients that only read, in addition to the checkers.
@@ -134,6 +138,7 @@ impl Default for ClusterConfig {
             links: true,
             retry_backends: false,
             late_services: false,
+            lean: false,
             checkers: 0,
             readers: 2,
             watchers: 2,

@@ -7,10 +7,11 @@ use std::ffi::OsString;
 use std::fs::File;
 use std::io;
 use std::path::PathBuf;
+use std::pin::pin;
 use std::sync::Arc;
 use std::task::Waker;
 
-use futures_util::future::LocalBoxFuture;
+use futures_util::future::{self, Either, LocalBoxFuture};
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
@@ -170,6 +171,15 @@ impl Process {
     /// Completes once the process has exited.
     pub async fn exited(&self) {
         self.0.exited.cancelled().await;
+    }
+
+    /// Runs `future` as a part of this process, although a task of another process polls it. Returns `None` if this
+    /// process exits first.
+    pub async fn host<F: Future + Unpin>(&self, future: F) -> Option<F::Output> {
+        match future::select(Owned::by(self.clone(), future), pin!(self.exited())).await {
+            Either::Left((output, _)) => Some(output),
+            Either::Right(_) => None,
+        }
     }
 
     fn exit(&self, exit: Exit) {

@@ -68,6 +68,19 @@ fn clock_jumps_to_the_next_timer_and_never_repeats_a_reading() {
 }
 
 #[test]
+fn hosted_future_runs_in_its_process_and_ends_with_it() {
+    simulate(async || {
+        let (process, _stream) = start_counter().await;
+        assert_eq!(process.host(Box::pin(async { current().unwrap().id() })).await, Some(process.id()));
+        let kill = async {
+            sleep(HOUR).await;
+            process.kill();
+        };
+        assert_eq!(tokio::join!(process.host(Box::pin(sleep(HOUR * 2))), kill).0, None);
+    });
+}
+
+#[test]
 fn killed_process_loses_its_connections_its_port_and_its_statics() {
     simulate(async || {
         let (process, mut stream) = start_counter().await;

@@ -1,18 +1,9 @@
-//! Direct gRPC calls between simulated processes, without TLS and HTTP/2.
-//!
-//! Those two layers use half of a simulation's CPU time, and matter only if connections are slow, cut or frozen. A
-//! simulation without such faults can [`allow`] direct calls. A request is then handed to the server's process as it
-//! is, with the caller that the client's certificate names. Encoding, authorization and flow control run as usual.
-//!
-//! Outside such a simulation, and while the server is not running, a [`Channel`] uses its real connection.
+//! Direct calls of any gRPC service. Encoding, authorization and flow control run as usual.
 
-use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
-use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -26,19 +17,17 @@ use tonic::Status;
 use tonic::body::Body;
 use tower::{BoxError, Service};
 
+use super::objects::ObjectsRoute;
+use super::routes::{CallKind, ROUND_TRIP, Servers, connection_closed, may_be_direct};
 use crate::identity::Caller;
 
-/// The time that a call takes, as on the simulated network. Without it, a client that sends requests in a loop would
-/// keep the clock from advancing.
-const ROUND_TRIP: Duration = Duration::from_millis(1);
 /// The number of calls that a server has not started yet.
 const MAX_WAITING_CALLS: usize = 1_024;
 /// The number of chunks of a response that its client has not read yet.
 const MAX_UNREAD_FRAMES: usize = 4;
 
 thread_local! {
-    /// The servers by address, or `None` unless direct calls are allowed.
-    static SERVERS: RefCell<Option<BTreeMap<String, mpsc::Sender<Call>>>> = const { RefCell::new(None) };
+    static SERVERS: Servers<mpsc::Sender<Call>> = const { Servers::new() };
 }
 
 struct Call {
@@ -47,17 +36,11 @@ struct Call {
     response: oneshot::Sender<Response<Body>>,
 }
 
-/// Lets the servers that start from now on take direct calls. Does nothing outside a simulation.
-pub fn allow() {
-    if squall_platform::is_simulated() {
-        SERVERS.set(Some(BTreeMap::new()));
-    }
-}
-
-/// Returns whether this thread runs a simulation that allows direct calls.
-#[must_use]
-pub fn is_allowed() -> bool {
-    SERVERS.with_borrow(Option::is_some)
+/// Returns the request of a unary call. A [`Channel`] treats any other request as that of a stream.
+pub fn unary<T>(message: T) -> tonic::Request<T> {
+    let mut request = tonic::Request::new(message);
+    request.extensions_mut().insert(CallKind::Unary);
+    request
 }
 
 /// Serves the direct calls to `address`, if they are allowed. Dropping the future refuses further calls.
@@ -66,7 +49,7 @@ where
     F: Future<Output = Response<Body>> + Send + 'static,
 {
     let (sender, mut calls) = mpsc::channel(MAX_WAITING_CALLS);
-    SERVERS.with_borrow_mut(|servers| servers.as_mut().map(|servers| servers.insert(address, sender)));
+    SERVERS.with(|servers| servers.add(address, sender));
     while let Some(Call { caller, request, response }) = calls.recv().await {
         task::spawn(respond(Box::pin(handle(caller, request)), response));
     }
@@ -108,21 +91,17 @@ impl hyper::body::Body for ReceivedBody {
         if self.has_ended {
             return Poll::Ready(None);
         }
-        let frame = ready!(self.frames.poll_recv(context)).unwrap_or_else(|| Some(Err(server_exited())));
+        let frame = ready!(self.frames.poll_recv(context)).unwrap_or_else(|| Some(Err(connection_closed())));
         self.has_ended = !matches!(frame, Some(Ok(_)));
         Poll::Ready(frame)
     }
-}
-
-fn server_exited() -> Status {
-    Status::unavailable("the connection was closed")
 }
 
 /// A gRPC channel that calls its server directly when it can.
 #[derive(Debug, Clone)]
 pub struct Channel {
     connection: tonic::transport::Channel,
-    /// The server's address and the caller; `None` to always use the connection.
+    /// The address that the connection dials, and the caller; `None` to always use the connection.
     route: Option<Arc<(String, Caller)>>,
 }
 
@@ -131,14 +110,22 @@ impl Channel {
     /// calls are allowed, every call uses the connection.
     #[must_use]
     pub fn new(connection: tonic::transport::Channel, address: &str, caller: Option<&Caller>) -> Self {
-        let caller = caller.filter(|_| is_allowed());
+        let caller = caller.filter(|_| may_be_direct(CallKind::Unary));
         Self { connection, route: caller.map(|caller| Arc::new((address.to_owned(), caller.clone()))) }
     }
 
-    fn server(&self) -> Option<(mpsc::Sender<Call>, Caller)> {
+    /// Returns the route for a unary call of the objects service, if that call can be direct now.
+    #[must_use]
+    pub fn objects_route(&self) -> Option<ObjectsRoute> {
         let (address, caller) = self.route.as_deref()?;
-        let server = SERVERS.with_borrow(|servers| servers.as_ref()?.get(address).cloned())?;
-        (!server.is_closed()).then(|| (server, caller.clone()))
+        ObjectsRoute::find(address, caller, CallKind::Unary)
+    }
+
+    /// Like [`Self::objects_route`], for a watch.
+    #[must_use]
+    pub fn watch_route(&self) -> Option<ObjectsRoute> {
+        let (address, caller) = self.route.as_deref()?;
+        ObjectsRoute::find(address, caller, CallKind::Streaming)
     }
 }
 
@@ -156,20 +143,30 @@ impl Service<Request<Body>> for Channel {
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        if self.route.is_none() {
+        let Some(origin) = self.route.clone() else {
             return self.connection.call(request).map(|response| Ok(response?)).boxed();
-        }
-        let mut channel = self.clone();
+        };
+        let mut connection = self.connection.clone();
         Box::pin(async move {
-            tokio::time::sleep(ROUND_TRIP).await;
-            let Some((server, caller)) = channel.server() else {
-                future::poll_fn(|context| channel.connection.poll_ready(context)).await?;
-                return Ok(channel.connection.call(request).await?);
+            let (address, caller) = &*origin;
+            if SERVERS.with(|servers| servers.is_dead_end(address)) {
+                tokio::time::sleep(ROUND_TRIP).await;
+                return Err(connection_closed().into());
+            }
+            let mut route = None;
+            if may_be_direct(request.extensions().get().copied().unwrap_or(CallKind::Streaming)) {
+                tokio::time::sleep(ROUND_TRIP).await;
+                route = SERVERS.with(|servers| servers.route(address)).filter(|route| !route.server.is_closed());
+            }
+            let Some(route) = route else {
+                future::poll_fn(|context| connection.poll_ready(context)).await?;
+                return Ok(connection.call(request).await?);
             };
             let (response, on_response) = oneshot::channel();
             // If sending fails, the dropped call ends the wait below.
-            drop(server.send(Call { caller, request, response }).await);
-            Ok(on_response.await.map_err(|_| server_exited())?)
+            drop(route.server.send(Call { caller: caller.clone(), request, response }).await);
+            let response = on_response.await.map_err(|_| connection_closed())?;
+            Ok(route.check_link().map(|()| response)?)
         })
     }
 }
@@ -181,6 +178,7 @@ mod tests {
     use tonic::transport::Endpoint;
     use tower::ServiceExt;
 
+    use super::super::routes::{allow, allow_without_simulation};
     use super::*;
 
     /// Responds with the caller's name, and then keeps the response open if the path is `/watch`.
@@ -203,7 +201,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn call_carries_the_caller_and_falls_back_to_the_connection_without_a_server() {
-        SERVERS.set(Some(BTreeMap::new()));
+        allow_without_simulation();
         let server = task::spawn(serve("server".to_owned(), handle));
         let channel = channel();
         assert_eq!(call(&channel, "/get").await.unwrap().collect().await.unwrap().to_bytes(), "alice");
