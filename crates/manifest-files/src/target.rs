@@ -117,6 +117,8 @@ pub struct ChartInput {
     pub options: HelmOptions,
     /// The Flux `HelmRelease` or the Argo CD `Application` that installs the chart, and that holds the user's values.
     pub release_object: Option<Document>,
+    /// Helm's output, if the chart has no random or time-dependent value. Rendering it again would give the same text.
+    pub stable_output: Option<Arc<str>>,
 }
 
 /// The options that are passed to `helm template`.

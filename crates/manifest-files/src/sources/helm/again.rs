@@ -37,6 +37,10 @@ impl ChartRenderer<'_> {
     /// The file of each document is the path of its template in the chart. CustomResourceDefinitions are left out,
     /// because parsing them would take most of the time.
     pub async fn render(&self, values: &Value, set: Vec<String>) -> Result<Result<Vec<Document>, String>> {
+        let is_unchanged = values.as_object().is_some_and(|values| values.is_empty()) && set == self.input.options.set;
+        if let Some(output) = self.input.stable_output.as_ref().filter(|_| is_unchanged) {
+            return Ok(documents(output));
+        }
         let mut file = tempfile::Builder::new().prefix("squall-values-").tempfile().context("writing a values file")?;
         file.write_all(manifest::to_yaml(values).as_bytes()).context("writing a values file")?;
         let mut helm = HelmOptions { set, ..self.input.options.clone() };

@@ -16,16 +16,10 @@ use crate::target::{Document, Target};
 /// A version constraint that every version meets.
 const ANY_VERSION: &str = ">=0.0.0-0";
 
-/// Renders the next version of the chart of `target`, whose files are `contents`.
-pub async fn render(
-    target: &Target,
-    mut contents: Contents,
-    request: &Request,
-    workspace: &Workspace,
-) -> anyhow::Result<Target> {
+/// Renders the next version of the chart whose files are `contents`.
+pub async fn render(contents: &Contents, request: &Request, workspace: &Workspace) -> anyhow::Result<Vec<Document>> {
     let copy = workspace.directory()?;
-    let directory = copy.clone();
-    let uses_revision = contents.mentions(volatile::REVISION);
+    let (mut contents, directory) = (contents.clone(), copy.clone());
     background::run(move || {
         raise_versions(&mut contents)?;
         contents.write(&directory).context("copying the chart")
@@ -33,7 +27,22 @@ pub async fn render(
     .await??;
     let rendered = output::documents(&copy, request).await;
     std::fs::remove_dir_all(&copy).context("removing the copy of the chart")?;
-    let rendered = rendered?;
+    rendered
+}
+
+/// Returns the next version of `target`, whose chart has the files `contents`. `early` is the result of [`render`], if that
+/// has run already.
+pub async fn target(
+    target: &Target,
+    contents: &Contents,
+    early: Option<anyhow::Result<Vec<Document>>>,
+    request: &Request,
+    workspace: &Workspace,
+) -> anyhow::Result<Target> {
+    let rendered = match early {
+        Some(rendered) => rendered?,
+        None => render(contents, request, workspace).await?,
+    };
     let lines_up = rendered.iter().map(Document::kind).eq(target.documents.iter().map(Document::kind));
     ensure!(lines_up, "that version has other objects");
 
@@ -43,7 +52,7 @@ pub async fn render(
         document.symbolic = None;
     }
     volatile::stabilize(target, &mut next).await?;
-    if uses_revision {
+    if contents.mentions(volatile::REVISION) {
         volatile::renumber_jobs(&mut next, 2);
     }
     Ok(next)

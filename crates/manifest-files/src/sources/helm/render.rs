@@ -4,9 +4,11 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use futures_util::future::OptionFuture;
+
 use super::copy::{CHART_FILE, ChartCopy};
 use super::origin::Origins;
-use super::{command, failure, hooks, next, output, release, schema};
+use super::{command, failure, hooks, next, output, release, schema, volatile};
 use crate::deploy_tool::DeployTool;
 use crate::sources::contents::Contents;
 use crate::sources::entry::Entry;
@@ -67,7 +69,13 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
     let tells_apart = |contents: &Contents| contents.mentions(".IsUpgrade") || contents.mentions(".IsInstall");
     let is_told = target.tool == DeployTool::Helm && copy.unpacked.as_ref().is_ok_and(tells_apart);
     let upgrade = is_told.then(|| as_upgrade(&request));
-    let Renderings { outcome, marked, is_upgrade } = Renderings::make(&copy.path, &request, upgrade, role).await?;
+    // The next version can be rendered at the same time unless it depends on the choice between the two.
+    let early = copy.unpacked.as_ref().ok().filter(|_| role == Role::Only && !is_told);
+    let early = OptionFuture::from(early.map(|contents| next::render(contents, &request, workspace)));
+    let (renderings, early) = tokio::join!(Renderings::make(&copy.path, &request, upgrade, role), early);
+    let renderings = renderings?;
+    let stable_output = copy.unpacked.as_ref().ok().and_then(|contents| renderings.stable_output(contents, &request));
+    let Renderings { outcome, marked, is_upgrade } = renderings;
     request.helm.is_upgrade = is_upgrade;
     target.input = Input::Chart(Box::new(ChartInput {
         path: chart.path.clone(),
@@ -75,6 +83,7 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
         options: request.helm.clone(),
         manifest_files: copy.manifest_files(&chart.path),
         release_object: None,
+        stable_output,
     }));
     let mut origins = Origins::new(chart.path.clone(), definition, request.boundary.clone());
     Ok(match outcome {
@@ -93,7 +102,7 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
                 return Box::pin(render(chart, &request, role, workspace)).await;
             }
             if role == Role::Only {
-                match async { next::render(&target, copy.unpacked?, &request, workspace).await }.await {
+                match async { next::target(&target, &copy.unpacked?, early, &request, workspace).await }.await {
                     Ok(next) => target.other_version = Some(OtherVersion::Next(Arc::new(next))),
                     Err(error) => target
                         .assumptions
@@ -159,6 +168,13 @@ impl Renderings {
             }
         }
         Ok(Self { outcome, marked, is_upgrade: false })
+    }
+
+    /// Returns the output if every rendering with the same values repeats it.
+    fn stable_output(&self, contents: &Contents, request: &Request) -> Option<Arc<str>> {
+        let Outcome::Succeeded(output) = &self.outcome else { return None };
+        let unmarked = self.marked.as_ref()?.replace(release::MARKER, command::release(&request.helm));
+        volatile::has_none(contents, output, &unmarked).then(|| output.as_str().into())
     }
 }
 

@@ -11,14 +11,24 @@ use squall_objects::ObjectId;
 
 use super::output;
 use crate::deploy_tool::DeployTool;
+use crate::sources::contents::Contents;
 use crate::sources::identity::have_same_objects;
 use crate::sources::request::Request;
 use crate::target::{Document, Input, Target};
 
 /// The number of a release's revision in a template. It is always 1 in `helm template`.
 pub const REVISION: &str = ".Release.Revision";
+/// Parts of the names of the template functions that may read the clock. `tpl` does if a value says so. A chart may also
+/// contain these texts by chance.
+const CLOCK_FUNCTIONS: [&str; 6] = ["now", " ago", "date ", "Date", "dateIn", "tpl "];
 /// The labels and annotations of a workload's pods.
 const POD_METADATA: &str = "/spec/template/metadata";
+
+/// Returns whether a chart has no volatile value, given two of its renderings. Those may have been made within one second,
+/// so they say nothing about a chart that reads the clock.
+pub fn has_none(contents: &Contents, first: &str, second: &str) -> bool {
+    first == second && !CLOCK_FUNCTIONS.iter().any(|function| contents.mentions(function))
+}
 
 /// Gives `other` the volatile values of `target`, if `target` is a chart.
 ///
@@ -26,7 +36,7 @@ const POD_METADATA: &str = "/spec/template/metadata";
 /// rendering that this function makes.
 pub async fn stabilize(target: &Target, other: &mut Target) -> anyhow::Result<()> {
     let Input::Chart(chart) = &target.input else { return Ok(()) };
-    if other.documents.is_empty() || have_same_objects(target, other) {
+    if chart.stable_output.is_some() || other.documents.is_empty() || have_same_objects(target, other) {
         return Ok(());
     }
     let request = Request::repeating(target, chart.options.clone());
@@ -143,6 +153,20 @@ fn differs_in_stable_word(lines: [&str; 3]) -> bool {
 mod tests {
     use super::*;
     use crate::sources::tests::target;
+
+    #[test]
+    fn equal_renderings_prove_nothing_about_a_chart_that_reads_the_clock() {
+        let chart = |template: &str| {
+            let mut contents = Contents::default();
+            contents.files.insert("templates/a.yaml".into(), template.into());
+            contents
+        };
+        assert!(has_none(&chart("a: {{ .Values.a }}"), "a: 1", "a: 1"));
+        assert!(!has_none(&chart("a: {{ randInt 1 9 }}"), "a: 1", "a: 2"));
+        for template in ["a: {{ now | unixEpoch }}", "a: {{ tpl .Values.a . }}"] {
+            assert!(!has_none(&chart(template), "a: 1", "a: 1"), "{template}");
+        }
+    }
 
     #[test]
     fn volatile_values_are_copied_and_real_changes_stay() {
