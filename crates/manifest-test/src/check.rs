@@ -169,6 +169,12 @@ impl Check {
         matches!(self, Self::NodeDies | Self::NodeLost | Self::Zone)
     }
 
+    /// Returns whether the check changes only each workload itself, and nothing that workloads have in common.
+    #[must_use]
+    pub const fn changes_only_workloads(self) -> bool {
+        self.has_broken_version() || matches!(self, Self::Rollout | Self::Undo | Self::Scale | Self::Autoscaler)
+    }
+
     /// Returns whether the check rolls out a version that does not work properly.
     #[must_use]
     pub const fn has_broken_version(self) -> bool {

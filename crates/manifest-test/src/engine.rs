@@ -161,7 +161,15 @@ fn backend(model: &Model, options: &Options) -> Backend {
 
 fn subject<'a>(model: &'a Model, workloads: BTreeSet<usize>, checks: &'a [Check], options: &Options) -> Subject<'a> {
     let setup = Setup { variant: Variant::Usual, backend: backend(model, options) };
-    Subject { model, original: model, workloads, limits: SeedLimits::new(), checks, setup }
+    Subject {
+        model,
+        original: model,
+        workloads,
+        limits: SeedLimits::new(),
+        checks,
+        setup,
+        is_exhaustive: options.is_exhaustive,
+    }
 }
 
 /// Runs the checks of subjects without fixes. Returns the behavior of each workload of each subject, and the warnings.

@@ -37,6 +37,7 @@ mod hazard;
 pub mod manual;
 mod observation;
 mod options;
+mod parallel;
 pub mod plan;
 pub mod project;
 pub mod real_images;

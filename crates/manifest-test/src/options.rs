@@ -29,8 +29,9 @@ pub struct Options {
     pub sharding: Sharding,
     /// Whether the errors that need no run are announced before the first run.
     pub announces_errors: bool,
-    /// Whether each fix runs alone in every check, even where no other fix could hide its harm.
-    pub verifies_exhaustively: bool,
+    /// Whether to make the runs that are not expected to change a finding: of workloads with the same shape, with seeds
+    /// for pods that are always spread alike, and of each fix alone in every check.
+    pub is_exhaustive: bool,
     /// Whether to keep the timeline of each run for an HTML report.
     pub keeps_timelines: bool,
     /// The context that the models were built with.

@@ -2,14 +2,16 @@
 //! The split depends only on the manifests and the selected checks, never on the machine.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::slice;
 
+use squall_api::core::v1::Affinity;
 use squall_lab::runner::Backend;
 use squall_lab::scenario::WorkloadKind;
 use squall_manifest_model::{Model, Workload};
 
 use crate::check::Check;
 use crate::observation::{Behavior, RunResult};
-use crate::plan::{Batch, Setup, Variant, batches};
+use crate::plan::{Batch, Setup, ShapeFinder, Variant, batches, has_shapes, tested_replicas};
 
 /// The number of seeds for a check whose result depends on where the pods run.
 const PLACEMENT_SEEDS: u64 = 3;
@@ -41,6 +43,8 @@ pub struct Subject<'a> {
     pub limits: SeedLimits,
     pub checks: &'a [Check],
     pub setup: Setup,
+    /// Whether pods that are always spread alike get further seeds too, and shapes are ignored.
+    pub is_exhaustive: bool,
 }
 
 /// Returns the jobs of all subjects, in the order in which they are reported.
@@ -49,13 +53,37 @@ pub fn jobs<'a>(subjects: &[Subject<'a>]) -> Vec<Job<'a>> {
     for (index, subject) in subjects.iter().enumerate() {
         for batch in batches(subject.original) {
             let workloads: Vec<usize> = batch.observed.intersection(&subject.workloads).copied().collect();
-            jobs.extend(subject.checks.iter().flat_map(|check| subject.jobs(index, &workloads, *check)));
+            let by_shape = subject.split_by_shape(&workloads);
+            for check in subject.checks.iter().copied() {
+                let groups = if has_shapes(check, subject.setup) { &by_shape } else { slice::from_ref(&workloads) };
+                jobs.extend(groups.iter().flat_map(|group| subject.jobs(index, group, check)));
+            }
         }
     }
     jobs
 }
 
 impl<'a> Subject<'a> {
+    /// Gives each shape that several workloads have a group of its own. Such a shape is probably common in other batches
+    /// and targets too, and a job whose shapes have all been simulated does not run.
+    fn split_by_shape(&self, workloads: &[usize]) -> Vec<Vec<usize>> {
+        if self.is_exhaustive || workloads.len() < 3 {
+            return vec![workloads.to_vec()];
+        }
+        let neighbors = Batch::of(self.model, workloads.iter().copied().collect()).deployed;
+        let finder = ShapeFinder::new(self.model);
+        let mut by_shape: BTreeMap<Option<String>, Vec<usize>> = BTreeMap::new();
+        for index in workloads.iter().copied() {
+            by_shape.entry(finder.shape(index, &neighbors, Check::Rollout, self.setup)).or_default().push(index);
+        }
+        let repeated = by_shape.into_iter().filter(|(shape, group)| shape.is_some() && group.len() > 1);
+        let mut groups: Vec<Vec<usize>> = repeated.map(|(_, group)| group).collect();
+        let others = workloads.iter().copied().filter(|index| !groups.iter().flatten().any(|other| other == index));
+        groups.push(others.collect());
+        groups.sort();
+        groups
+    }
+
     fn jobs(&self, subject: usize, workloads: &[usize], check: Check) -> Vec<Job<'a>> {
         let model = self.model;
         let applicable = workloads.iter().copied().filter(|index| check.applies(model, &model.workloads[*index]));
@@ -65,7 +93,7 @@ impl<'a> Subject<'a> {
         for group in [others, apart] {
             for trial in 0..PLACEMENT_SEEDS {
                 let takes_part = |index: &usize| {
-                    let has_seed = |model: &&Model| trial < seeds(check, &model.workloads[*index], self.setup);
+                    let has_seed = |model: &&Model| trial < self.seeds(check, model, &model.workloads[*index]);
                     [self.original, model].iter().any(has_seed)
                         && self.limits.get(&(*index, check)).is_none_or(|limit| trial < *limit)
                 };
@@ -84,6 +112,20 @@ impl<'a> Subject<'a> {
         }
         jobs
     }
+
+    /// Returns the number of seeds. There is only one way to place a single pod or the pods of a DaemonSet, and real
+    /// processes have no seed.
+    fn seeds(&self, check: Check, model: &Model, workload: &Workload) -> u64 {
+        let may_differ = workload.kind != WorkloadKind::DaemonSet
+            && workload.replicas > 1
+            && (self.is_exhaustive || !is_always_hit_alike(check, model, workload));
+        let depends_on_placement = check == Check::Drain || check.is_node_failure();
+        if may_differ && depends_on_placement && self.setup.backend == Backend::Simulation {
+            PLACEMENT_SEEDS
+        } else {
+            1
+        }
+    }
 }
 
 /// Whether a workload needs different steps in a check than most workloads do. A drain that is known to be blocked is
@@ -93,12 +135,20 @@ fn runs_apart(check: Check, model: &Model, workload: &Workload) -> bool {
         || (check == Check::NodeLost && workload.has_one_pod())
 }
 
-/// Returns the number of seeds. There is only one way to place a single pod or the pods of a DaemonSet, and real
-/// processes have no seed.
-fn seeds(check: Check, workload: &Workload, setup: Setup) -> u64 {
-    let may_differ = workload.kind != WorkloadKind::DaemonSet && workload.replicas > 1;
-    let depends_on_placement = check == Check::Drain || check.is_node_failure();
-    if may_differ && depends_on_placement && setup.backend == Backend::Simulation { PLACEMENT_SEEDS } else { 1 }
+/// Whether a check hits some pods of a workload, but never all at once because they share a node or a zone, whatever the
+/// seed. That needs enough pods, and nothing may keep the scheduler from spreading them over identical nodes.
+fn is_always_hit_alike(check: Check, model: &Model, workload: &Workload) -> bool {
+    let pod = workload.pod();
+    let is_constrained = pod.affinity.as_deref().is_some_and(|affinity| *affinity != Affinity::default())
+        || !pod.topology_spread_constraints.is_empty()
+        || workload.pin().is_some()
+        || workload.host_port().is_some()
+        || !workload.placement.disks.is_empty();
+    let pods = usize::try_from(tested_replicas(workload)).unwrap_or(0);
+    let (nodes, failing) = (model.cluster.node_count(), model.cluster.failing_nodes().count());
+    // The busiest node may have only pods of other workloads.
+    let may_be_missed = matches!(check, Check::NodeDies | Check::NodeLost) && pods < nodes && model.workloads.len() > 1;
+    !is_constrained && !model.cluster.is_stated() && pods > failing.max(nodes - failing) && !may_be_missed
 }
 
 /// Merges the results of jobs. Returns the behavior of each workload of each subject.
@@ -135,6 +185,7 @@ mod tests {
             limits: [].into(),
             checks: &checks,
             setup: Setup::default(),
+            is_exhaustive: false,
         };
         jobs(&[subject]).iter().map(|job| (job.check, job.trial)).collect()
     }
@@ -147,5 +198,36 @@ mod tests {
         assert_eq!(planned(&three, &three), [rollout, (Check::Drain, 0), (Check::Drain, 1), (Check::Drain, 2)]);
         assert_eq!(planned(&one, &one), [rollout, (Check::Drain, 0), (Check::NodeLost, 0)]);
         assert_eq!(planned(&three, &one), planned(&three, &three));
+    }
+
+    #[test]
+    fn repeated_shape_gets_jobs_of_its_own() {
+        let with_replicas = |count: u8| edited(&[["replicas: 3", &format!("replicas: {count}")]]);
+        let texts =
+            [("a", 3), ("b", 2), ("c", 3), ("d", 4)].map(|(name, count)| with_replicas(count).replace("web", name));
+        let model = model(&texts.join("---\n"));
+        for (is_exhaustive, expected) in [(false, vec![vec![0, 2], vec![1, 3]]), (true, vec![vec![0, 1, 2, 3]])] {
+            let subject = Subject {
+                model: &model,
+                original: &model,
+                workloads: (0..4).collect(),
+                limits: [].into(),
+                checks: &[Check::Rollout],
+                setup: Setup::default(),
+                is_exhaustive,
+            };
+            let observed: Vec<_> = jobs(&[subject]).into_iter().map(|job| Vec::from_iter(job.batch.observed)).collect();
+            assert_eq!(observed, expected);
+        }
+    }
+
+    #[test]
+    fn pods_without_constraints_get_several_seeds_only_if_one_zone_can_hold_them() {
+        let lines = GOOD.lines().filter(|line| !line.contains("topologySpreadConstraints"));
+        let text = lines.collect::<Vec<_>>().join("\n");
+        for (replicas, drains) in [(2, 3), (3, 1), (20, 1)] {
+            let model = model(&text.replace("replicas: 3", &format!("replicas: {replicas}")));
+            assert_eq!(planned(&model, &model).iter().filter(|(check, _)| *check == Check::Drain).count(), drains);
+        }
     }
 }

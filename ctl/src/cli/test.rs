@@ -80,8 +80,8 @@ pub struct TestArgs {
     pub backend: TestBackend,
     /// Seed of the simulation
     ///
-    /// The same manifests and the same seed give the same result. Checks that depend on the placement of pods also use
-    /// the next two seeds.
+    /// The same manifests and the same seed give the same result. If the placement of pods can vary, the checks that depend
+    /// on it also use the next two seeds.
     #[arg(long, default_value_t = 0)]
     pub seed: u64,
     /// Neither use nor store the results of earlier simulations
@@ -89,10 +89,10 @@ pub struct TestArgs {
     /// A simulation repeats exactly, so its result is kept in $XDG_CACHE_HOME/squall/runs, by default below ~/.cache.
     #[arg(long, env = "SQUALL_NO_CACHE", hide_env_values = true, value_parser = FalseyValueParser::new())]
     pub no_cache: bool,
-    /// Verify each fix alone in every check, and with every seed when nodes fail
+    /// Also make the runs that are not expected to change a finding
     ///
-    /// By default, a fix that is harmless together with the other fixes runs alone only in the checks in which they could
-    /// hide its harm.
+    /// Every workload is simulated, even if another has the same shape. Several pods always get three seeds, and each fix
+    /// is verified alone in every check.
     #[arg(long)]
     pub exhaustive: bool,
     /// Test again whenever a file is saved, until Ctrl-C

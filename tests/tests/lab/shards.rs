@@ -28,12 +28,13 @@ metadata: {name: APP}
 spec: {selector: {app: APP}, ports: [{port: 80}]}
 ";
 
-/// Creates a project with three charts of 8, 1 and 1 workloads.
+/// Creates a project with three charts of 8, 1 and 1 workloads. Only the last has a shape of its own.
 fn project() -> (TempDir, Ctl) {
     let mut files = Vec::new();
-    for (name, workloads) in [("large", 8), ("medium", 1), ("small", 1)] {
+    let slower = APP.replace("{port: 80}}", "{port: 80}, periodSeconds: 12}");
+    for (name, workloads, app) in [("large", 8, APP), ("medium", 1, APP), ("small", 1, &slower)] {
         let objects: Vec<String> =
-            (0..workloads).map(|number| APP.replace("APP", &format!("{name}-{number}"))).collect();
+            (0..workloads).map(|number| app.replace("APP", &format!("{name}-{number}"))).collect();
         files.push((format!("{name}/templates/all.yaml"), objects.join("---")));
         files.push((format!("{name}/Chart.yaml"), format!("apiVersion: v2\nname: {name}\nversion: 1.0.0\n")));
     }

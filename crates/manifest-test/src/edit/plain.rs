@@ -1,7 +1,8 @@
 //! Makes fixes in the files of plain manifests.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use futures_util::future::{self, LocalBoxFuture};
@@ -17,9 +18,15 @@ use crate::report::patch;
 pub struct Plain<'a> {
     pub model: &'a Model,
     pub fixes: &'a [VerifiedFix<'a>],
+    /// The files of other targets without symbolic links. Each is compared with the file of every fix.
+    real_paths: RefCell<BTreeMap<String, PathBuf>>,
 }
 
-impl Plain<'_> {
+impl<'a> Plain<'a> {
+    pub fn new(model: &'a Model, fixes: &'a [VerifiedFix<'a>]) -> Self {
+        Self { model, fixes, real_paths: RefCell::default() }
+    }
+
     /// Returns the document that a change edits. A new object goes into the file of the finding's workload.
     pub fn document(&self, fix: &VerifiedFix<'_>, change: &Change) -> Option<&Document> {
         let workload = fix.finding.workload.map(|index| self.model.workloads[index].object.document);
@@ -63,8 +70,12 @@ impl Translator for Plain<'_> {
 
     fn conflicts(&self, own: &FileChanges, other: &Target, theirs: &[&FileChanges]) -> bool {
         let mut files = other.documents.chunk_by(|first, second| first.file == second.file);
+        let mut real_paths = self.real_paths.borrow_mut();
+        let mut is_own = |file: &String| {
+            *real_paths.entry(file.clone()).or_insert_with(|| real_path(Path::new(file))) == own.file.real
+        };
         !matches!(other.input, Input::Chart(_))
-            && files.any(|documents| real_path(Path::new(&documents[0].file)) == own.file.real)
+            && files.any(|documents| is_own(&documents[0].file))
             && theirs.iter().all(|theirs| theirs.file.real != own.file.real || theirs.changes != own.changes)
     }
 }

@@ -11,7 +11,7 @@ use crate::plan::Setup;
 use crate::runner::{Progress, Purpose, Runner};
 use crate::schedule::{self, Subject, merge};
 use crate::verification::{self, Cleared, Results, Stage};
-use crate::{hazard, upgrade};
+use crate::{hazard, parallel, upgrade};
 
 /// Verifies the fixes of all targets, and records the results in them. Returns the warnings of the runs.
 pub async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &mut Runner<'_>) -> BTreeSet<String> {
@@ -21,7 +21,7 @@ pub async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &m
     }
     let mut cleared: Vec<Cleared> = targets.iter().map(|_| Cleared::default()).collect();
     let mut warnings = BTreeSet::new();
-    let first = (!options.verifies_exhaustively).then_some(Stage::First);
+    let first = (!options.is_exhaustive).then_some(Stage::First);
     for stage in first.into_iter().chain([Stage::Alone, Stage::Together, Stage::Offered]) {
         warnings.extend(run_stage(stage, targets, &cleared, options, runner).await);
         for (target, cleared) in targets.iter_mut().zip(&mut cleared) {
@@ -33,8 +33,10 @@ pub async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &m
 
 /// Turns each fix that would do harm if a guess were wrong into a decision.
 pub fn withhold_hazardous_fixes(TargetOutcome { model, findings, .. }: &mut TargetOutcome, options: &Options) {
-    for experiment in verification::experiments(Stage::Alone, model, findings, &Cleared::default()) {
-        let fixed = Model::new(experiment.target(model, findings), &options.context);
+    let experiments = verification::experiments(Stage::Alone, model, findings, &Cleared::default());
+    let context = &options.context;
+    let models = parallel::map(&experiments, |experiment| Model::new(experiment.target(model, findings), context));
+    for (experiment, fixed) in experiments.into_iter().zip(models) {
         // Verification reports a fix that makes a workload invalid.
         if fixed.workloads.len() == model.workloads.len() {
             for index in experiment.judged {
@@ -54,13 +56,15 @@ async fn run_stage(
 ) -> Vec<String> {
     let mut experiments = Vec::new();
     for (index, TargetOutcome { model, findings, .. }) in targets.iter().enumerate() {
-        for experiment in verification::experiments(stage, model, findings, &cleared[index]) {
-            let mut fixed = Model::new(experiment.target(model, findings), &options.context);
+        let own = verification::experiments(stage, model, findings, &cleared[index]);
+        let context = &options.context;
+        let models = parallel::map(&own, |experiment| {
+            let mut fixed = Model::new(experiment.target(model, findings), context);
             fixed.inherit_images(model);
-            upgrade::attach_like(&mut fixed, model, &options.context);
-            let is_valid = fixed.workloads.len() == model.workloads.len();
-            experiments.push((index, experiment, is_valid.then_some(fixed)));
-        }
+            upgrade::attach_like(&mut fixed, model, context);
+            (fixed.workloads.len() == model.workloads.len()).then_some(fixed)
+        });
+        experiments.extend(own.into_iter().zip(models).map(|(experiment, fixed)| (index, experiment, fixed)));
     }
     let subjects: Vec<Subject<'_>> = (experiments.iter())
         .map(|(index, experiment, fixed)| {
@@ -72,6 +76,7 @@ async fn run_stage(
                 limits: experiment.limits(stage, model, findings, &cleared[*index]),
                 checks: &options.checks,
                 setup: Setup { variant: experiment.variant(findings), backend: *backend },
+                is_exhaustive: options.is_exhaustive,
             }
         })
         .collect();

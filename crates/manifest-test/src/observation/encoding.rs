@@ -14,7 +14,7 @@ wire_struct! {
     }
     ClientObservation { requests, causes, protocol, failure }
     Cause { breaker, lost, first, error, container, at, log }
-    Evidence { run, seed, revisions, from, to }
+    Evidence { run, same_as, seed, revisions, from, to }
 }
 
 wire_enum! {

@@ -135,6 +135,9 @@ pub struct Cause {
 pub struct Evidence {
     /// The number of the run, starting at 1.
     pub run: usize,
+    /// The workload that was simulated instead, because a simulation cannot tell the two apart. The run has its names.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub same_as: Option<String>,
     /// The seed of the run, if it was simulated.
     pub seed: Option<u64>,
     /// The first and the last revision of the store.

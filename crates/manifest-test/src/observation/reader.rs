@@ -22,6 +22,8 @@ use crate::timeline::{PodState, Timeline};
 /// Requests that fail in a row although the Service has ready pods count as an outage from this duration on. A shorter
 /// series can happen by chance while only some of the pods are broken.
 const MIN_OUTAGE: Duration = Duration::from_secs(5);
+/// Such a series also needs this many requests.
+const MIN_OUTAGE_REQUESTS: usize = 20;
 /// An app is overloaded if a quarter of its responses take this much longer than usual.
 const SLOW_RESPONSE: Duration = Duration::from_secs(1);
 
@@ -134,6 +136,7 @@ impl Reader<'_> {
             failed_hook: self.workload.runs_images.then(|| self.failed_hook(&original)).flatten(),
             evidence: Evidence {
                 run: self.run,
+                same_as: None,
                 seed: self.record.seed,
                 revisions: [revisions.clone().min().unwrap_or(0), revisions.max().unwrap_or(0)],
                 from: span.start,
@@ -226,7 +229,8 @@ fn longest_outage(mut failures: Vec<&FailedRequest>, rate: u32) -> Duration {
     let series = failures.chunk_by(|earlier, later| later.at.saturating_sub(earlier.at) < interval * 3 / 2);
     let outages = series.filter_map(|series| {
         let length = interval * u32::try_from(series.len()).ok()?;
-        (length >= MIN_OUTAGE || series.iter().any(|failure| failure.cause_kind == CauseKind::Gap)).then_some(length)
+        let is_long = length >= MIN_OUTAGE && series.len() >= MIN_OUTAGE_REQUESTS;
+        (is_long || series.iter().any(|failure| failure.cause_kind == CauseKind::Gap)).then_some(length)
     });
     outages.max().unwrap_or_default()
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use squall_manifest_model::{Model, Workload};
+use squall_manifest_model::{Model, Workload, probes};
 
 use crate::check::Check;
 
@@ -27,11 +27,33 @@ pub fn batches(model: &Model) -> Vec<Batch> {
     indexes.chunks(size).map(|observed| Batch::of(model, observed.iter().copied().collect())).collect()
 }
 
+/// Returns whether a workload in a test cluster notices when another one is down. A simulated app calls its dependencies
+/// only for its probes.
+pub fn calls_dependencies(model: &Model, workload: &Workload) -> bool {
+    let mut probes = workload.running_containers().flat_map(probes);
+    model.has_real_containers()
+        || !workload.facts.probes_need.is_empty()
+        || probes.any(|probe| model.probed_dependency(workload, probe).is_some())
+}
+
 impl Batch {
     /// Returns the batch that observes the given workloads. Workloads that share a budget, a Service or a quota with
     /// them are deployed too.
     #[must_use]
     pub fn of(model: &Model, observed: BTreeSet<usize>) -> Self {
+        Self::with_dependencies_of(model, observed, |_| true)
+    }
+
+    /// Like [`Self::of`], but without the dependencies that no simulated container calls. Those stay if they take room
+    /// on the nodes that the user has described.
+    #[must_use]
+    pub fn without_idle_dependencies(model: &Model, observed: BTreeSet<usize>) -> Self {
+        Self::with_dependencies_of(model, observed, |workload| {
+            model.cluster.is_stated() || calls_dependencies(model, workload)
+        })
+    }
+
+    fn with_dependencies_of(model: &Model, observed: BTreeSet<usize>, needs_them: impl Fn(&Workload) -> bool) -> Self {
         let related = observed.iter().map(|index| &model.workloads[*index]).flat_map(|workload| {
             let covered = workload.budgets.iter().flat_map(|budget| &model.budgets[*budget].workloads);
             let services = workload.entry.iter().flat_map(|entry| &model.services[entry.service].workloads);
@@ -39,7 +61,8 @@ impl Batch {
             let with_quota = if model.quota_namespaces.contains(namespace) { model.workloads.len() } else { 0 };
             let same_quota =
                 (0..with_quota).filter(move |index| model.workloads[*index].object.namespace == *namespace);
-            workload.dependencies.iter().chain(covered).chain(services).copied().chain(same_quota).take(BATCH_SIZE)
+            let dependencies = if needs_them(workload) { workload.dependencies.as_slice() } else { &[] };
+            dependencies.iter().chain(covered).chain(services).copied().chain(same_quota).take(BATCH_SIZE)
         });
         let deployed = match model.has_real_containers() {
             false => observed.iter().copied().chain(related).collect(),

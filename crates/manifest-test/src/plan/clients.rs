@@ -14,7 +14,7 @@ use squall_manifest_model::{Edge, MAX_GRPC_STATUS, Model, Role, Shutdown, Worklo
 use super::batch::Batch;
 use super::rates::{RATE, REDUCED_RATE};
 use super::size::tested_replicas;
-use super::step::{DEPLOYED, STARTED, arm, barrier, barrier_after, pause, rolled_out, started, wait};
+use super::step::{DEPLOYED, STARTED, arm, barrier, barrier_after_workload, pause, rolled_out, started, wait};
 use super::timing::{self, MAX_DELAY};
 use super::{argo, images};
 use crate::check::Check;
@@ -31,7 +31,7 @@ const MAX_KEPT_CLIENTS: usize = 12;
 const KEPT_PROGRAM_CLIENTS: usize = 4;
 /// The least time that a simulated app spends on a request on a kept connection. The next request follows at once, so
 /// one is always in flight at little cost.
-const KEPT_HOLD: Duration = Duration::from_millis(400);
+const KEPT_HOLD: Duration = Duration::from_millis(700);
 /// The pause between two requests on a kept connection to a real program, which cannot be told to take its time.
 const KEPT_PAUSE: Duration = Duration::from_millis(5);
 /// The same for a real image. Its shutdown has been measured, and a whole stack must not overload the machine.
@@ -121,7 +121,7 @@ pub fn arms(model: &Model, batch: &Batch, check: Check, position: usize) -> Vec<
             let Some(load) = wanted.flatten() else { continue };
             let mut steps = start_steps(workload, load, kind);
             let client = ClientArm { workload: *index, kind, arm: position + arms.len(), start: steps.len() };
-            steps.extend([barrier(check.name()), barrier_after(check)]);
+            steps.extend([barrier(check.name()), barrier_after_workload(model, workload, check)]);
             steps.extend(final_steps(workload, check).into_iter().filter(|_| is_observed));
             // Workload names cannot contain a plus sign, so this name is unique.
             let name = format!("{}+{}+client", workload.title, kind.name());

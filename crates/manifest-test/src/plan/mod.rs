@@ -16,7 +16,7 @@
 //! In addition, `images` describes the versions of each app, `timing` derives timeouts, `steps` defines the steps of
 //! each check from the constructors in `step`, and `clients` defines the requests. `upgrade` and `upgrade_objects` plan
 //! the checks that deploy two versions, and `measurement` plans the run that measures real images. `stages`
-//! splits a plan so that simulations share their beginnings.
+//! splits a plan so that simulations share their beginnings, and `shape` tells which workloads can share whole runs.
 
 mod argo;
 mod arms;
@@ -35,6 +35,7 @@ mod references;
 mod scenario;
 mod secrets;
 mod setup;
+mod shape;
 mod size;
 mod stages;
 mod step;
@@ -55,6 +56,7 @@ pub use placement::has_impossible_request;
 pub use pods::WORKLOAD_ANNOTATION;
 pub use scenario::Plan;
 pub use setup::{Setup, Variant};
+pub use shape::{ShapeFinder, has_shapes};
 pub use size::tested_replicas;
 pub use steps::BROKEN_VERSION_SECONDS;
 pub use timing::skipped_toleration;

@@ -25,7 +25,7 @@ pub const WEBHOOKS_FILE: &str = "webhooks.yaml";
 /// The kinds that decide whether a pod is admitted.
 const ADMISSION_KINDS: [&str; 3] = ["Namespace", "LimitRange", "ResourceQuota"];
 /// The kinds that pods refer to.
-const CONFIGURATION_KINDS: [&str; 3] = ["ConfigMap", "Secret", "ServiceAccount"];
+pub const CONFIGURATION_KINDS: [&str; 3] = ["ConfigMap", "Secret", "ServiceAccount"];
 
 /// The manifests for the test cluster.
 #[derive(Default)]
@@ -52,29 +52,11 @@ pub fn workload_file(workload: &Workload) -> String {
 impl ClusterManifests {
     /// Returns the manifests of a batch for a check.
     pub fn new(model: &Model, batch: &Batch, check: Check, backend: Backend) -> Self {
-        let adapted = |index: &usize| {
-            let workload = &model.workloads[*index];
-            let mut object = adapted_workload(model, workload, check);
-            if check == Check::NodeLost && batch.observed.contains(index) {
-                prepare_for_lost_node(&mut object["spec"]["template"]["spec"], workload, backend);
-            }
-            object
-        };
-        let workloads: Vec<Value> = batch.deployed.iter().map(adapted).collect();
-        let mut objects = supporting_objects(model, batch, &workloads, placement::storage_objects(model, batch, check));
-        objects.extend(network::objects(model, batch, check));
-        // A budget affects only evictions, which only a drain requests. Kubernetes does not evict a pod that has several
-        // budgets, and a rule reports that case. Deploy only the first budget, so that the drain can proceed.
-        let budgets: BTreeSet<usize> =
-            batch.workloads(model).flat_map(|workload| workload.budgets.iter().copied()).collect();
-        let budgets = budgets.iter().filter(|_| check == Check::Drain).map(|index| (index, &model.budgets[*index]));
-        let first = budgets.filter(|(index, budget)| {
-            budget.workloads.iter().all(|covered| model.workloads[*covered].budgets[0] == **index)
-        });
-        objects.extend(first.map(|(_, budget)| adapted_budget(model, batch, budget)));
+        let mut objects = all(model, batch, check, backend);
+        let workloads = &objects[objects.len() - batch.deployed.len()..];
         let mut files = BTreeMap::new();
         let is_applied_again = |workload: &Workload| check == Check::Autoscaler && workload.autoscaler.is_some();
-        for (workload, object) in batch.workloads(model).zip(&workloads).filter(|(one, _)| is_applied_again(one)) {
+        for (workload, object) in batch.workloads(model).zip(workloads).filter(|(one, _)| is_applied_again(one)) {
             let mut object = object.clone();
             if let Some(spec) = object["spec"].as_object_mut() {
                 spec.remove("replicas");
@@ -86,7 +68,6 @@ impl ClusterManifests {
             }
             files.insert(workload_file(workload), manifest::to_yaml(&object));
         }
-        objects.extend(workloads);
         objects.retain(|object| !AUTOMATIC.contains(&[text(object, "/kind"), manifest::meta(object, "name")]));
         let secrets = NeededSecrets::of(&[model]);
         objects.iter_mut().for_each(|object| secrets.redact(object, None));
@@ -105,6 +86,41 @@ impl ClusterManifests {
             .for_each(|object| append(&mut files, WEBHOOKS_FILE.to_owned(), &adapted_webhooks(object)));
         Self { files, namespaces, real_secrets: secrets.among(&objects) }
     }
+}
+
+/// Returns the check whose objects a check deploys. Most checks share theirs, and therefore a checkpoint.
+pub const fn deploys_like(check: Check) -> Check {
+    match check {
+        Check::Rollout | Check::Drain | Check::NoRoom | Check::NodeLost | Check::Zone => check,
+        _ => Check::Crash,
+    }
+}
+
+/// Returns the objects that a check deploys for a batch. The workloads come last.
+pub fn all(model: &Model, batch: &Batch, check: Check, backend: Backend) -> Vec<Value> {
+    let check = deploys_like(check);
+    let adapted = |index: &usize| {
+        let workload = &model.workloads[*index];
+        let mut object = adapted_workload(model, workload, check);
+        if check == Check::NodeLost && batch.observed.contains(index) {
+            prepare_for_lost_node(&mut object["spec"]["template"]["spec"], workload, backend);
+        }
+        object
+    };
+    let workloads: Vec<Value> = batch.deployed.iter().map(adapted).collect();
+    let mut objects = supporting_objects(model, batch, &workloads, placement::storage_objects(model, batch, check));
+    objects.extend(network::objects(model, batch, check));
+    // A budget affects only evictions, which only a drain requests. Kubernetes does not evict a pod that has several
+    // budgets, and a rule reports that case. Deploy only the first budget, so that the drain can proceed.
+    let budgets: BTreeSet<usize> =
+        batch.workloads(model).flat_map(|workload| workload.budgets.iter().copied()).collect();
+    let budgets = budgets.iter().filter(|_| check == Check::Drain).map(|index| (index, &model.budgets[*index]));
+    let first = budgets.filter(|(index, budget)| {
+        budget.workloads.iter().all(|covered| model.workloads[*covered].budgets[0] == **index)
+    });
+    objects.extend(first.map(|(_, budget)| adapted_budget(model, batch, budget)));
+    objects.extend(workloads);
+    objects
 }
 
 /// Appends an object to the file with the given name.

@@ -10,6 +10,8 @@ pub const RATE: u32 = 10;
 /// The rate in the checks that are not routine, whose failures last many seconds, and for a target with more than
 /// [`FEW_WORKLOADS`] workloads. The `rollout` check always has the full rate, so that it cannot miss such a pod.
 pub const REDUCED_RATE: u32 = 4;
+/// The rate in the check `node-lost`, whose failures last minutes.
+const LOWEST_RATE: u32 = 1;
 const FEW_WORKLOADS: usize = 3;
 /// The total rate for a target with real programs, whose races may last only a fraction of a second.
 const PROGRAM_RATE: u32 = 100;
@@ -22,6 +24,8 @@ pub fn rate(model: &Model, check: Check) -> u32 {
     } else if (workloads <= FEW_WORKLOADS && check.is_routine()) || check == Check::Rollout || check.has_two_versions()
     {
         RATE
+    } else if check == Check::NodeLost {
+        LOWEST_RATE
     } else {
         REDUCED_RATE
     }

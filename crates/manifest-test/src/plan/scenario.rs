@@ -4,15 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use squall_lab::runner::Backend;
 use squall_lab::scenario::{Arm, ClusterConfig, Images, Scenario};
 use squall_manifest_model::{Model, Shutdown};
 
 use super::arms::{Parts, WorkloadArm};
 use super::batch::Batch;
 use super::clients::{self, ClientArm};
+use super::objects::ClusterManifests;
 use super::rates::rate;
 use super::setup::{Setup, Variant};
-use super::{images, nodes, objects, steps, upgrade};
+use super::{images, nodes, steps, upgrade};
 use crate::check::Check;
 use crate::upgrade::Transition;
 
@@ -55,7 +57,10 @@ impl Plan {
         let transition = check.has_two_versions().then(|| Transition::of(model)).flatten();
         let Parts { arms, namespace_arms, workloads, clients, files, images, real_secrets } = match transition {
             Some(transition) => upgrade::parts(&transition, batch, check, setup, rate),
-            None => Parts::of_one_version(model, batch, check, setup, rate),
+            None => {
+                let deployment = ClusterManifests::new(model, batch, check, setup.backend);
+                Parts::with_manifests(model, batch, check, setup, rate, deployment)
+            }
         };
         let single = ClusterConfig { apiservers: 1, controller_managers: 1, ..ClusterConfig::default() };
         let control_plane = if check == Check::Failover { ClusterConfig::default() } else { single };
@@ -67,6 +72,7 @@ impl Plan {
                 links: false,
                 nodes: nodes::count(model, setup),
                 late_services: true,
+                lean: setup.backend == Backend::Simulation,
                 retry_backends: setup.variant == Variant::Retries,
                 ..control_plane
             },
@@ -94,8 +100,15 @@ impl Plan {
 }
 
 impl Parts {
-    fn of_one_version(model: &Model, batch: &Batch, check: Check, setup: Setup, rate: u32) -> Self {
-        let deployment = objects::ClusterManifests::new(model, batch, check, setup.backend);
+    /// Returns the parts of a check with one version.
+    pub(super) fn with_manifests(
+        model: &Model,
+        batch: &Batch,
+        check: Check,
+        setup: Setup,
+        rate: u32,
+        deployment: ClusterManifests,
+    ) -> Self {
         let script = steps::Script { model, batch, check, setup, rate, deployment: &deployment };
         let mut arms: Vec<Arm> = script.namespace_arms();
         let namespace_arms = arms.len();
@@ -115,7 +128,7 @@ impl Parts {
             Variant::Usual | Variant::Retries | Variant::TaintedNode => Shutdown::ASSUMED,
         };
         let images = images::catalog(model, batch, check, assumed);
-        let objects::ClusterManifests { files, real_secrets, .. } = deployment;
+        let ClusterManifests { files, real_secrets, .. } = deployment;
         Self { arms, namespace_arms, workloads, clients, files, images, real_secrets }
     }
 }

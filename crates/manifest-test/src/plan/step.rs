@@ -9,8 +9,9 @@ use squall_lab::scenario::{
     Apply, ArgoRolloutCondition, ArgoState, Arm, Await, Barrier, Condition, Ctl, Exit, FaultStep, Healing, Objects,
     Rollout, Step, Trigger,
 };
-use squall_manifest_model::Workload;
+use squall_manifest_model::{Model, Workload};
 
+use super::batch::calls_dependencies;
 use super::{images, timing};
 use crate::check::Check;
 
@@ -98,6 +99,15 @@ pub fn barrier_in_effect(check: Check) -> Step {
 /// Returns the barrier that ends a check.
 pub fn barrier_after(check: Check) -> Step {
     barrier(&format!("{check} is over"))
+}
+
+/// Returns the barrier that ends a check for a workload and its clients. If nothing else in the check can affect the
+/// workload, it does not wait for the others.
+pub fn barrier_after_workload(model: &Model, workload: &Workload, check: Check) -> Step {
+    match check.changes_only_workloads() && !calls_dependencies(model, workload) {
+        true => barrier(&format!("{check} of {} is over", workload.title)),
+        false => barrier_after(check),
+    }
 }
 
 /// Lets time pass.

@@ -2,7 +2,7 @@
 //!
 //! Steps are grouped into arms, which run in parallel. Each namespace has an arm that deploys its objects, and the
 //! first of these arms also injects the faults. Each workload has an arm that sends requests to the workload and rolls
-//! it out. All arms synchronize at a barrier before and after the check.
+//! it out. All arms synchronize at a barrier before the check, and those that depend on each other also after it.
 
 use std::time::Duration;
 
@@ -20,8 +20,9 @@ use super::objects::{CLUSTER_FILE, ClusterManifests, WEBHOOKS_FILE, namespace_fi
 use super::setup::Setup;
 use super::size::{self, ADDED_REPLICAS, tested_replicas};
 use super::step::{
-    DEPLOYED, STARTED, allow_failure, apply, apply_objects, arm, barrier, barrier_after, barrier_in_effect, ctl, kill,
-    pause, resource, rolled_out, scale, set_image, started, undo, wait, wait_unless_blocked,
+    DEPLOYED, STARTED, allow_failure, apply, apply_objects, arm, barrier, barrier_after, barrier_after_workload,
+    barrier_in_effect, ctl, kill, pause, resource, rolled_out, scale, set_image, started, undo, wait,
+    wait_unless_blocked,
 };
 use super::{argo, clients, images, nodes, timing};
 use crate::check::Check;
@@ -172,7 +173,7 @@ impl Script<'_> {
         } else if applies && is_observed {
             steps.extend(workload_steps(check, workload, self.setup.backend));
         }
-        steps.push(barrier_after(check));
+        steps.push(barrier_after_workload(self.model, workload, check));
         // These checks have already waited for their result, and the cluster is not used again.
         let is_decided =
             matches!(check, Check::Rollout | Check::NoRoom | Check::Failover | Check::Webhook | Check::Quota);

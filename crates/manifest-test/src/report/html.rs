@@ -188,8 +188,9 @@ fn position_in_run(row: &Row) -> String {
     let evidence = &row.evidence;
     let [first, last] = evidence.revisions;
     let seed = evidence.seed.map(|seed| format!(", seed {seed}")).unwrap_or_default();
+    let same_as = evidence.same_as.as_ref().map(|title| format!(", simulated as {title}")).unwrap_or_default();
     format!(
-        "{:.1} to {:.1} s, revisions {first} to {last}{seed}",
+        "{:.1} to {:.1} s, revisions {first} to {last}{seed}{same_as}",
         evidence.from.as_secs_f64(),
         evidence.to.as_secs_f64()
     )

@@ -1,12 +1,13 @@
 //! Runs plans on several clusters in parallel. This is the only module that starts clusters.
 //!
-//! `run` is one run, and `files` its directory. `results` keeps a simulation from running twice. `progress` defines what
-//! the user sees meanwhile.
+//! `run` is one run, and `files` its directory. `results` keeps a simulation from running twice, and `sharing` does the same for
+//! workloads of one shape. `progress` defines what the user sees meanwhile.
 
 mod files;
 mod progress;
 mod results;
 mod run;
+mod sharing;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,9 +23,11 @@ use squall_lab::runner::{Backend, Checkpoints};
 use self::files::{JOURNAL, SPACE_TO_FINISH, SPACE_TO_START, ensure_space, remove_run, run_directory};
 use self::results::{FinishedRun, Results};
 use self::run::{Run, run_options};
+use self::sharing::{Assignment, Shapes};
 use crate::check::Check;
 use crate::observation::{self, RunResult};
 use crate::options::Options;
+use crate::parallel;
 use crate::plan::{Batch, MeasurementPlan, Plan, Variant};
 use crate::redaction::SecretValues;
 use crate::schedule::Job;
@@ -52,6 +55,7 @@ pub struct Runner<'a> {
     runs: usize,
     reported: ReportedRuns,
     results: Results<'a>,
+    shapes: Shapes,
     checkpoints: Checkpoints,
 }
 
@@ -79,7 +83,15 @@ impl<'a> Runner<'a> {
     pub fn new(options: &'a Options, progress: ProgressCallback) -> Self {
         let results = Results::new(options, progress);
         let checkpoints = Checkpoints::new(&options.directory, parallelism(options, Backend::Simulation));
-        Self { options, progress, runs: 0, reported: ReportedRuns::default(), results, checkpoints }
+        Self {
+            options,
+            progress,
+            runs: 0,
+            reported: ReportedRuns::default(),
+            results,
+            shapes: Shapes::default(),
+            checkpoints,
+        }
     }
 
     /// Ends the test.
@@ -93,23 +105,28 @@ impl<'a> Runner<'a> {
     pub async fn run(&mut self, jobs: &[Job<'_>], purpose: Purpose) -> Vec<RunResult> {
         let first_number = self.next_number();
         self.runs += jobs.len();
-        let (runner, options) = (&*self, self.options);
         let is_reported = |job: &Job<'_>| purpose == Purpose::Report && job.setup.variant == Variant::Usual;
-        let mut finished = BTreeMap::new();
+        let assignments = match self.options.is_exhaustive {
+            true => jobs.iter().map(Assignment::whole).collect(),
+            false => self.shapes.assign(jobs, is_reported),
+        };
+        let (runner, options) = (&*self, self.options);
+        let mut finished: BTreeMap<usize, FinishedRun> = BTreeMap::new();
         let mut reported = BTreeMap::new();
         // The workloads that did not start in real time, each with its subject. Later jobs do not wait for them again.
         let broken = &RefCell::new(BTreeSet::new());
         // The backends take turns, because simulations use all CPUs and would disturb the timing of real processes.
         for backend in [Backend::Simulation, Backend::Processes] {
-            let own = jobs.iter().zip(first_number..).filter(|(job, _)| job.setup.backend == backend);
-            let mut unannounced = own.clone().filter(|(job, _)| is_reported(job)).peekable();
-            let runs = own.map(|(job, number)| async move {
-                let batch = without_broken(job, &broken.borrow());
-                if batch.observed.is_empty() {
+            let own = jobs.iter().zip(&assignments).zip(first_number..);
+            let own = own.filter(|((job, _), _)| job.setup.backend == backend);
+            let mut incomplete = own.clone().peekable();
+            let batches: Vec<_> = own.map(|((job, assignment), number)| (job, &assignment.batch, number)).collect();
+            let planned = parallel::map(&batches, |(job, batch, number)| plan(job, batch, *number, options));
+            let runs = batches.into_iter().zip(planned).map(|((job, batch, number), planned)| async move {
+                let working = without_broken(batch, job.subject, &broken.borrow());
+                let Some(run) = (if working == *batch { planned } else { plan(job, &working, number, options) }) else {
                     return (number, None, FinishedRun::default());
-                }
-                let run =
-                    Run::new(Plan::new(job.model, &batch, job.check, job.setup), number, seed(options, job), options);
+                };
                 let finished = runner.result_of(job, &run, is_reported(job) && options.keeps_timelines).await;
                 if backend == Backend::Processes {
                     let failed = finished.result.workloads.iter().filter(|(_, result)| result.start_failure.is_some());
@@ -125,8 +142,14 @@ impl<'a> Runner<'a> {
             while let Some((number, run, result)) = runs.next().await {
                 reported.extend(run.map(|run| (number, run)));
                 finished.insert(number, result);
-                while let Some((job, number)) = unannounced.next_if(|(_, number)| finished.contains_key(number)) {
-                    runner.announce(job, &finished[&number].result);
+                while let Some(((job, assignment), number)) = incomplete.peek().copied()
+                    && let Some(run) = finished.get_mut(&number)
+                {
+                    incomplete.next();
+                    assignment.complete(job.model, &mut run.result);
+                    if is_reported(job) {
+                        runner.announce(job, &run.result);
+                    }
                 }
             }
         }
@@ -187,6 +210,8 @@ impl<'a> Runner<'a> {
 
     /// Removes the files and the timelines of the runs from number `first` on, except for those in `kept`.
     pub fn keep_only(&mut self, first: usize, kept: &BTreeSet<usize>) {
+        self.shapes
+            .forget(|number| self.reported.runs.contains_key(&number) && number >= first && !kept.contains(&number));
         for number in (first..=self.runs).filter(|number| !kept.contains(number)) {
             self.reported.timelines.remove(&number);
             self.reported.runs.remove(&number);
@@ -208,12 +233,18 @@ impl<'a> Runner<'a> {
     }
 }
 
-/// Returns the batch of a job without the workloads that are known not to start.
-fn without_broken(job: &Job<'_>, broken: &BTreeSet<(usize, usize)>) -> Batch {
+/// Returns the run of a job with a batch; `None` if that observes no workload.
+fn plan(job: &Job<'_>, batch: &Batch, number: usize, options: &Options) -> Option<Run> {
+    let plan = (!batch.observed.is_empty()).then(|| Plan::new(job.model, batch, job.check, job.setup))?;
+    Some(Run::new(plan, number, seed(options, job), options))
+}
+
+/// Returns a batch of a subject without the workloads that are known not to start.
+fn without_broken(batch: &Batch, subject: usize, broken: &BTreeSet<(usize, usize)>) -> Batch {
     let working = |workloads: &BTreeSet<usize>| {
-        workloads.iter().copied().filter(|workload| !broken.contains(&(job.subject, *workload))).collect()
+        workloads.iter().copied().filter(|workload| !broken.contains(&(subject, *workload))).collect()
     };
-    Batch { observed: working(&job.batch.observed), deployed: working(&job.batch.deployed) }
+    Batch { observed: working(&batch.observed), deployed: working(&batch.deployed) }
 }
 
 fn parallelism(options: &Options, backend: Backend) -> usize {

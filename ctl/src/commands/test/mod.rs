@@ -137,7 +137,7 @@ async fn test(global: &Global, args: &TestArgs, working_directory: &Path) -> Res
                 cache: open_cache(args, &request.boundary),
                 sharding,
                 announces_errors: std::io::stderr().is_terminal() && args.baseline.is_none(),
-                verifies_exhaustively: args.exhaustive,
+                is_exhaustive: args.exhaustive,
                 keeps_timelines: args.report.is_some(),
                 context,
                 ignores: project.ignore,
@@ -206,7 +206,8 @@ async fn run_checks(
     let edits = Edits::find(&outcome, repository, outputs.started).await;
     edits.add_to(&mut report);
     let rows = report.workloads.iter().flat_map(|workload| &workload.rows);
-    if let Some(worst) = rows.max_by_key(|row| (row.is_bad, row.lost)).filter(|_| report.verdict != Verdict::Pass) {
+    let worst = rows.max_by_key(|row| (row.is_bad, row.lost, row.evidence.same_as.is_none()));
+    if let Some(worst) = worst.filter(|_| report.verdict != Verdict::Pass) {
         let journal = outcome.runs.journal(worst.evidence.run, &options).await;
         line_error(&visible(&format!("the runs are in {}", directory.keep().display())));
         line_error(&match journal {

@@ -45,11 +45,11 @@ async fn exhaustive_verification_gives_the_same_snapshots() -> anyhow::Result<()
     let _serial = SERIAL.lock().await;
     let mut cases = Vec::new();
     for case in Case::all()? {
-        // A single fix has the same runs both ways, unless nodes fail.
+        // With at most one fix, a case has the same runs both ways unless nodes fail.
         let snapshot = std::fs::read_to_string(&case.snapshot)?;
         let fixes = snapshot.lines().filter(|line| line.starts_with("  fix:")).count();
         let has_failing_nodes = case.flags.iter().any(|flag| flag.contains("node-") || flag.contains("zone"));
-        cases.extend((fixes > 1 || (fixes == 1 && has_failing_nodes)).then_some(case));
+        cases.extend((fixes > 1 || has_failing_nodes).then_some(case));
     }
     ensure!(!cases.is_empty(), "no case has several fixes");
     let results = stream::iter(&cases).map(|case| async move {

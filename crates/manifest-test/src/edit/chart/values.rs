@@ -39,7 +39,7 @@ impl<'a> Chart<'a> {
         let mut chart = Self {
             target: &model.target,
             fixes,
-            plain: Plain { model, fixes },
+            plain: Plain::new(model, fixes),
             destination,
             search: None,
             solutions: BTreeMap::new(),
