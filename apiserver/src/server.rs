@@ -99,7 +99,7 @@ async fn serve_locally(flags: ApiserverFlags, stopping: CancellationToken) -> an
         heartbeat,
         election: (election, election.saturating_mul(2)),
         log: LogLimits::default(),
-        skips_log: lean::is_enabled() && direct::is_allowed() && flags.founder.len() == 1,
+        skips_log: lean::is_without_network_faults() && flags.founder.len() == 1,
     };
     let tls = tls::server(&flags.tls).context("loading the certificate")?;
     let shared = flags.shared_listen.zip(flags.handover);

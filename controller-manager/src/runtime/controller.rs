@@ -14,7 +14,7 @@ use squall_client::{Client, Error, Reason, Shown};
 use squall_platform::task::JoinSet;
 use squall_platform::time::Instant;
 use squall_server::faults::mutants::Mutant;
-use squall_server::{direct, lean};
+use squall_server::lean;
 use tokio::sync::broadcast::error::RecvError;
 
 use super::action::{Action, Plan};
@@ -163,7 +163,7 @@ impl<C: Controller> Runner<C> {
         if plan.actions.is_empty() {
             return (Attempt::Succeeded, plan.cooldown);
         }
-        let least = if lean::is_enabled() && direct::is_allowed() { C::LEAN_COOLDOWN } else { Duration::ZERO };
+        let least = if lean::is_without_network_faults() { C::LEAN_COOLDOWN } else { Duration::ZERO };
         (self.execute(key, plan.actions, revisions).await, plan.cooldown.max(least))
     }
 

@@ -79,7 +79,7 @@ fn apiserver(dir: &ClusterDir, member: MemberName) -> anyhow::Result<ApiserverFl
     let is_shared = description.shared_address;
     let suite = options.suite.as_ref();
     let services = suite.and_then(|suite| suite.services.clone()).unwrap_or_else(|| network.services());
-    let is_calm = squall_server::lean::is_enabled() && squall_server::direct::is_allowed();
+    let is_calm = squall_server::lean::is_without_network_faults();
     Ok(ApiserverFlags {
         name: member.to_string(),
         id: raft_id(member.index),

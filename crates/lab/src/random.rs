@@ -17,7 +17,7 @@ const FAULT_DURATION_MS: std::ops::Range<u64> = 1_500..4_000;
 const PAUSE_MS: std::ops::Range<u64> = 500..3_000;
 /// The timeout for reaching the final state.
 const TIMEOUT: Duration = Duration::from_secs(90);
-/// The pause between the requests of a client in [`with_fewer_requests`]. Every fault still spans many requests.
+/// The pause between the requests of a client in [`for_simulation`]. Every fault still spans many requests.
 const LIGHT_LOAD_PAUSE: Duration = Duration::from_millis(100);
 
 /// Generates the scenario for `seed`, with user actions and faults that span `duration`.
@@ -77,7 +77,7 @@ pub fn scenario(seed: u64, duration: Duration) -> Scenario {
 /// Returns a generated scenario with the same actions and faults, but on a lean cluster and with clients that send fewer
 /// requests. The cost of a simulation is its CPU time, and more seeds find more than more requests do.
 #[must_use]
-pub fn with_fewer_requests(mut scenario: Scenario) -> Scenario {
+pub fn for_simulation(mut scenario: Scenario) -> Scenario {
     scenario.cluster = ClusterConfig { lean: true, checkers: 1, readers: 1, watchers: 1, ..scenario.cluster };
     for step in scenario.arms.iter_mut().flat_map(|arm| &mut arm.steps) {
         if let Step::Load(start) = step {
@@ -234,7 +234,7 @@ mod tests {
     #[test]
     fn saved_scenario_reads_back_unchanged() {
         for seed in 0..50 {
-            let generated = with_fewer_requests(scenario(seed, Duration::from_secs(30)));
+            let generated = for_simulation(scenario(seed, Duration::from_secs(30)));
             let read = Scenario::read(&generated.to_yaml(), "saved.yaml", Path::new("")).unwrap();
             assert_eq!(format!("{read:?}"), format!("{generated:?}"));
         }

@@ -17,3 +17,9 @@ pub fn enable() {
 pub fn is_enabled() -> bool {
     IS_ENABLED.get()
 }
+
+/// Returns whether this thread runs a lean simulation in which no fault affects the network. It leaves out more.
+#[must_use]
+pub fn is_without_network_faults() -> bool {
+    is_enabled() && crate::direct::is_allowed()
+}

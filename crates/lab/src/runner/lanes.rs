@@ -15,7 +15,7 @@ use squall_platform::task::JoinSet;
 use squall_referee::evidence::{Lane, LeaderRole};
 use squall_referee::history::{RevisionSample, Subject, World};
 use squall_server::flags::LEASE;
-use squall_server::{direct, lean};
+use squall_server::lean;
 
 use super::state::Runner;
 
@@ -75,7 +75,7 @@ async fn poll_raft(runner: Arc<Runner>, log: Arc<Mutex<LeaderLog>>, apiservers: 
     let sets = reader.subscribe(|update| matches!(update.object, Subject::ReplicaSet(set) if needs_samples(set)));
     let mut alert_until = Duration::ZERO;
     // Such a run tests manifests, not the controllers or the elections.
-    let is_coarse = lean::is_enabled() && direct::is_allowed();
+    let is_coarse = lean::is_without_network_faults();
     loop {
         let requested_at = runner.now();
         let leading = leaders::leading(&client).await;

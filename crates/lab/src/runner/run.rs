@@ -220,7 +220,7 @@ pub(super) async fn start_cluster(scenario: &Scenario, run_options: &RunOptions)
         controller_managers: config.controller_managers,
         nodes: config.nodes,
         // Any fault but a kill needs a separate process for each node.
-        crowd: lean::is_enabled() && direct::is_allowed() && config.nodes > 0,
+        crowd: lean::is_without_network_faults() && config.nodes > 0,
         timing: run_options.timing,
         images: scenario.catalog(&run_options.dir)?,
         links: config.links,

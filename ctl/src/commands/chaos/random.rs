@@ -32,7 +32,7 @@ fn job(seed: u64, args: &ChaosRandomArgs) -> Job {
     let scenario = random::scenario(seed, args.duration);
     let scenario = match args.backend {
         Backend::Processes => scenario,
-        Backend::Simulation => random::with_fewer_requests(scenario),
+        Backend::Simulation => random::for_simulation(scenario),
     };
     Job {
         label: scenario.name.clone(),
