@@ -3,12 +3,16 @@
 //! Each ReplicaSet counts with its desired size or its reported available pods, whichever is lower. A scale-down must
 //! not bring the sum below the limit. The controller's cache may be stale, so a scale-down is a violation only if this
 //! happens in every state that the controller may have observed.
+//!
+//! A change of `replicas` during a rollout is an exception. Kubernetes then scales all ReplicaSets in proportion to their
+//! sizes, whether or not their pods are available.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
 use serde::Serialize;
 use squall_api::apps::v1::ReplicaSet;
+use squall_api::revision;
 
 use super::limits::Limits;
 use super::{Finding, Rule, Scope};
@@ -100,6 +104,7 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
                 return;
             }
             if size(set) < before
+                && !follows_new_replicas(step.previous.as_ref(), set, step.world, &uid)
                 && let Some(remaining) = remaining_if_too_few(window, step.world, &uid, set, before)
             {
                 let name = set.metadata.name.clone();
@@ -119,6 +124,14 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
         _ => {}
     });
     findings
+}
+
+/// Returns whether a write adapts a ReplicaSet to a change of `replicas`, and leaves the Deployment at least that many pods.
+fn follows_new_replicas(previous: Option<&Subject>, set: &ReplicaSet, world: &World, uid: &str) -> bool {
+    let Some(Subject::ReplicaSet(previous)) = previous else { return false };
+    let desired = |set: &ReplicaSet| set.metadata.annotations.get(revision::DESIRED)?.parse::<i64>().ok();
+    let total: i64 = world.sets_of(uid).map(|set| i64::from(size(set))).sum();
+    desired(previous).zip(desired(set)).is_some_and(|(old, new)| old != new && total >= new)
 }
 
 /// Checks a scale-down against every state in `window`. If it leaves too few available pods in all of them, returns the
@@ -163,6 +176,22 @@ mod tests {
         assert_eq!(with(vec![set("new", 1, 1), set("old", 2, 3)]), []);
         assert_eq!(with(vec![set("new", 1, 1), set("old", 1, 3)]).len(), 1, "two at once");
         assert_eq!(with(vec![set("new", 1, 1), set("old", 2, 3), set("old", 1, 2)]).len(), 1, "one after the other");
+    }
+
+    #[test]
+    fn proportional_scaling_may_remove_available_pods() {
+        let old = |size, desired: &str| {
+            let Subject::ReplicaSet(mut old) = set("old", size, 4) else { unreachable!() };
+            std::sync::Arc::make_mut(&mut old).metadata.annotations.insert(revision::DESIRED.into(), desired.into());
+            Subject::ReplicaSet(old)
+        };
+        let violations = |writes: Vec<Subject>| {
+            let start = [deployment(5, "25%", "25%"), old(4, "5"), set("new", 3, 0), deployment(3, "25%", "25%")];
+            found(start.into_iter().chain(writes).collect()).len()
+        };
+        assert_eq!(violations(vec![old(2, "3"), set("new", 2, 0)]), 0);
+        assert_eq!(violations(vec![old(2, "3"), old(1, "3")]), 1, "the rollout continues too early");
+        assert_eq!(violations(vec![set("new", 1, 0), old(1, "3")]), 1, "fewer pods than replicas");
     }
 
     #[test]
