@@ -7,6 +7,7 @@ use std::fs::{self, File, Metadata, Permissions};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+use std::thread::{self, JoinHandle};
 use std::time::{Duration, SystemTime};
 
 use rustix::fs::{Mode, OFlags};
@@ -16,6 +17,8 @@ use tempfile::TempDir;
 use crate::output::line_error;
 
 const RUNS_PREFIX: &str = "squall-test-";
+/// The prefixes of the entries in the directory of a test. A test that was killed may have left a checkpoint.
+const ENTRY_PREFIXES: [&str; 2] = ["run-", "checkpoint-"];
 /// The prefixes of the copies that a test makes of its input. They have no lock.
 const COPY_PREFIXES: [&str; 3] = ["squall-input-", "squall-overlay-", "squall-values-"];
 /// The lengths of the random part of a name, and of the hash that earlier releases used instead.
@@ -32,7 +35,11 @@ const OWNER: u32 = 0o700;
 pub struct RunDirectory {
     directory: TempDir,
     _lock: File,
+    _cleanup: Cleanup,
 }
+
+/// The removal of old files, which runs beside the test. Dropping it waits for its end, and reports its failures.
+struct Cleanup(Option<JoinHandle<Vec<(PathBuf, io::Error)>>>);
 
 /// A file or a directory of the current user, with a name that a test may have chosen.
 struct Leftover {
@@ -46,10 +53,10 @@ impl RunDirectory {
     pub fn create() -> io::Result<Self> {
         let parent = std::env::temp_dir();
         let created = Self::create_in(&parent)?;
-        for (path, error) in remove_old(&parent, squall_platform::time::system_time()) {
-            line_error(&visible(&format!("warning: removing the old files in {}: {error}", path.display())));
-        }
-        Ok(created)
+        #[expect(clippy::disallowed_methods, reason = "this command never runs in a simulation")]
+        let cleanup =
+            thread::Builder::new().spawn(move || remove_old(&parent, squall_platform::time::system_time()))?;
+        Ok(Self { _cleanup: Cleanup(Some(cleanup)), ..created })
     }
 
     fn create_in(parent: &Path) -> io::Result<Self> {
@@ -60,7 +67,7 @@ impl RunDirectory {
         let lock = File::open(directory.path())?;
         // If the file system has no locks, no other test gets this lock either, and so none removes the directory.
         lock.lock_shared().ok();
-        Ok(Self { directory, _lock: lock })
+        Ok(Self { directory, _lock: lock, _cleanup: Cleanup(None) })
     }
 
     pub fn path(&self) -> &Path {
@@ -83,6 +90,15 @@ impl RunDirectory {
             }
         }
         self.directory.keep()
+    }
+}
+
+impl Drop for Cleanup {
+    fn drop(&mut self) {
+        // A panic of the thread has already been printed.
+        for (path, error) in self.0.take().and_then(|thread| thread.join().ok()).unwrap_or_default() {
+            line_error(&visible(&format!("warning: removing the old files in {}: {error}", path.display())));
+        }
     }
 }
 
@@ -149,7 +165,9 @@ impl Leftover {
 
     /// Returns the number of runs in a directory; `None` if it has anything else, and so is not the work of a test.
     fn count_runs(&self) -> Option<usize> {
-        let is_run = |entry: &fs::DirEntry| entry.file_name().to_string_lossy().starts_with("run-");
+        let is_run = |entry: &fs::DirEntry| {
+            ENTRY_PREFIXES.iter().any(|prefix| entry.file_name().to_string_lossy().starts_with(prefix))
+        };
         fs::read_dir(&self.path).ok()?.map(|entry| entry.ok().filter(is_run).map(|_| 1)).sum()
     }
 
@@ -206,6 +224,7 @@ mod tests {
             ("squall-test-abcDE1", "run-1", 200, false),
             ("squall-test-0123456789abcdef", "run-1", 200, false),
             ("squall-test-abcDE2", "", 200, false),
+            ("squall-test-Killed", "checkpoint-1", 200, false),
             ("squall-test-abcDE3", "run-1", 100, true),
             ("squall-test-export", "rollout.yaml", 200, true),
             ("squall-test-my-runs", "run-1", 200, true),
