@@ -29,6 +29,13 @@ const PARTIAL_PREFIX: &str = "partial-";
 /// The permission of the group and of other users to write.
 const FOREIGN_WRITE: u32 = 0o022;
 
+const ELF_MAGIC: &[u8] = b"\x7fELF";
+/// The part of an ELF file in which linkers put the build ID.
+const HEADER_BYTES: u64 = 4096;
+/// What precedes a build ID of [`BUILD_ID_BYTES`]: the lengths of the note's name and value, its type, and its name.
+const BUILD_ID_NOTE: &[u8] = b"\x04\0\0\0\x14\0\0\0\x03\0\0\0GNU\0";
+const BUILD_ID_BYTES: usize = 20;
+
 /// A hash of everything that decides a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Key([u8; SHA256_OUTPUT_LEN]);
@@ -226,15 +233,27 @@ fn hash_of_programs(programs: &[PathBuf], hash: impl Fn(&Path) -> io::Result<Vec
     Ok(Key::of(&[&hashes.collect::<anyhow::Result<Vec<_>>>()?.concat()]))
 }
 
+/// Hashes a program. If the linker has put its own hash of the content into the headers, the rest is not read.
 fn hash_of_content(path: &Path) -> io::Result<Vec<u8>> {
     let mut file = File::open(path)?;
+    let mut headers = Vec::new();
+    (&file).take(HEADER_BYTES).read_to_end(&mut headers)?;
+    if has_build_id(&headers) {
+        return Ok(Key::of(&[&headers, &file.metadata()?.len().to_le_bytes()]).0.to_vec());
+    }
     let (mut context, mut buffer) = (Context::new(&SHA256), vec![0; 1 << 18]);
+    context.update(&headers);
     loop {
         match file.read(&mut buffer)? {
             0 => return Ok(Key::finish(context).0.to_vec()),
             count => context.update(&buffer[..count]),
         }
     }
+}
+
+fn has_build_id(headers: &[u8]) -> bool {
+    let mut notes = headers.windows(BUILD_ID_NOTE.len() + BUILD_ID_BYTES);
+    headers.starts_with(ELF_MAGIC) && notes.any(|note| note.starts_with(BUILD_ID_NOTE))
 }
 
 #[cfg(test)]
@@ -260,6 +279,20 @@ mod tests {
         assert_eq!(open(parent.path(), "one").unwrap().get(key("a")).unwrap(), b"value");
         assert_eq!(open(parent.path(), "one").unwrap().get(key("b")), None);
         assert_eq!(open(parent.path(), "two").unwrap().get(key("a")), None);
+    }
+
+    #[test]
+    fn only_a_whole_build_id_stands_for_the_rest_of_a_program() {
+        let hash = |start: &[u8], id: u8, code: u8| {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            fs::write(&file, [start, BUILD_ID_NOTE, &[id; BUILD_ID_BYTES], &[0; 8192], &[code]].concat()).unwrap();
+            hash_of_content(file.path()).unwrap()
+        };
+        let long_headers = [ELF_MAGIC, &[0; 4070]].concat();
+        for (start, reads_code) in [(ELF_MAGIC, false), (b"#!", true), (&long_headers, true)] {
+            assert_ne!(hash(start, 1, 1), hash(start, 2, 1));
+            assert_eq!(hash(start, 1, 1) != hash(start, 1, 2), reads_code);
+        }
     }
 
     #[test]
