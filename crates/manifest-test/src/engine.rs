@@ -127,7 +127,9 @@ async fn test_wave(mut models: Vec<Model>, options: &Options, runner: &mut Runne
     for target in &mut outcome.targets {
         target.findings = find(&target.model, &target.behaviors, options);
         outcome.warnings.extend(confirmation::confirm_checks(target, options, runner).await);
-        fixes::withhold_hazardous_fixes(target, options);
+    }
+    fixes::withhold_hazardous_fixes(&mut outcome.targets, options);
+    for target in &mut outcome.targets {
         let warnings = mark_existing(target, options, runner).await;
         outcome.warnings.extend(warnings.iter().map(|warning| format!("while testing the old version: {warning}")));
     }

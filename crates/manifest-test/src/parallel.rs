@@ -1,31 +1,35 @@
 //! Spreads a computation over the CPUs, which are idle between two stages of a test.
 
 use std::panic::resume_unwind;
-use std::thread;
+use std::sync::LazyLock;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::{iter, thread};
 
 /// As much as a main thread has. Reading deeply nested manifests needs more than the default.
 const STACK_BYTES: usize = 8 << 20;
 
 /// Returns the result of `compute` for each item, in order.
 pub fn map<T: Sync, R: Send>(items: &[T], compute: impl Fn(&T) -> R + Sync) -> Vec<R> {
-    let cpus = thread::available_parallelism().map_or(1, usize::from);
-    let compute_all = &|chunk: &[T]| chunk.iter().map(&compute).collect::<Vec<R>>();
-    let mut chunks = items.chunks(items.len().div_ceil(cpus).max(1));
-    let first = chunks.next().unwrap_or_default();
-    thread::scope(|scope| {
-        let builder = || thread::Builder::new().stack_size(STACK_BYTES);
-        let others: Vec<_> =
-            chunks.map(|chunk| (chunk, builder().spawn_scoped(scope, move || compute_all(chunk)))).collect();
-        let mut results = compute_all(first);
-        for (chunk, thread) in others {
-            results.extend(match thread {
-                Ok(thread) => thread.join().unwrap_or_else(|panic| resume_unwind(panic)),
-                // A limit on threads only makes the test slower.
-                Err(_) => compute_all(chunk),
-            });
+    static CPUS: LazyLock<usize> = LazyLock::new(|| thread::available_parallelism().map_or(1, usize::from));
+    // The items differ much in cost, so each thread takes one at a time.
+    let next = AtomicUsize::new(0);
+    let compute_next = || {
+        let index = next.fetch_add(1, Ordering::Relaxed);
+        Some((index, compute(items.get(index)?)))
+    };
+    let work = || iter::from_fn(compute_next).collect::<Vec<_>>();
+    let mut results = thread::scope(|scope| {
+        // A limit on threads only makes the test slower.
+        let spawn = |_| thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, work).ok();
+        let others: Vec<_> = (1..items.len().min(*CPUS)).map_while(spawn).collect();
+        let mut results = work();
+        for thread in others {
+            results.extend(thread.join().unwrap_or_else(|panic| resume_unwind(panic)));
         }
         results
-    })
+    });
+    results.sort_by_key(|(index, _)| *index);
+    results.into_iter().map(|(_, result)| result).collect()
 }
 
 #[cfg(test)]

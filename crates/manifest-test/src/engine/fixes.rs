@@ -10,7 +10,7 @@ use crate::options::Options;
 use crate::plan::Setup;
 use crate::runner::{Progress, Purpose, Runner};
 use crate::schedule::{self, Subject, merge};
-use crate::verification::{self, Cleared, Results, Stage};
+use crate::verification::{self, Cleared, Experiment, Results, Stage};
 use crate::{hazard, parallel, upgrade};
 
 /// Verifies the fixes of all targets, and records the results in them. Returns the warnings of the runs.
@@ -32,11 +32,15 @@ pub async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &m
 }
 
 /// Turns each fix that would do harm if a guess were wrong into a decision.
-pub fn withhold_hazardous_fixes(TargetOutcome { model, findings, .. }: &mut TargetOutcome, options: &Options) {
-    let experiments = verification::experiments(Stage::Alone, model, findings, &Cleared::default());
-    let context = &options.context;
-    let models = parallel::map(&experiments, |experiment| Model::new(experiment.target(model, findings), context));
-    for (experiment, fixed) in experiments.into_iter().zip(models) {
+pub fn withhold_hazardous_fixes(targets: &mut [TargetOutcome], options: &Options) {
+    let nothing_cleared: Vec<Cleared> = targets.iter().map(|_| Cleared::default()).collect();
+    let experiments = experiments(Stage::Alone, targets, &nothing_cleared);
+    let models = parallel::map(&experiments, |(target, experiment)| {
+        let TargetOutcome { model, findings, .. } = &targets[*target];
+        Model::new(experiment.target(model, findings), &options.context)
+    });
+    for ((target, experiment), fixed) in experiments.into_iter().zip(models) {
+        let TargetOutcome { model, findings, .. } = &mut targets[target];
         // Verification reports a fix that makes a workload invalid.
         if fixed.workloads.len() == model.workloads.len() {
             for index in experiment.judged {
@@ -54,20 +58,16 @@ async fn run_stage(
     options: &Options,
     runner: &mut Runner<'_>,
 ) -> Vec<String> {
-    let mut experiments = Vec::new();
-    for (index, TargetOutcome { model, findings, .. }) in targets.iter().enumerate() {
-        let own = verification::experiments(stage, model, findings, &cleared[index]);
-        let context = &options.context;
-        let models = parallel::map(&own, |experiment| {
-            let mut fixed = Model::new(experiment.target(model, findings), context);
-            fixed.inherit_images(model);
-            upgrade::attach_like(&mut fixed, model, context);
-            (fixed.workloads.len() == model.workloads.len()).then_some(fixed)
-        });
-        experiments.extend(own.into_iter().zip(models).map(|(experiment, fixed)| (index, experiment, fixed)));
-    }
-    let subjects: Vec<Subject<'_>> = (experiments.iter())
-        .map(|(index, experiment, fixed)| {
+    let experiments = experiments(stage, targets, cleared);
+    let models = parallel::map(&experiments, |(target, experiment)| {
+        let TargetOutcome { model, findings, .. } = &targets[*target];
+        let mut fixed = Model::new(experiment.target(model, findings), &options.context);
+        fixed.inherit_images(model);
+        upgrade::attach_like(&mut fixed, model, &options.context);
+        (fixed.workloads.len() == model.workloads.len()).then_some(fixed)
+    });
+    let subjects: Vec<Subject<'_>> = (experiments.iter().zip(&models))
+        .map(|((index, experiment), fixed)| {
             let TargetOutcome { model, findings, backend, .. } = &targets[*index];
             Subject {
                 model: fixed.as_ref().unwrap_or(model),
@@ -85,7 +85,7 @@ async fn run_stage(
     let warnings = results.iter().flat_map(|result| result.warnings.clone()).collect();
     let behaviors = merge(&subjects, &jobs, results);
     drop((jobs, subjects));
-    for ((index, experiment, fixed), after) in experiments.iter().zip(&behaviors) {
+    for (((index, experiment), fixed), after) in experiments.iter().zip(&models).zip(&behaviors) {
         let TargetOutcome { model, behaviors: before, findings, .. } = &mut targets[*index];
         let limits = &experiment.limits(stage, model, findings, &cleared[*index]);
         let results =
@@ -93,4 +93,13 @@ async fn run_stage(
         experiment.judged.iter().for_each(|finding| results.judge(&mut findings[*finding]));
     }
     warnings
+}
+
+/// Returns the experiments of a stage, each with the index of its target.
+fn experiments(stage: Stage, targets: &[TargetOutcome], cleared: &[Cleared]) -> Vec<(usize, Experiment)> {
+    let of_target = |(index, target): (usize, &TargetOutcome)| {
+        let own = verification::experiments(stage, &target.model, &target.findings, &cleared[index]);
+        own.into_iter().map(move |experiment| (index, experiment))
+    };
+    targets.iter().enumerate().flat_map(of_target).collect()
 }
