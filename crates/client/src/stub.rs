@@ -61,7 +61,7 @@ impl Stub {
     }
 
     pub async fn watch(self, request: Request<proto::WatchRequest>) -> Result<WatchStream, Status> {
-        if let Some(route) = self.channel.watch_route() {
+        if let Some(route) = self.channel.watch_route().await {
             return route.watch(request).await.map(WatchStream::Direct);
         }
         let stream = Box::pin(async move { self.remote().watch(request).await }).await?;

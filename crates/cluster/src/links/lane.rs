@@ -13,8 +13,9 @@ use tokio::time::{Instant, sleep_until};
 
 use super::condition::Condition;
 
-/// The maximum number of bytes per read.
-const BUFFER_BYTES: usize = 64 << 10;
+/// The bounds of the read buffer, which grows as reads fill it. Most connections carry only short messages.
+const MIN_BUFFER_BYTES: usize = 1 << 10;
+const MAX_BUFFER_BYTES: usize = 64 << 10;
 /// The maximum number of chunks in transit. Beyond that, the sender must wait.
 const MAX_CHUNKS_IN_TRANSIT: usize = 64;
 
@@ -89,13 +90,16 @@ impl Lane {
     }
 
     async fn read_chunks(&self, mut read: impl AsyncRead + Unpin, chunks: mpsc::Sender<Chunk>) -> io::Result<()> {
+        let mut buffer = Vec::with_capacity(MIN_BUFFER_BYTES);
         loop {
-            let mut bytes = Vec::with_capacity(BUFFER_BYTES);
-            if read.read_buf(&mut bytes).await? == 0 {
+            let capacity = (buffer.len() * 2).min(MAX_BUFFER_BYTES);
+            buffer.clear();
+            buffer.reserve_exact(capacity);
+            if read.read_buf(&mut buffer).await? == 0 {
                 return Ok(());
             }
-            let due = self.delivery_time(bytes.len());
-            if chunks.send(Chunk { due, bytes }).await.is_err() {
+            let due = self.delivery_time(buffer.len());
+            if chunks.send(Chunk { due, bytes: buffer.clone() }).await.is_err() {
                 // The writing side has stopped.
                 return Ok(());
             }

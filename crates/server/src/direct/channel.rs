@@ -121,10 +121,14 @@ impl Channel {
         ObjectsRoute::find(address, caller, CallKind::Unary)
     }
 
-    /// Like [`Self::objects_route`], for a watch.
-    #[must_use]
-    pub fn watch_route(&self) -> Option<ObjectsRoute> {
-        let (address, caller) = self.route.as_deref()?;
+    /// Like [`Self::objects_route`], for a watch. A watch keeps its route, so this waits for a server that has been started
+    /// together with the caller.
+    pub async fn watch_route(&self) -> Option<ObjectsRoute> {
+        let (address, caller) = self.route.as_deref().filter(|_| may_be_direct(CallKind::Streaming))?;
+        if let Some(route) = ObjectsRoute::find(address, caller, CallKind::Streaming) {
+            return Some(route);
+        }
+        tokio::time::sleep(ROUND_TRIP).await;
         ObjectsRoute::find(address, caller, CallKind::Streaming)
     }
 }
