@@ -63,6 +63,7 @@ async fn run_is_the_same_whichever_runs_share_its_checkpoints() {
     for (name, steps, expected) in [("first", BREAK, &broken), ("second", RESTART, &restarted)] {
         let own = Checkpoints::new(temporary.path(), 1);
         assert_eq!(run(&own, &directory(name), steps).await.history_hash, expected.history_hash, "{steps}");
+        own.close().await;
     }
     assert_ne!(broken.history_hash, restarted.history_hash);
     assert!(format!("{:?}", broken.history).contains("ErrImagePull"));

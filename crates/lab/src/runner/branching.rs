@@ -14,7 +14,8 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use anyhow::{Context, bail, ensure};
-use futures_util::future::LocalBoxFuture;
+use futures_util::future::{LocalBoxFuture, join_all};
+use squall_platform::task::{JoinHandle, spawn_blocking};
 use tokio::net::UnixStream;
 use tokio::sync::{OnceCell, Semaphore};
 
@@ -49,6 +50,8 @@ pub struct Checkpoints {
     known: RefCell<Vec<Rc<Checkpoint>>>,
     /// The simulators of first stages. All others descend from them.
     roots: RefCell<Vec<Simulator>>,
+    /// The removals of the directories of checkpoints. A file system may wait for the disk in each.
+    removals: RefCell<Vec<JoinHandle<()>>>,
     created: Cell<usize>,
 }
 
@@ -68,6 +71,7 @@ impl Checkpoints {
             slots: Semaphore::new(parallelism.clamp(1, Semaphore::MAX_PERMITS)),
             known: RefCell::default(),
             roots: RefCell::default(),
+            removals: RefCell::default(),
             created: Cell::new(0),
         }
     }
@@ -97,6 +101,7 @@ impl Checkpoints {
             // The results are complete, so the way in which a checkpoint exits does not matter.
             root.wait().await.ok();
         }
+        join_all(self.removals.take()).await;
     }
 
     /// Returns the number of checkpoints that have been simulated.
@@ -124,7 +129,7 @@ impl Checkpoints {
         let observer = Observer::for_notes(|_| {});
         let (mut connection, request) = match &origin {
             None => {
-                let (root, connection) = Simulator::start(&directory)?;
+                let (root, connection) = Simulator::start(&directory, ending)?;
                 let mut roots = self.roots.borrow_mut();
                 roots.retain_mut(Simulator::is_running);
                 roots.push(root);
@@ -149,7 +154,7 @@ impl Checkpoints {
             let directory = self.directory.join(format!("checkpoint-{}", self.created.get()));
             let result = self.run_last(stages, options, &directory, Ending::Pause).await;
             // The simulator has the files in memory. Whatever remains is removed with the parent directory.
-            std::fs::remove_dir_all(&directory).ok();
+            self.removals.borrow_mut().push(spawn_blocking(|| drop(std::fs::remove_dir_all(directory))));
             result.map(|(connection, _)| connection)
         };
         checkpoint.paused.get_or_try_init(simulate).await?;

@@ -41,7 +41,7 @@ pub(super) enum LastReport {
 pub async fn run(scenario: &Scenario, options: &RunOptions, observer: Observer) -> anyhow::Result<Record> {
     let request = first_request(scenario, options, &observer, Ending::Finish)?;
     std::fs::create_dir_all(&options.dir).with_context(|| format!("creating {}", options.dir.display()))?;
-    let (simulator, mut connection) = Simulator::start(&options.dir)?;
+    let (simulator, mut connection) = Simulator::start(&options.dir, Ending::Finish)?;
     let last = exchange(&mut connection, &request, options.cancel.cancelled(), &observer).await;
     drop(connection);
     let status = simulator.wait().await.context("waiting for the simulator")?;
@@ -50,7 +50,7 @@ pub async fn run(scenario: &Scenario, options: &RunOptions, observer: Observer) 
 
 impl Simulator {
     /// Starts a simulator that logs to `directory`, and returns the connection to its standard input and output.
-    pub fn start(directory: &Path) -> anyhow::Result<(Self, UnixStream)> {
+    pub fn start(directory: &Path, ending: Ending) -> anyhow::Result<(Self, UnixStream)> {
         let log = directory.join(LOG);
         let (ours, theirs) = BlockingStream::pair().context("creating a socket for the simulator")?;
         let theirs = OwnedFd::from(theirs);
@@ -61,7 +61,9 @@ impl Simulator {
             // Otherwise `RUST_BACKTRACE` would make every failed request capture a backtrace. Panics still print one.
             .env("RUST_LIB_BACKTRACE", "0")
             // A copy would clear two megabytes for each huge page, and use little of it.
-            .env("MIMALLOC_ALLOW_THP", "0")
+            .envs((ending == Ending::Pause).then_some(("MIMALLOC_ALLOW_THP", "0")))
+            // A simulation is short, and would soon need the memory again that it returns to the system.
+            .env("MIMALLOC_PURGE_DELAY", "-1")
             // Ctrl-C must reach only this process, which decides whether to cancel the run or to abandon it.
             .process_group(0)
             .spawn()

@@ -210,6 +210,9 @@ impl Scenario {
             Some(Images::Inline(images)) => {
                 let path = dir.join("images.json");
                 let text = serde_json::to_vec(&json!({"images": images})).context("writing the images")?;
+                // Overwriting the file of an earlier stage would make ext4 write it to the disk at once. If the removal
+                // fails, the write either replaces the content or reports the cause.
+                std::fs::remove_file(&path).ok();
                 std::fs::write(&path, text).with_context(|| format!("writing {}", path.display()))?;
                 Ok(Some(path))
             }

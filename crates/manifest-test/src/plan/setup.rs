@@ -3,6 +3,8 @@
 use squall_lab::runner::Backend;
 use squall_manifest_model::Shutdown;
 
+use crate::check::Check;
+
 /// How the cluster of a run differs from the usual one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Variant {
@@ -29,5 +31,13 @@ pub struct Setup {
 impl Default for Setup {
     fn default() -> Self {
         Self { variant: Variant::Usual, backend: Backend::Simulation }
+    }
+}
+
+impl Setup {
+    /// Returns whether a check needs a kind of cluster that no other check runs on.
+    #[must_use]
+    pub fn has_own_cluster(self, check: Check) -> bool {
+        check == Check::Failover || self.variant == Variant::Retries
     }
 }

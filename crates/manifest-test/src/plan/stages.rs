@@ -23,7 +23,9 @@ impl Plan {
             dir: Default::default(),
             ..self.scenario.clone()
         };
-        let mut arms: Vec<Arm> = self.scenario.arms.iter().filter_map(until_started).collect();
+        // A checkpoint of the running workloads pays off only if another check can use it.
+        let shared_arms = self.scenario.arms.iter().filter(|_| !self.setup.has_own_cluster(self.check));
+        let mut arms: Vec<Arm> = shared_arms.filter_map(until_started).collect();
         let mut files: Vec<(String, &str)> =
             self.files.iter().map(|(name, text)| (name.clone(), text.as_str())).collect();
         let early_files = self.move_used_files(&mut arms, &mut files);
@@ -84,5 +86,6 @@ mod tests {
             assert_eq!(beginning(check), beginning(Check::Undo), "{check}");
         }
         assert_ne!(beginning(Check::NoRoom), beginning(Check::Undo));
+        assert_eq!(Plan::new(&model, &batches(&model)[0], Check::Failover, Setup::default()).stages().len(), 2);
     }
 }

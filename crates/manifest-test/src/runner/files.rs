@@ -1,5 +1,6 @@
 //! The directory of each run, and the files in it.
 
+use std::cell::RefCell;
 use std::fs::{self, DirBuilder};
 use std::io::Write;
 use std::os::unix::fs::DirBuilderExt;
@@ -7,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use squall_lab::wire::{Wire, put_bytes, take_bytes};
+use tokio::task::JoinSet;
 
 use crate::plan::Plan;
 
@@ -22,9 +24,23 @@ pub fn run_directory(directory: &Path, run: usize) -> PathBuf {
     directory.join(format!("run-{run}"))
 }
 
-pub fn remove_run(directory: &Path, run: usize) {
-    // The run may be gone already. Whatever remains is removed with the directory of the whole test.
-    fs::remove_dir_all(run_directory(directory, run)).ok();
+/// Removes the directories of runs in the background. A file system may wait for the disk meanwhile, which must not
+/// delay the next run.
+#[derive(Default)]
+pub struct Removals(RefCell<JoinSet<()>>);
+
+impl Removals {
+    pub fn start(&self, directory: PathBuf) {
+        // A run whose result was reused has no directory.
+        if directory.exists() {
+            // Whatever remains is removed with the directory of the whole test.
+            self.0.borrow_mut().spawn_blocking(|| drop(fs::remove_dir_all(directory)));
+        }
+    }
+
+    pub async fn wait(self) {
+        self.0.into_inner().join_all().await;
+    }
 }
 
 impl Plan {

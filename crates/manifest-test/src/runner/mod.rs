@@ -20,7 +20,7 @@ use squall_lab::report::Summary;
 use squall_lab::runner::measurement::{Measurements, measure};
 use squall_lab::runner::{Backend, Checkpoints};
 
-use self::files::{JOURNAL, SPACE_TO_FINISH, SPACE_TO_START, ensure_space, remove_run, run_directory};
+use self::files::{JOURNAL, Removals, SPACE_TO_FINISH, SPACE_TO_START, ensure_space, run_directory};
 use self::results::{FinishedRun, Results};
 use self::run::{Run, run_options};
 use self::sharing::{Assignment, Shapes};
@@ -57,6 +57,7 @@ pub struct Runner<'a> {
     results: Results<'a>,
     shapes: Shapes,
     checkpoints: Checkpoints,
+    removals: Removals,
 }
 
 /// The runs that a report can refer to, by their numbers.
@@ -91,6 +92,7 @@ impl<'a> Runner<'a> {
             results,
             shapes: Shapes::default(),
             checkpoints,
+            removals: Removals::default(),
         }
     }
 
@@ -98,6 +100,7 @@ impl<'a> Runner<'a> {
     pub async fn finish(self) -> ReportedRuns {
         self.checkpoints.close().await;
         self.results.finish();
+        self.removals.wait().await;
         self.reported
     }
 
@@ -120,7 +123,11 @@ impl<'a> Runner<'a> {
             let own = jobs.iter().zip(&assignments).zip(first_number..);
             let own = own.filter(|((job, _), _)| job.setup.backend == backend);
             let mut incomplete = own.clone().peekable();
-            let batches: Vec<_> = own.map(|((job, assignment), number)| (job, &assignment.batch, number)).collect();
+            let mut batches: Vec<_> = own.map(|((job, assigned), number)| (job, &assigned.batch, number)).collect();
+            if backend == Backend::Simulation {
+                // These runs take the longest. If they came last, the other CPUs would wait for them.
+                batches.sort_by_key(|(job, ..)| !job.setup.has_own_cluster(job.check));
+            }
             let planned = parallel::map(&batches, |(job, batch, number)| plan(job, batch, *number, options));
             let runs = batches.into_iter().zip(planned).map(|((job, batch, number), planned)| async move {
                 let working = without_broken(batch, job.subject, &broken.borrow());
@@ -133,7 +140,7 @@ impl<'a> Runner<'a> {
                     broken.borrow_mut().extend(failed.map(|(workload, _)| (job.subject, *workload)));
                 }
                 if !is_reported(job) {
-                    remove_run(&options.directory, number);
+                    runner.removals.start(run_directory(&options.directory, number));
                 }
                 (number, is_reported(job).then_some(run), finished)
             });
@@ -215,7 +222,7 @@ impl<'a> Runner<'a> {
         for number in (first..=self.runs).filter(|number| !kept.contains(number)) {
             self.reported.timelines.remove(&number);
             self.reported.runs.remove(&number);
-            remove_run(&self.options.directory, number);
+            self.removals.start(run_directory(&self.options.directory, number));
         }
     }
 
