@@ -38,8 +38,10 @@ use storage::Storage;
 
 /// The minimum batch size. The batch size is the maximum number of pods that one scheduling round binds.
 const MIN_BATCH_SIZE: usize = 256;
-/// In a large cluster, the batch size is the number of scheduled pods divided by this value. Each round counts all
-/// scheduled pods, and a larger batch amortizes that cost.
+/// Each round counts all scheduled pods, and a larger batch amortizes that cost. Up to this size, a round may bind as many
+/// pods as it has counted.
+const LARGE_BATCH_SIZE: usize = 2_048;
+/// In a very large cluster, the batch size is the number of scheduled pods divided by this value.
 const SCHEDULED_PODS_PER_BATCH_SLOT: usize = 16;
 /// Minimum time between two rounds, per scheduled pod. Each round counts all scheduled pods, so 10,000 pods add 20 ms.
 const COOLDOWN_PER_POD: Duration = Duration::from_micros(2);
@@ -141,7 +143,8 @@ fn plan(observed: Observed, now: Timestamp) -> Plan {
     let cooldown =
         cooldown_for(COOLDOWN_PER_POD, scheduled.len()).saturating_add(cooldown_for(COOLDOWN_PER_NODE, nodes.len()));
     let mut plan = Plan { cooldown, requeue_after: storage_unsynced.then_some(RETRY_INTERVAL), ..Plan::default() };
-    let batch = MIN_BATCH_SIZE.max(scheduled.len() / SCHEDULED_PODS_PER_BATCH_SLOT);
+    let batch =
+        scheduled.len().clamp(MIN_BATCH_SIZE, LARGE_BATCH_SIZE).max(scheduled.len() / SCHEDULED_PODS_PER_BATCH_SLOT);
     let mut round = Round::new(node_infos, storage, &budgets, scheduled.iter().map(|pod| priority(pod)).min());
     for pod in &waiting {
         // Only bound pods count towards the batch, so that unschedulable pods do not block other pods.
