@@ -71,10 +71,11 @@ impl Client {
 
     /// Returns everything that the user may do in a namespace.
     pub async fn my_rules(&self, namespace: &str) -> Result<Vec<PolicyRule>, Error> {
-        let request = RulesRequest { namespace: namespace.to_owned() };
+        let (headers, extensions, message) =
+            self.new_request(RulesRequest { namespace: namespace.to_owned() })?.into_parts();
         let reply = self
             .call_access(|mut access| {
-                let request = request.clone();
+                let request = tonic::Request::from_parts(headers.clone(), extensions.clone(), message.clone());
                 async move { access.rules(request).await }
             })
             .await?;

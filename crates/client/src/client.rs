@@ -296,7 +296,7 @@ impl Client {
     }
 
     /// Wraps a message in a request and adds the impersonation headers.
-    fn new_request<Q>(&self, request: Q) -> Result<Request<Q>, Error> {
+    pub(crate) fn new_request<Q>(&self, request: Q) -> Result<Request<Q>, Error> {
         let mut request = Request::new(request);
         if let Some(proto::Impersonation { user, groups }) = self.impersonation.as_deref() {
             let header_value = |name: &str| {
