@@ -3,16 +3,23 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use squall_proto::squall::cri::v1 as cri;
 use tokio::time::Instant;
 
 use super::files::Files;
 use super::network::PodNetwork;
+use super::value::Value;
 
 /// The commands whose results a container's image defines, such as the command of an exec probe.
 pub trait PredefinedCommands: Send + Sync {
     /// Returns the exit code and the output of `command` in a container that has run for `age`.
     fn result(&self, command: &str, age: Duration) -> Option<(i32, &str)>;
+
+    /// Takes over a command from the shell. The future returns whether it succeeds, and its output is unknown.
+    fn intercept<'a>(&'a self, _argv: &'a [Value]) -> Option<BoxFuture<'a, bool>> {
+        None
+    }
 }
 
 /// The image, network, files and clock of a simulated container.

@@ -66,6 +66,10 @@ impl PodNetwork for EmptyCluster {
         None
     }
 
+    fn destinations(&self, _: &str, _: u16) -> Vec<SocketAddr> {
+        Vec::new()
+    }
+
     fn has_endpoints(&self, _address: IpAddr) -> Option<bool> {
         None
     }

@@ -17,6 +17,7 @@ pub mod environment;
 #[cfg(test)]
 mod fakes;
 pub mod files;
+pub mod hosted;
 pub mod input;
 pub mod network;
 pub mod outlet;

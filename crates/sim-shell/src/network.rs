@@ -25,6 +25,9 @@ pub trait PodNetwork: Send + Sync {
     /// Returns whether the Service with this address has endpoints, or `None` if no Service has the address.
     fn has_endpoints(&self, address: IpAddr) -> Option<bool>;
 
+    /// Returns the pods among which a connection to a port of a host chooses.
+    fn destinations(&self, host: &str, port: u16) -> Vec<SocketAddr>;
+
     /// Connects to a port of a host, and gives up after `timeout`.
     fn connect<'a>(&'a self, host: &'a str, port: u16, timeout: Duration) -> BoxFuture<'a, Connection>;
 

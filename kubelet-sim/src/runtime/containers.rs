@@ -213,13 +213,11 @@ impl Containers {
                     log: log.clone(),
                     listeners: config.listeners.clone(),
                 };
-                StartedContainer {
-                    backend: Backend::Simulated(Box::new(simulated)),
-                    log,
-                    meter,
-                    warnings,
-                    run: app::run(container, receiver).boxed(),
-                }
+                let run = match simulated.hosted.clone() {
+                    Some(program) => app::run_hosted(program, receiver).boxed(),
+                    None => app::run(container, receiver).boxed(),
+                };
+                StartedContainer { backend: Backend::Simulated(Box::new(simulated)), log, meter, warnings, run }
             }
         };
         let containers = self.clone();

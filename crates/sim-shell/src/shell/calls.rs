@@ -75,6 +75,9 @@ impl Shell<'_> {
         if let Some(builtin) = Builtin::from_argv(argv) {
             return self.builtin(builtin, argv).await;
         }
+        if let Some(succeeds) = self.environment.image.intercept(argv) {
+            return Ok(if succeeds.await { self.unsimulated(argv) } else { Outcome::from_code(1) });
+        }
         if tools::is_server(argv) {
             self.environment.files.mark_unknown_writes();
             return Err(Unwind::Serve);

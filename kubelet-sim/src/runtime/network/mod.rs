@@ -274,6 +274,11 @@ impl PodNetwork for Network {
         Some(!first.backends.is_empty() || ports.any(|port| !port.backends.is_empty()))
     }
 
+    fn destinations(&self, host: &str, port: u16) -> Vec<SocketAddr> {
+        let Lookup::Found(_, addresses) = self.look_up(host) else { return Vec::new() };
+        addresses.into_iter().flat_map(|address| self.targets(Transport::Tcp, SocketAddr::new(address, port))).collect()
+    }
+
     fn connect<'a>(&'a self, host: &'a str, port: u16, limit: Duration) -> BoxFuture<'a, Connection> {
         Box::pin(async move {
             if self.is_lookup_blocked(host) {

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use squall_sim_shell::environment::Environment;
+use squall_sim_shell::hosted::HostedProgram;
 use squall_sim_shell::shell::{self, RunResult};
 use squall_sim_shell::streams::Streams;
 use squall_sim_shell::value::Provenance;
@@ -81,6 +82,12 @@ pub async fn run(container: Container, mut control: watch::Receiver<Control>) ->
         exit = exited => exit,
         exit = http_server.clone().serve(&server.ports, &listeners) => exit,
     }
+}
+
+/// Runs the program that the host of a simulation has supplied.
+pub async fn run_hosted(program: Arc<dyn HostedProgram>, mut control: watch::Receiver<Control>) -> Exit {
+    let stop = async move { drop(control.wait_for(|signal| *signal == Control::Terminate).await) };
+    Exit::from_code(program.run(Box::pin(stop)).await)
 }
 
 /// Runs the command of a container. Returns the container's exit, or `None` if the container continues as a server.

@@ -26,6 +26,7 @@ use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use squall_server::privileged_ports::{fallback, fallback_notice};
 use squall_sim_shell::environment::{Environment, PredefinedCommands};
 use squall_sim_shell::files::{Files, ImageContents};
+use squall_sim_shell::hosted::{self, HostedProgram, Launch};
 use squall_sim_shell::network::PodNetwork;
 use squall_sim_shell::value::readable;
 use squall_sim_shell::volumes::paths::DataPaths;
@@ -56,6 +57,8 @@ pub struct Simulated {
     pub meter: Arc<Meter>,
     /// Whether the main process is an interactive shell.
     is_interactive: bool,
+    /// The program that the host of a simulation runs in place of the image.
+    pub hosted: Option<Arc<dyn HostedProgram>>,
 }
 
 impl Simulated {
@@ -75,10 +78,14 @@ impl Simulated {
         let files = Files::new(paths, &request.pod_uid, &request.name, id, contents);
         show_limits(&files, request.resources.unwrap_or_default());
         let read = |path: &str| files.text(path);
-        let chosen = program::choose(&image, &request, &read);
+        let chosen = match hosted::is_installed() {
+            true => Selection { program: Program::Pause, ignored: None },
+            false => program::choose(&image, &request, &read),
+        };
         let warnings = warnings(&chosen, &image, &request, network.pod().address, &read);
         let declared = request.ports.first().and_then(|port| u16::try_from(*port).ok());
-        let fallback_port = image.port.is_none().then(|| declared.unwrap_or(Image::DEFAULT_PORT));
+        let fallback_port =
+            (image.port.is_none() && !hosted::is_installed()).then(|| declared.unwrap_or(Image::DEFAULT_PORT));
         if matches!(&chosen.program, Program::Server(server) if server.site == Site::Image) {
             // A real server could write any file, so the container may have files that the simulation does not know
             // about. This does not apply to agnhost, whose behavior is fully simulated.
@@ -95,8 +102,20 @@ impl Simulated {
             started_at: Instant::now(),
             runs_once: request.runs_once,
         };
+        let launch = Launch {
+            image: request.image,
+            command: request.command,
+            args: request.args,
+            environment: environment.clone(),
+        };
         (
-            Self { environment, image, meter, is_interactive: chosen.program == Program::Terminal },
+            Self {
+                environment,
+                image,
+                meter,
+                hosted: hosted::launch(launch),
+                is_interactive: chosen.program == Program::Terminal,
+            },
             chosen.program,
             warnings,
         )
@@ -111,6 +130,9 @@ impl Simulated {
         log: Arc<Log>,
         control: watch::Sender<Control>,
     ) -> i32 {
+        if let Some(hosted) = &self.hosted {
+            return hosted.exec(&request.command).await;
+        }
         let attaches_to_shell = self.is_interactive && request.stdin && request.command.is_empty();
         let args = if attaches_to_shell { vec!["sh".to_owned()] } else { request.command };
         if args.is_empty() {
