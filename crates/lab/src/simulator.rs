@@ -10,7 +10,7 @@
 use std::convert::Infallible;
 use std::io::{self, Read, Write};
 use std::path::Path;
-use std::process::ExitCode;
+use std::process::{ExitCode, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
@@ -19,6 +19,7 @@ use anyhow::Context;
 use futures_util::future::LocalBoxFuture;
 use squall_fork::{Role, Snapshot};
 use squall_platform::sim::{self, Programs};
+use tokio::io::AsyncWriteExt;
 use tokio_util::sync::CancellationToken;
 
 use crate::runner::protocol::{Continuation, Ending, Report, Request, frame};
@@ -64,8 +65,7 @@ pub fn main(programs: Programs, seed_thread: fn(u64)) -> ExitCode {
     exit_after(serve(programs, seed_thread, scenario_job))
 }
 
-/// Like [`main`], but for any job. The parent writes [`input`] to the standard input, and keeps it open for as long as
-/// the simulation may run.
+/// Like [`main`], but for any job. The parent calls [`run_job`].
 #[must_use]
 pub fn host(programs: Programs, seed_thread: fn(u64), job: Job) -> ExitCode {
     exit_after(serve(programs, seed_thread, move |seed, request| {
@@ -75,10 +75,27 @@ pub fn host(programs: Programs, seed_thread: fn(u64), job: Job) -> ExitCode {
     }))
 }
 
-/// Encodes a request for [`host`].
-#[must_use]
-pub fn input(seed: u64, request: &[u8]) -> Vec<u8> {
-    [&seed.to_le_bytes(), &(request.len() as u64).to_le_bytes(), request].concat()
+/// Runs the job that `argument` selects in a new simulator, and returns what it prints. Dropping the future kills it.
+///
+/// # Errors
+/// If the simulator cannot be started, or crashes.
+pub async fn run_job(argument: &str, seed: u64, request: &[u8]) -> anyhow::Result<Vec<u8>> {
+    let mut child = tokio::process::Command::from(squall_cluster::simulator_command()?)
+        .arg(argument)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .kill_on_drop(true)
+        .spawn()
+        .context("starting the simulator")?;
+    // The simulator runs only while its standard input is open.
+    let mut input = child.stdin.take().context("the simulator has no standard input")?;
+    // Writing fails only if the simulator has exited, which is reported below.
+    drop(input.write_all(&[&seed.to_le_bytes(), &(request.len() as u64).to_le_bytes(), request].concat()).await);
+    let output = child.wait_with_output().await.context("waiting for the simulator")?;
+    let log = String::from_utf8_lossy(&output.stderr);
+    anyhow::ensure!(output.status.success(), "the simulation crashed ({}): {}", output.status, log.trim());
+    Ok(output.stdout)
 }
 
 /// Reports a failure, and ends the process. A copy has no main thread to return to.

@@ -1,16 +1,13 @@
 //! Runs a trial in the simulator, which is a child process, and defines the messages between the two processes.
 
 use std::path::PathBuf;
-use std::process::Stdio;
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use squall_api::Object;
 use squall_why::Target;
 use tempfile::TempDir;
-use tokio::io::AsyncWriteExt;
-use tokio::process::Command;
 
 use crate::candidate::{Candidate, Finding};
 use crate::copy::ClusterCopy;
@@ -114,22 +111,9 @@ impl Simulator {
     pub async fn run(&self, candidate: Option<&Candidate>) -> anyhow::Result<Outcome> {
         let dir = tempfile::tempdir_in(&self.dir).context("creating a temporary directory")?;
         let request = Request { dir: dir.path().to_owned(), candidate: candidate.cloned(), ..self.baseline.clone() };
-        let mut child = Command::from(squall_cluster::simulator_command()?)
-            .arg(TRIAL_ARGUMENT)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .kill_on_drop(true)
-            .spawn()
-            .context("starting the simulator")?;
-        let mut input = child.stdin.take().context("the simulator has no standard input")?;
-        // Writing fails only if the simulator has exited, which is reported below.
-        drop(input.write_all(&squall_lab::simulator::input(SEED, &serde_json::to_vec(&request)?)).await);
-        let output = child.wait_with_output().await.context("waiting for the simulator")?;
-        let log = String::from_utf8_lossy(&output.stderr);
-        ensure!(output.status.success(), "the simulation crashed ({}): {}", output.status, log.trim());
+        let output = squall_lab::simulator::run_job(TRIAL_ARGUMENT, SEED, &serde_json::to_vec(&request)?).await?;
         let result: Result<Outcome, String> =
-            serde_json::from_slice(&output.stdout).context("reading the result of the simulation")?;
+            serde_json::from_slice(&output).context("reading the result of the simulation")?;
         result.map_err(anyhow::Error::msg).context("the simulation failed")
     }
 }
