@@ -12,6 +12,7 @@ use std::process::{Command, ExitCode};
 
 use mimalloc::MiMalloc;
 use squall_cluster::Programs;
+use squall_lab::simulator;
 use squall_platform::sim;
 
 /// Use mimalloc, because with glibc's allocator a busy server spent more than a quarter of its time allocating.
@@ -46,13 +47,14 @@ fn entry_point(name: Option<&OsStr>) -> Option<Main> {
     }
 }
 
-/// Hosts a simulation of a scenario, or of a fix that `squall why` tries.
+/// Hosts a simulation of a scenario, of an application, or of a fix that `squall why` tries.
 fn simulator() -> ExitCode {
-    if std::env::args_os().nth(1).is_some_and(|job| job == squall_remedy::TRIAL_ARGUMENT) {
-        squall_lab::simulator::host(simulated_program, squall_entropy::seed_this_thread, squall_remedy::trial_job)
-    } else {
-        squall_lab::simulator::main(simulated_program, squall_entropy::seed_this_thread)
-    }
+    let job: simulator::Job = match std::env::args_os().nth(1).as_deref().and_then(OsStr::to_str) {
+        Some(squall_remedy::TRIAL_ARGUMENT) => squall_remedy::trial_job,
+        Some(squall_application::JOB_ARGUMENT) => |_, request, _| squall_application::simulate(request),
+        _ => return simulator::main(simulated_program, squall_entropy::seed_this_thread),
+    };
+    simulator::host(simulated_program, squall_entropy::seed_this_thread, job)
 }
 
 /// Returns the entry point of the simulated program with this name.

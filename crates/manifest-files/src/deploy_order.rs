@@ -119,6 +119,16 @@ impl DeployTool {
         }
     }
 
+    /// Like [`Self::stage`], for the first installation.
+    pub fn installation_stage(self, object: &Document) -> Option<Stage> {
+        if self != Self::Helm || !self.is_hook(object) {
+            return self.stage(object);
+        }
+        let events = [("pre-install", Phase::Before), ("post-install", Phase::After)];
+        let (_, phase) = events.into_iter().find(|(event, _)| object.lists(HELM_HOOK, event))?;
+        Some(Stage { phase, wave: object.annotation(HELM_WEIGHT).parse().unwrap_or(0) })
+    }
+
     /// Returns the stage at whose end the tool deletes an object that the new version no longer has.
     pub fn deletion_stage(self, object: &Document) -> Stage {
         match self == Self::Argocd && object.lists(ARGO_OPTIONS, "PruneLast=true") {

@@ -56,6 +56,28 @@ pub struct Facts {
     pub singleton: Option<bool>,
     /// Whether the app is a database, a cache or a queue that you run but do not develop.
     pub data_store: Option<bool>,
+    /// The directories of the main container whose files must outlive the pod.
+    pub data_directories: Vec<String>,
+    /// How long the longest task of a worker or a Job takes, such as `17m`. At most 30 minutes.
+    #[serde(deserialize_with = "read_duration")]
+    #[schemars(schema_with = "duration_schema", skip_serializing_if = "Option::is_none")]
+    pub longest_task: Option<Duration>,
+    /// What a pod needs to become ready.
+    pub ready_when: Option<ReadyWhen>,
+}
+
+/// What a pod needs to become ready.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum ReadyWhen {
+    /// Only its own start.
+    Started,
+    /// Most pods of its workload run.
+    Quorum,
+    /// It is the leader among the pods of its workload.
+    Leader,
+    /// The migration with the same image has run.
+    Migrated,
 }
 
 /// Facts about one container. They take precedence over the facts about its app.
@@ -210,6 +232,7 @@ impl Facts {
 
     fn set(&mut self, annotation: &str, text: &str) -> Result<(), String> {
         let boolean = || text.parse().map_err(|_| format!("{text:?} is neither true nor false"));
+        let list = || text.split(',').map(str::trim).filter(|item| !item.is_empty()).map(str::to_owned).collect();
         match annotation {
             "process" if text.trim_start().starts_with('{') => self.process = Some(parse_yaml(text)?),
             "process" => self.process = Some(Program::from_path(text)),
@@ -228,10 +251,10 @@ impl Facts {
                 let profile = squall_edge::ProfileName::deserialize(Value::from(text.trim()));
                 self.edge.profile = Some(profile.map_err(|problem| problem.to_string())?);
             }
-            "probes-need" => {
-                let services = text.split(',').map(str::trim).filter(|service| !service.is_empty());
-                self.probes_need = services.map(str::to_owned).collect();
-            }
+            "probes-need" => self.probes_need = list(),
+            "data-directories" => self.data_directories = list(),
+            "longest-task" => self.longest_task = Some(parse_duration(text)?),
+            "ready-when" => self.ready_when = Some(parse_yaml(text)?),
             "users" => self.users = Some(boolean()?),
             "singleton" => self.singleton = Some(boolean()?),
             "data-store" => self.data_store = Some(boolean()?),
@@ -261,6 +284,11 @@ impl Facts {
             users: self.users.or(fallback.users),
             singleton: self.singleton.or(fallback.singleton),
             data_store: self.data_store.or(fallback.data_store),
+            data_directories: Some(self.data_directories)
+                .filter(|all| !all.is_empty())
+                .unwrap_or(fallback.data_directories),
+            longest_task: self.longest_task.or(fallback.longest_task),
+            ready_when: self.ready_when.or(fallback.ready_when),
         }
     }
 }

@@ -90,6 +90,11 @@ checks! {
         "A new version is rolled out while the namespace may not have any more pods." }
     Autoscaler { "autoscaler", "applied while autoscaled",
         "An autoscaler has added pods, and the same manifests are applied again." }
+    Application { "application", "all workloads together",
+        "All workloads and Jobs are deployed together, run their scripts, call each other and keep data. \
+         They are then restarted, drained and rolled back." }
+    ColdStart { "cold-start", "everything starts from zero",
+        "All pods of the application are lost at once, and have to start again." }
 }
 
 impl Check {
@@ -138,11 +143,18 @@ impl Check {
                 has_other_node && can_be_hit && ((tolerates && !is_singleton) || (has_users && workload.has_one_pod()))
             }
             Self::Zone => has_users && model.cluster.failing_nodes().count() < model.cluster.node_count(),
+            Self::Application | Self::ColdStart => false,
             Self::BackEnd => !workload.dependencies.is_empty(),
             Self::Webhook => rolls && model.webhooks().any(|(.., webhook)| intercepts(webhook, model, workload)),
             Self::Quota => rolls && model.quota_namespaces.contains(&workload.object.namespace),
             Self::Autoscaler => workload.autoscaler.is_some() && workload.contended_disk().is_none(),
         }
+    }
+
+    /// Returns whether the check applies to a target as a whole, and so to no single workload.
+    #[must_use]
+    pub const fn is_of_application(self) -> bool {
+        matches!(self, Self::Application | Self::ColdStart)
     }
 
     /// Returns whether the check deploys two versions of the manifests.

@@ -1,6 +1,7 @@
 //! Drives a test: runs the checks on every target (a chart, an overlay or a group of manifests), derives the findings,
 //! and verifies the fixes. With real images, `measuring` comes before that, and `confirmation` follows each step.
 
+mod applications;
 mod confirmation;
 mod fixes;
 mod guesses;
@@ -10,7 +11,7 @@ mod split;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use futures_util::future::LocalBoxFuture;
+use futures_util::future::{LocalBoxFuture, join, join_all};
 use squall_lab::runner::Backend;
 use squall_manifest_files::base::Base;
 use squall_manifest_files::files::FileUses;
@@ -18,6 +19,7 @@ use squall_manifest_model::{Model, Role, Shutdown};
 
 pub use self::split::select_shard;
 use crate::agreement::{Agreement, RealRun};
+use crate::application::ApplicationResult;
 use crate::check::Check;
 use crate::finding::Finding;
 use crate::observation::Behavior;
@@ -62,12 +64,22 @@ pub struct TargetOutcome {
     pub backend: Backend,
     /// The observed behavior of each workload, in model order.
     pub behaviors: Vec<Behavior>,
+    /// What its workloads did together.
+    pub application: ApplicationResult,
     /// The findings.
     pub findings: Vec<Finding>,
     /// The checks that were repeated with real containers.
     pub real_runs: Vec<RealRun>,
     /// The checks of real workloads that were not repeated, each with the reason.
     pub unconfirmed: Vec<String>,
+}
+
+impl TargetOutcome {
+    /// Returns whether the workload or the Job with a title, such as `Job migrate`, ran as a part of the application.
+    #[must_use]
+    pub fn ran_in_application(&self, title: &str) -> bool {
+        self.application.components.iter().any(|id| id.to_string() == title)
+    }
 }
 
 /// Tests the target of each model. The future is boxed so that its code is compiled in this crate, not in the crate
@@ -132,6 +144,11 @@ async fn test_wave(mut models: Vec<Model>, options: &Options, runner: &mut Runne
     for target in &mut outcome.targets {
         let warnings = mark_existing(target, options, runner).await;
         outcome.warnings.extend(warnings.iter().map(|warning| format!("while testing the old version: {warning}")));
+    }
+    for TargetOutcome { model, application, findings, .. } in &mut outcome.targets {
+        rules::add_failures(model, &application.failures, findings);
+        applications::trace_other_errors(model, options, findings).await;
+        findings.iter_mut().for_each(|finding| Ignore::apply(&options.ignores, model, finding));
     }
     let warnings = fixes::verify(&mut outcome.targets, options, runner).await;
     outcome.warnings.extend(warnings.iter().map(|warning| format!("while verifying fixes: {warning}")));
@@ -219,10 +236,15 @@ async fn mark_existing(target: &mut TargetOutcome, options: &Options, runner: &m
 async fn observe(models: Vec<Model>, options: &Options, runner: &mut Runner<'_>) -> Outcome {
     let whole = |model| subject(model, (0..model.workloads.len()).collect(), &options.checks, options);
     let subjects: Vec<Subject<'_>> = models.iter().map(whole).collect();
-    let (behaviors, mut warnings) = run_subjects(&subjects, Purpose::Report, runner).await;
+    let together = runner.for_applications();
+    let applications = join_all(models.iter().map(|model| applications::test(model, options, &together)));
+    let (applications, (behaviors, mut warnings)) =
+        join(applications, run_subjects(&subjects, Purpose::Report, runner)).await;
     drop(subjects);
     let mut targets = Vec::new();
-    for (model, behaviors) in models.into_iter().zip(behaviors) {
+    for ((model, behaviors), application) in models.into_iter().zip(behaviors).zip(applications) {
+        warnings.extend(application.as_ref().err().map(|error| format!("the test cluster failed: {error:#}")));
+        let application = application.unwrap_or_default();
         for (workload, behavior) in model.workloads.iter().zip(&behaviors).filter(|(workload, _)| !workload.is_real()) {
             for check in [Check::Rollout, Check::Upgrade, Check::Rollback] {
                 let stall = behavior.observations.get(&check).and_then(|observation| observation.stall.as_ref());
@@ -232,7 +254,13 @@ async fn observe(models: Vec<Model>, options: &Options, runner: &mut Runner<'_>)
                 );
             }
         }
-        targets.push(TargetOutcome { backend: backend(&model, options), model, behaviors, ..TargetOutcome::default() });
+        targets.push(TargetOutcome {
+            backend: backend(&model, options),
+            model,
+            behaviors,
+            application,
+            ..TargetOutcome::default()
+        });
     }
     Outcome { targets, warnings, ..Outcome::default() }
 }

@@ -16,15 +16,19 @@
 //! 5. [`Baseline`] marks the known findings, and [`report`] writes the result in every format.
 //! 6. [`Edits`] expresses the verified fixes in the user's files.
 //!
+//! Beside steps 3 and 4, [`squall_application`] simulates all workloads together, and `application` holds its result.
+//!
 //! On request, [`real_images`] gets the images of the containers, which the model then reads. They are measured before
 //! step 3, and `agreement` compares their real rollout with the simulated one.
 //!
-//! [`test()`] drives steps 3 and 4. Only `project`, `real_images`, `runner`, `cache` and `edit` do any other I/O.
+//! [`test()`] drives steps 3 and 4. Only `project`, `real_images`, `runner`, `cache`, `cause` and `edit` do any other I/O.
 //! [`manual`] renders the documentation of each check and rule.
 
 mod agreement;
+mod application;
 mod baseline;
 mod cache;
+mod cause;
 mod check;
 mod comparison;
 mod edit;
@@ -53,6 +57,7 @@ mod timeline;
 mod upgrade;
 mod verification;
 
+pub use application::describe as describe_application;
 pub use baseline::Baseline;
 pub use cache::Cache;
 pub use check::Check;
@@ -61,6 +66,7 @@ pub use engine::{Outcome, select_shard, test};
 pub use options::{Options, Sharding};
 pub use rule::{Declaration, Proof, Property, Rule};
 pub use runner::{Progress, ReportedRuns};
+pub use squall_application::Neighbors;
 pub use upgrade::attach as attach_upgrade;
 
 /// The assumptions about every simulated app. The user can override them with facts in the project file, `squall.yaml`.
@@ -69,7 +75,7 @@ pub const ASSUMPTIONS: [&str; 7] = [
     "an app listens one second after it starts (a new version without a readiness probe: three), and responds at once",
     "on SIGTERM, an unknown app stops accepting connections and finishes open requests; other behaviors are tried too",
     "clients send short requests, both on new connections and on connections that they keep",
-    "an app responds without its back ends, and so do its HTTP probes",
-    "init containers succeed, and a ReadWriteOnce claim attaches to one node at a time, as in a cloud",
+    "an app calls each address in its settings, but its HTTP probes respond without them",
+    "an unknown command succeeds, and a ReadWriteOnce claim attaches to one node at a time, as in a cloud",
     "a new version behaves like the current one, unless the check says otherwise",
 ];

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use squall_application::Neighbors;
 use squall_lab::runner::Backend;
 use squall_manifest_files::base::Base;
 use squall_manifest_model::Context;
@@ -36,6 +37,8 @@ pub struct Options {
     pub keeps_timelines: bool,
     /// The context that the models were built with.
     pub context: Context,
+    /// The objects of all targets, also of those in other shards.
+    pub neighbors: Neighbors,
     /// The findings to ignore.
     pub ignores: Vec<Ignore>,
     /// What the manifests are compared with, if the test is about a change.

@@ -78,6 +78,10 @@ pub enum Property {
     FixNeeds(&'static str),
     /// A chart may render the fix only with the values for the fix of the rule with this identifier.
     ChartNeeds(&'static str),
+    /// The rule reports each failure of this outcome of an application.
+    Reports(squall_application::Outcome),
+    /// A finding of a rule with one of these identifiers stands for such a failure of the same object.
+    ExplainedBy(&'static [&'static str]),
     /// A baseline of format 1 lists the findings as `never works`.
     NeverWorksInFormat1,
 }

@@ -109,7 +109,7 @@ fn split(image: &str) -> (&str, &str) {
 
 /// Whether a path is the repository `name`, or a mirror of it. An official image has no owner in its name, so
 /// `bitnami/nginx` and `acme/node` are other images.
-fn is_repository(path: &str, name: &str) -> bool {
+pub fn is_repository(path: &str, name: &str) -> bool {
     let Some(prefix) = path.strip_suffix(name) else { return false };
     let Some(parents) = prefix.strip_suffix('/') else { return prefix.is_empty() };
     let parent = parents.rsplit('/').next().unwrap_or_default();

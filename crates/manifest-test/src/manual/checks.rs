@@ -35,6 +35,8 @@ pub const fn text(check: Check) -> CheckText {
         Check::Webhook => WEBHOOK,
         Check::Quota => QUOTA,
         Check::Autoscaler => AUTOSCALER,
+        Check::Application => APPLICATION,
+        Check::ColdStart => COLD_START,
     }
 }
 
@@ -184,4 +186,19 @@ const AUTOSCALER: CheckText = CheckText {
     problem: "If a manifest sets `replicas`, applying it removes the pods that the autoscaler has added, \
         even under load.",
     limits: "The check does not test whether the autoscaler's metrics and thresholds suit your load.",
+};
+
+const APPLICATION: CheckText = CheckText {
+    applies_to: "each changed target, and each target with calls, scripts, Jobs, data, tasks or a quorum",
+    problem: "Workloads that each work alone can fail together: an address is wrong, a wait never ends, or data is \
+        not where a new pod looks for it. See [the application](../../concepts/application.md).",
+    limits: "The check always runs in the simulation, and has no scenario to export. It does not run for a target with \
+        real programs or images.",
+};
+
+const COLD_START: CheckText = CheckText {
+    applies_to: "the targets of the check `application`",
+    problem: "A rollout starts each pod while the others run. Pods that wait for each other therefore go unnoticed, \
+        until a cluster is restored or a namespace is scaled up from zero.",
+    limits: "The check sees only the waits in scripts, and those of a well-known store or of `readyWhen`.",
 };

@@ -57,16 +57,34 @@ const RULE_LINKS: &str = "\
 
 #[test]
 fn failing_example_of_each_rule_triggers_the_rule() {
-    for &rule in Rule::ALL {
+    for &rule in Rule::ALL.iter().filter(|rule| !rule.checks.contains(&Check::Application)) {
         let model = example_model(rule);
         let found = found_rules(&model, &symptoms(rule, &model));
         assert!(found.contains(&rule), "the example of {rule} triggers only {found:?}");
     }
 }
 
+/// These examples need a simulation, which the cases get.
+#[test]
+fn failing_example_of_each_rule_about_applications_is_a_failing_case() {
+    for &rule in Rule::ALL.iter().filter(|rule| rule.checks.contains(&Check::Application)) {
+        let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/rules");
+        let paths =
+            fs::read_dir(rules.join(rule.id.replace('-', "_")).join("cases")).unwrap().map(|it| it.unwrap().path());
+        let texts = paths.map(|path| fs::read_to_string(if path.is_dir() { path.join("manifest.yaml") } else { path }));
+        let mut failing =
+            texts.map(Result::unwrap).filter(|text| text.starts_with('#') && !text.contains("expect: none"));
+        let example = example_model(rule);
+        let is_example = |text: String| {
+            target(&text).documents.iter().map(|it| &it.json).eq(example.target.documents.iter().map(|it| &it.json))
+        };
+        assert!(failing.any(is_example), "{rule}");
+    }
+}
+
 #[test]
 fn failing_example_of_each_check_needs_only_that_check() {
-    for &check in Check::ALL {
+    for &check in Check::ALL.iter().filter(|check| !check.is_of_application()) {
         let rule = example_rule(check).unwrap();
         let model = example_model(rule);
         assert!(check.applies(&model, &model.workloads[0]), "{check} does not apply to its example");

@@ -294,7 +294,9 @@ fn workload_steps(check: Check, workload: &Workload, backend: Backend) -> Vec<St
                 pause(10),
             ]
         }
-        Check::Drain | Check::Zone | Check::Upgrade | Check::Rollback => Vec::new(),
+        Check::Drain | Check::Zone | Check::Upgrade | Check::Rollback | Check::Application | Check::ColdStart => {
+            Vec::new()
+        }
     };
     if workload.kind == WorkloadKind::StatefulSet && matches!(check, Check::NeverReady | Check::SlowStart) {
         // A StatefulSet waits for its broken pod even after an undo, until an operator deletes the pod.

@@ -57,10 +57,21 @@ impl Report {
                 name: visible(&model.target.name),
                 about: describe_target(model),
                 backend: target.backend,
+                application: target.application.components.iter().map(|id| visible(&id.to_string())).collect(),
             });
             report.workloads.extend((0..model.workloads.len()).filter_map(|index| workload_report(target, index)));
+            let has_run = |it: &Skipped| {
+                it.what.split(' ').next().is_some_and(|kind| kind.ends_with("Job"))
+                    && target.ran_in_application(&it.what)
+            };
             skipped.extend(
-                model.skipped.iter().cloned().chain(unfinished(target)).map(|skipped| skipped_report(&skipped)),
+                model
+                    .skipped
+                    .iter()
+                    .filter(|it| !has_run(it))
+                    .cloned()
+                    .chain(unfinished(target))
+                    .map(|skipped| skipped_report(&skipped)),
             );
             report.untested.extend(prefixed(untested_upgrades(target, &outcome.checks)));
             report.untested.extend(prefixed(untested_objects(target)));
@@ -145,7 +156,11 @@ fn all_visible(texts: &[String]) -> Vec<String> {
 
 fn describe_method(outcome: &Outcome) -> Vec<String> {
     let ran = |target: &&TargetOutcome| {
-        target.behaviors.iter().any(|behavior| behavior.start_failure.is_some() || !behavior.observations.is_empty())
+        !target.application.components.is_empty()
+            || target
+                .behaviors
+                .iter()
+                .any(|behavior| behavior.start_failure.is_some() || !behavior.observations.is_empty())
     };
     let sentences = outcome.targets.iter().filter(ran).map(|target| {
         let cluster = match target.backend {

@@ -104,8 +104,12 @@ pub fn untested_changes(outcome: &Outcome) -> Vec<String> {
             named.insert(title);
         }
         let versions = [transition.old.model, model];
-        let ignored: BTreeSet<_> =
-            versions.iter().flat_map(|it| it.uninterpreted()).filter(|it| !is_followed(it)).map(identity).collect();
+        let ignored: BTreeSet<_> = versions
+            .iter()
+            .flat_map(|it| it.uninterpreted())
+            .filter(|it| !is_followed(target, it))
+            .map(identity)
+            .collect();
         let changed = changed_objects(&transition).map(|item| identity(item.document)).filter(|_| !base.is_cluster);
         let is_used =
             |object: &(String, String)| (is_tested(target) || borrowed.contains(object)) && !ignored.contains(object);

@@ -91,6 +91,8 @@ pub struct TargetReport {
     pub about: String,
     /// The backend that ran its checks.
     pub backend: Backend,
+    /// The workloads and Jobs that ran together in the check `application` or `cold-start`.
+    pub application: Vec<String>,
 }
 
 /// A workload, and what happened to it.
@@ -299,11 +301,18 @@ impl Report {
         self.workloads.iter().filter(|workload| !workload.rows.is_empty()).count()
     }
 
+    /// Returns the number of workloads and Jobs that ran as parts of an application.
+    #[must_use]
+    pub fn tested_together(&self) -> usize {
+        self.targets.iter().map(|target| target.application.len()).sum()
+    }
+
     /// Returns whether the test lacks a result that it needs in order to pass.
     #[must_use]
     pub fn is_incomplete(&self) -> bool {
         let lacks_change = self.change.as_ref().is_some_and(|change| !change.untested.is_empty());
-        self.verdict != Verdict::Pass && (self.tested() == 0 || !self.warnings.is_empty() || lacks_change)
+        self.verdict != Verdict::Pass
+            && (self.tested() + self.tested_together() == 0 || !self.warnings.is_empty() || lacks_change)
     }
 }
 

@@ -25,6 +25,7 @@ pub struct FileSummary {
 /// Returns whether a workload of a target finished a check, or the target got an error instead.
 pub fn is_tested(target: &TargetOutcome) -> bool {
     target.behaviors.iter().any(|behavior| behavior.start_failure.is_some() || !behavior.observations.is_empty())
+        || !target.application.components.is_empty()
         || target.findings.iter().any(|finding| finding.fails())
 }
 

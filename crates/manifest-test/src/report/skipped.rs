@@ -16,6 +16,8 @@ const UNENFORCED_KINDS: [&str; 3] = ["APIService", "MutatingAdmissionPolicy", "V
 const EDGE_KINDS: [&str; 7] =
     ["BackendConfig", "GRPCRoute", "Gateway", "GatewayClass", "HTTPRoute", "ReferenceGrant", "TargetGroupBinding"];
 
+const NO_CHECK: &str = "no selected check applies to it, or none finished";
+
 /// Returns the entry of something that was skipped.
 pub fn skipped_report(skipped: &Skipped) -> SkippedReport {
     let reason = visible(&skipped.reason.split_whitespace().collect::<Vec<_>>().join(" "));
@@ -42,12 +44,12 @@ pub fn unfinished(target: &TargetOutcome) -> Vec<Skipped> {
                 )
             }
             Some(_) => "its pods do not start".to_owned(),
-            None => "no selected check applies to it, or none finished".to_owned(),
+            None => NO_CHECK.to_owned(),
         };
         let document = target.model.document(workload.object.document);
         Skipped { what: document.title(), location: document.location(""), reason }
     });
-    skipped.collect()
+    skipped.filter(|skipped| !target.ran_in_application(&skipped.what) || skipped.reason != NO_CHECK).collect()
 }
 
 /// Describes the objects other than workloads that were not tested.
@@ -55,7 +57,8 @@ pub fn untested_objects(target: &TargetOutcome) -> Vec<String> {
     let model = &target.model;
     let reported: BTreeSet<&str> =
         target.findings.iter().filter(|finding| finding.is_fatal).map(|finding| &*finding.object).collect();
-    let mut sentences = Vec::new();
+    let reasons = target.application.untested.iter();
+    let mut sentences = Vec::from_iter(reasons.map(|reason| format!("the application as a whole ({reason})")));
     for service in &model.services {
         let document = model.document(service.object.document);
         let is_udp = !service.workloads.is_empty() && service.spec.ports.iter().any(|port| port.protocol != "TCP");
@@ -70,7 +73,7 @@ pub fn untested_objects(target: &TargetOutcome) -> Vec<String> {
     let skipped: BTreeSet<&str> = model.skipped.iter().map(|skipped| skipped.what.as_str()).collect();
     let custom = model.uninterpreted();
     let custom = custom
-        .filter(|document| !is_followed(document) && !skipped.contains(document.title().as_str()))
+        .filter(|document| !is_followed(target, document) && !skipped.contains(document.title().as_str()))
         .map(Document::kind);
     let policies = model.objects.iter().map(|object| object.kind_name()).filter(|kind| UNENFORCED_KINDS.contains(kind));
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
@@ -83,6 +86,12 @@ pub fn untested_objects(target: &TargetOutcome) -> Vec<String> {
 }
 
 /// Returns whether the test cluster acts on an object of a custom kind.
-pub fn is_followed(document: &Document) -> bool {
-    EDGE_KINDS.contains(&document.kind()) && !document.text("/apiVersion").starts_with("networking.istio.io/")
+pub fn is_followed(target: &TargetOutcome, document: &Document) -> bool {
+    match document.group() {
+        "networking.istio.io" => {
+            ["DestinationRule", "VirtualService"].contains(&document.kind())
+                && !target.application.components.is_empty()
+        }
+        _ => EDGE_KINDS.contains(&document.kind()),
+    }
 }

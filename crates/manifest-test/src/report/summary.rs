@@ -18,8 +18,9 @@ pub fn verdict_and_summary(report: &Report, outcome: &Outcome) -> (Verdict, Stri
     let accepted = with_status(FindingStatus::Known) + with_status(FindingStatus::Ignored);
     let existing = with_status(FindingStatus::Existing);
     let rows = || report.workloads.iter().flat_map(|workload| &workload.rows);
-    let tested = report.tested();
+    let (tested, together) = (report.tested(), report.tested_together());
     let scope = match tested {
+        0 if together > 0 => format!("{} tested as an application", count(together, "workload")),
         0 => "no workload was tested".to_owned(),
         _ => format!("{} tested in {}", count(tested, "workload"), count(rows().count(), "check")),
     };
@@ -35,9 +36,9 @@ pub fn verdict_and_summary(report: &Report, outcome: &Outcome) -> (Verdict, Stri
             Verdict::Inconclusive,
             vec![format!("a part of the change was not tested ({}: {})", first.what, first.reason), scope],
         )
-    } else if let Some(change) = report.change.as_ref().filter(|_| needs_no_test(outcome)) {
+    } else if let Some(change) = report.change.as_ref().filter(|_| together == 0 && needs_no_test(outcome)) {
         (Verdict::Pass, vec![change_without_test(report, change, outcome)])
-    } else if tested == 0 {
+    } else if tested + together == 0 {
         let why = match report.skipped.first() {
             Some(first) => format!("{}: {}", first.what, first.reason),
             None if !report.workloads.is_empty() => "none of them works".to_owned(),

@@ -14,6 +14,7 @@ mod diagnosis;
 mod evidence;
 mod image_defects;
 mod open_requests;
+mod outcomes;
 mod probes;
 mod problems;
 mod second_pod;
@@ -45,6 +46,7 @@ use serde::{Deserialize, Deserializer, de};
 use squall_manifest_model::Model;
 
 use self::detection::Detection;
+use crate::application::TracedFailure;
 use crate::check::Check;
 use crate::finding::Finding;
 use crate::observation::Behavior;
@@ -70,6 +72,13 @@ registry! {
     refused,
     duplicate,
     pod_security,
+    volatile_data,
+    cannot_start,
+    failed_calls,
+    lost_quorum,
+    unfinished_work,
+    autoscaler_metric,
+    new_requirement,
     lost_data,
     immutable_field,
     helm_ownership,
@@ -146,6 +155,11 @@ pub fn find_in_upgrade(
     let mut findings = DETECTION.of_both_directions(transition, behaviors, others);
     findings.retain(|finding| finding.checks.iter().any(|check| checks.contains(check)));
     findings
+}
+
+/// Adds the findings for the failures of an application to the other `findings` of its target.
+pub fn add_failures(model: &Model, failures: &[TracedFailure], findings: &mut Vec<Finding>) {
+    outcomes::add(Rule::ALL, model, failures, findings);
 }
 
 /// Returns the findings of the check `upgrade` that have a cause in the manifests.

@@ -3,6 +3,7 @@
 //! `run` is one run, and `files` its directory. `results` keeps a simulation from running twice, and `sharing` does the same for
 //! workloads of one shape. `progress` defines what the user sees meanwhile.
 
+mod applications;
 mod files;
 mod progress;
 mod results;
@@ -12,13 +13,16 @@ mod sharing;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::rc::Rc;
 
 use anyhow::Context as _;
+pub use applications::ApplicationRunner;
 use futures_util::stream::{self, StreamExt};
 pub use progress::{Progress, ProgressCallback};
 use squall_lab::report::Summary;
 use squall_lab::runner::measurement::{Measurements, measure};
 use squall_lab::runner::{Backend, Checkpoints};
+use tokio::sync::Semaphore;
 
 use self::files::{JOURNAL, Removals, SPACE_TO_FINISH, SPACE_TO_START, ensure_space, run_directory};
 use self::results::{FinishedRun, Results};
@@ -54,7 +58,7 @@ pub struct Runner<'a> {
     /// The number of runs so far.
     runs: usize,
     reported: ReportedRuns,
-    results: Results<'a>,
+    results: Rc<Results<'a>>,
     shapes: Shapes,
     checkpoints: Checkpoints,
     removals: Removals,
@@ -82,7 +86,7 @@ impl ReportedRuns {
 
 impl<'a> Runner<'a> {
     pub fn new(options: &'a Options, progress: ProgressCallback) -> Self {
-        let results = Results::new(options, progress);
+        let results = Rc::new(Results::new(options, progress));
         let checkpoints = Checkpoints::new(&options.directory, parallelism(options, Backend::Simulation));
         Self {
             options,
@@ -180,6 +184,7 @@ impl<'a> Runner<'a> {
             Ok(FinishedRun {
                 result: observation::reader::read(job.model, &run.plan, &record, run.number),
                 timeline: needs_timeline.then(|| Summary::from_record(&record).section),
+                application: String::new(),
             })
         };
         let is_enough = |earlier: &FinishedRun| !needs_timeline || earlier.timeline.is_some();
@@ -189,11 +194,17 @@ impl<'a> Runner<'a> {
         };
         let mut finished = finished.unwrap_or_else(|error| {
             let warnings = vec![format!("the test cluster failed: {error:#}")];
-            FinishedRun { result: RunResult { warnings, ..RunResult::default() }, timeline: None }
+            FinishedRun { result: RunResult { warnings, ..RunResult::default() }, ..FinishedRun::default() }
         });
         let observations = finished.result.workloads.values_mut().filter_map(|result| result.observation.as_mut());
         observations.for_each(|observation| observation.evidence.run = run.number);
         FinishedRun { timeline: finished.timeline.filter(|_| needs_timeline), ..finished }
+    }
+
+    /// Returns a runner that can work at the same time as this one, and shares its results.
+    pub fn for_applications(&self) -> ApplicationRunner<'a> {
+        let slots = Semaphore::new(parallelism(self.options, Backend::Simulation));
+        ApplicationRunner { options: self.options, results: self.results.clone(), slots }
     }
 
     /// Measures real containers. Returns a result for each subject of the plan.

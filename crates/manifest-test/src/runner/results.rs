@@ -19,9 +19,11 @@ pub struct FinishedRun {
     pub result: RunResult,
     /// The section of the HTML report, if one was needed.
     pub timeline: Option<String>,
+    /// The output of the simulator, if it has simulated an application.
+    pub application: String,
 }
 
-wire_struct!(FinishedRun { result, timeline });
+wire_struct!(FinishedRun { result, timeline, application });
 
 /// Remembers simulations by their keys.
 pub struct Results<'a> {

@@ -14,7 +14,7 @@ use squall_manifest_model::Model;
 use squall_manifest_test::plan::{self, Batch, Plan, Setup};
 use squall_manifest_test::project::{self, FILE_NAME};
 use squall_manifest_test::report::visible;
-use squall_manifest_test::{ASSUMPTIONS, Check, Rule, manual};
+use squall_manifest_test::{ASSUMPTIONS, Check, Rule, describe_application, manual};
 use squall_objects::escape::shell_word;
 
 use super::usage_error;
@@ -40,7 +40,12 @@ pub fn rule_text(topic: &str) -> Option<String> {
 }
 
 /// Explains a check and prints its scenarios, lists the assumptions or the profiles, or lists the checks.
-pub fn explain(topic: &str, checks: &[Check], models: &[Model]) -> Result<(), Failure> {
+pub fn explain(
+    topic: &str,
+    checks: &[Check],
+    models: &[Model],
+    context: &squall_manifest_model::Context,
+) -> Result<(), Failure> {
     if topic.is_empty() {
         checks.iter().for_each(|check| line(&format!("{check:<12} {}", check.description())));
     } else if topic == ASSUMPTIONS_TOPIC {
@@ -59,6 +64,10 @@ pub fn explain(topic: &str, checks: &[Check], models: &[Model]) -> Result<(), Fa
             line(check.description());
         }
         line(&format!("Manual: {}", manual::check_path(check)));
+        if check.is_of_application() {
+            models.iter().flat_map(|model| describe_application(model, context)).for_each(|text| line(&visible(&text)));
+            return Ok(());
+        }
         for (index, (model, batch)) in batches(models).iter().enumerate() {
             let scenario = Plan::new(model, batch, check, Setup::default()).scenario;
             line(if index == 0 { "" } else { "---" });

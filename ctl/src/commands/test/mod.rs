@@ -32,7 +32,7 @@ use squall_manifest_files::target::Skipped;
 use squall_manifest_model::{ANY_NAMESPACE, Context, Model, ProgramPolicy};
 use squall_manifest_test::project::{self, Project};
 use squall_manifest_test::report::{FindingReport, Report, Verdict, visible};
-use squall_manifest_test::{Cache, Check, Edits, Options, Progress};
+use squall_manifest_test::{Cache, Check, Edits, Neighbors, Options, Progress};
 use squall_objects::escape::shell_word;
 
 use crate::cli::{FailOn, Global, TestArgs, TestBackend};
@@ -85,7 +85,7 @@ async fn test(global: &Global, args: &TestArgs, working_directory: &Path) -> Res
     let needs_no_manifests =
         |topic: &&String| topic.is_empty() || (has_no_manifests && *topic != explain::PROFILES_TOPIC);
     if let Some(topic) = args.explain.as_ref().filter(needs_no_manifests) {
-        return explain::explain(topic, &checks, &[]);
+        return explain::explain(topic, &checks, &[], &Context::default());
     }
     if has_no_manifests {
         let text =
@@ -124,7 +124,7 @@ async fn test(global: &Global, args: &TestArgs, working_directory: &Path) -> Res
         explain::report_left_out(&models, &found.skipped);
     }
     match (&args.explain, &args.export) {
-        (Some(topic), _) => explain::explain(topic, &checks, &models),
+        (Some(topic), _) => explain::explain(topic, &checks, &models, &context),
         (None, Some(directory)) => explain::export(directory, &checks, &models, &request.boundary),
         (None, None) => {
             let shortfalls = real_images::attach(args, &project, found.base.as_ref(), &mut models).await?;
@@ -140,6 +140,7 @@ async fn test(global: &Global, args: &TestArgs, working_directory: &Path) -> Res
                 is_exhaustive: args.exhaustive,
                 keeps_timelines: args.report.is_some(),
                 context,
+                neighbors: Neighbors::of(models.iter().map(|model| &model.target)),
                 ignores: project.ignore,
                 base: found.base,
             };

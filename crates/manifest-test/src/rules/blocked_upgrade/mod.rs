@@ -41,10 +41,7 @@ fn stages(case: &UpgradeCase<'_>) -> Vec<Finding> {
         let awaited = Awaited { case, item, stage: tool.stage(item)? };
         let is_task = item.is_task() && (tool.is_hook(item) || (tool.waits_for_workloads() && item.key.is("Job")));
         awaited.name_taken().or_else(|| match is_task {
-            true => (awaited.missing_object())
-                .or_else(|| awaited.endless_proxy())
-                .or_else(|| awaited.volume_in_use())
-                .or_else(|| awaited.missing_service()),
+            true => (awaited.missing_object()).or_else(|| awaited.endless_proxy()).or_else(|| awaited.volume_in_use()),
             false => {
                 awaited.missing_object().filter(|_| tool.waits_for_workloads() && case.workload_of(item).is_some())
             }
@@ -168,20 +165,6 @@ impl Awaited<'_> {
                 disk.claim
             );
             Some(self.finding(&need.pointer, "volume", message, advice))
-        })
-    }
-
-    fn missing_service(&self) -> Option<Finding> {
-        self.item.pods()?.containers().find_map(|(pointer, container)| {
-            let variables = container.env.iter().map(|variable| &variable.value);
-            let texts = container.command.iter().chain(&container.args).chain(variables);
-            let words = texts.flat_map(|text| text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-'));
-            let mut services = words.map(|word| Key::built_in("Service", &self.item.key.namespace, word));
-            let service = services.find(|service| self.comes_too_late(service, None))?;
-            let message =
-                format!("{} hangs if it connects to {service}, which does not exist yet when it runs", self.subject());
-            let advice = "Add the Service and its workload in an earlier release, or run this step after them.";
-            Some(self.finding(&pointer, &service.to_string(), message, advice).advice_if(true))
         })
     }
 }

@@ -26,8 +26,7 @@ pub const RULE: Rule = Rule(&Declaration {
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] =
-    &[Detector::Upgrade(deleted_hooks), Detector::Upgrade(removed), Detector::Upgrade(redirected)];
+pub const DETECTORS: &[Detector] = &[Detector::Upgrade(deleted_hooks), Detector::Upgrade(removed)];
 
 /// The least length of the hash at the end of a generated name.
 const MIN_HASH_LEN: usize = 8;
@@ -67,29 +66,6 @@ fn removed(case: &UpgradeCase<'_>) -> Vec<Finding> {
         }
     }
     findings
-}
-
-/// Reports a reference that moves from an object of the manifests to one that neither version has.
-fn redirected(case: &UpgradeCase<'_>) -> Vec<Finding> {
-    let transition = case.transition;
-    let is_defined = |key: &Key| transition.old.get(key).or(transition.new.get(key)).is_some();
-    let findings = transition.pairs().filter_map(|(index, old, new)| {
-        let [before, after] = [old, new].map(needs::of_workload);
-        let [old_objects, new_objects] =
-            [&before, &after].map(|needs| needs.iter().map(|need| &need.object).collect::<BTreeSet<_>>());
-        let former = old_objects.difference(&new_objects).find(|key| is_defined(key))?;
-        let is_unknown =
-            |key: &Key| !old_objects.contains(key) && !is_defined(key) && !is_generated_by_controller(transition, key);
-        let need = after
-            .iter()
-            .find(|need| !need.is_optional && need.object.kind == former.kind && is_unknown(&need.object))?;
-        let message =
-            format!("the pods now need {} instead of {former}, but the manifests do not have it", need.object);
-        let finding = case.finding(RULE, transition.new.of(new), &need.pointer, Some(index), message);
-        let text = "Correct the name, or create the object before the upgrade.";
-        Some(finding.caused_by(need.object.to_string()).advice_if(true).with_decision(text, Vec::new()))
-    });
-    findings.collect()
 }
 
 /// Returns a finding if the upgrade removes what a pod needs.

@@ -1,0 +1,140 @@
+//! What can go wrong with an application.
+
+use serde::{Deserialize, Serialize};
+use squall_objects::ObjectId;
+
+/// An outcome that the application does not meet.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Failure {
+    pub outcome: Outcome,
+    /// The workload, Job, Service or route that fails.
+    pub subject: ObjectId,
+    /// Tells the failures of one subject apart, and is the same in each run.
+    pub key: String,
+    /// The field at which the failure shows. Its cause may be elsewhere.
+    pub site: Site,
+    pub message: String,
+    /// What the user can do.
+    pub hint: String,
+    pub weight: Weight,
+    /// Whether the subject does not become ready, or does not complete.
+    pub is_stuck: bool,
+    /// Whether its cause is a value that must not be shown.
+    pub is_about_secret: bool,
+    /// The first event that showed the failure.
+    pub event: Event,
+    /// The workloads and Jobs that the subject needed in vain.
+    pub depends_on: Vec<ObjectId>,
+    /// The names of the workloads that call the subject, directly or not.
+    pub callers: Vec<String>,
+}
+
+/// What an application must achieve.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Outcome {
+    DataSurvives,
+    PodsStart,
+    RequestsSucceed,
+    QuorumHolds,
+    WorkFinishes,
+    AutoscalerWorks,
+    /// The new version needs nothing from the cluster that the old one did not.
+    NeedsNothingNew,
+}
+
+/// How much the evidence for a failure weighs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Weight {
+    /// Stated facts and well-known images prove it.
+    Certain,
+    /// It is proven if the old version does not have it.
+    IfNew,
+    /// It holds only if this condition does.
+    OnlyIf(String),
+    /// It describes a consequence of the application's design.
+    Note,
+}
+
+/// Something that happens to the whole application, in the order of a run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Event {
+    /// The new version is installed, or replaces the old one.
+    Deploy,
+    /// Each workload replaces its pods.
+    Restart,
+    /// Each node is drained in turn.
+    Drain,
+    /// All pods are lost at once.
+    ColdStart,
+    /// The old version is deployed again.
+    Rollback,
+}
+
+/// A field of an object in the manifests.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Site {
+    pub object: ObjectId,
+    /// The JSON pointer of the field.
+    pub pointer: String,
+}
+
+impl Failure {
+    /// Creates a failure of the object that has `site`, with the weight [`Weight::IfNew`].
+    pub(crate) fn new(outcome: Outcome, site: Site, key: impl Into<String>, message: String, hint: &str) -> Self {
+        Self {
+            outcome,
+            subject: site.object.clone(),
+            key: key.into(),
+            site,
+            message,
+            hint: hint.to_owned(),
+            weight: Weight::IfNew,
+            is_stuck: false,
+            is_about_secret: false,
+            event: Event::Deploy,
+            depends_on: Vec::new(),
+            callers: Vec::new(),
+        }
+    }
+
+    /// Names something that only the new version needs, and that the manifests do not provide.
+    pub(crate) fn requirement(site: Site, what: &str) -> Self {
+        let message = format!("{} needs {what}, which nothing in the manifests provides", site.object.name);
+        let hint = "Make sure that it exists before you deploy. The test assumes that it does.";
+        Self::new(Outcome::NeedsNothingNew, site, what, message, hint)
+    }
+
+    pub(crate) fn weighing(self, weight: Weight) -> Self {
+        Self { weight, ..self }
+    }
+
+    /// Returns whether two runs show the same failure.
+    #[must_use]
+    pub fn is_same(&self, other: &Self) -> bool {
+        (self.outcome, &self.subject, &self.key) == (other.outcome, &other.subject, &other.key)
+    }
+}
+
+impl Weight {
+    pub(crate) fn only_if(condition: &str) -> Self {
+        Self::OnlyIf(condition.to_owned())
+    }
+
+    /// Returns the weight of something that rests on both.
+    pub(crate) fn and(self, other: &Self) -> Self {
+        match (&self, other) {
+            (Self::Certain, _) | (Self::IfNew, Self::OnlyIf(_)) | (_, Self::Note) => other.clone(),
+            (Self::IfNew | Self::OnlyIf(_) | Self::Note, _) => self,
+        }
+    }
+}
+
+impl Site {
+    pub(crate) fn new(object: &ObjectId, pointer: impl Into<String>) -> Self {
+        Self { object: object.clone(), pointer: pointer.into() }
+    }
+
+    pub(crate) fn join(&self, rest: &str) -> Self {
+        Self::new(&self.object, format!("{}{rest}", self.pointer))
+    }
+}

@@ -1,0 +1,25 @@
+//! Simulates the workloads and Jobs of a target together, as one *application*, and judges its outcomes.
+//!
+//! ```text
+//! model -> profile -> planning -> Plan -> simulation -> failures -> cause
+//! ```
+//!
+//! - `profile` infers what the program in each container does. The old version is the evidence for the new one.
+//! - `planning` turns both versions into a [`Plan`], whose types are in `plan`. `hosts` interprets host names.
+//! - `simulation` runs inside the simulator. It deploys the plan to a cluster, and returns each [`Failure`].
+//! - [`cause`] splits a change into parts, and finds the fewest with which a failure remains.
+//!
+//! Everything except `simulation` is pure. The caller starts the simulator, and turns failures into findings.
+
+pub mod cause;
+mod failure;
+mod hosts;
+mod plan;
+mod planning;
+mod profile;
+mod simulation;
+
+pub use failure::{Event, Failure, Outcome, Site, Weight};
+pub use plan::Plan;
+pub use planning::{Neighbors, Surroundings};
+pub use simulation::{JOB_ARGUMENT, Response, simulate};

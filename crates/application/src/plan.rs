@@ -1,0 +1,350 @@
+//! Everything that decides a simulation. A plan has no line numbers, so it stays the same if files are only rearranged.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use squall_api::labels::Labels;
+use squall_objects::ObjectId;
+
+use crate::failure::{Event, Failure, Site, Weight};
+use crate::hosts::Hosts;
+
+/// The number of nodes. The last one has only the test's client and the pods of DaemonSets.
+pub const NODES: usize = 4;
+/// The label that tells which component a pod belongs to.
+pub const COMPONENT_LABEL: &str = "squall.test/component";
+/// The value of whatever is secret or unknown.
+pub const PLACEHOLDER: &str = "squall-unknown";
+/// The class of all claims. Each node can mount its volumes.
+pub const STORAGE_CLASS: &str = "squall-test";
+
+/// The versions of an application, and what happens to them.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Plan {
+    pub(crate) old: Option<Version>,
+    pub(crate) new: Version,
+    pub(crate) hosts: Hosts,
+    /// The events after [`Event::Deploy`].
+    pub(crate) events: Vec<Event>,
+    /// Whether the deploy tool always waits for workloads before its next step. Helm does so only with `--wait`.
+    pub(crate) always_waits: bool,
+}
+
+/// One version of an application.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Version {
+    /// The objects without pods.
+    pub objects: Vec<Manifest>,
+    pub components: Vec<Component>,
+    /// The Services, by `NAME.NAMESPACE`.
+    pub services: BTreeMap<String, Service>,
+    pub entries: Vec<Entry>,
+    /// What a blocked connection weighs, given what the simulation cannot know about the policies.
+    pub policy_weight: Weight,
+    /// The failures that need no run.
+    pub failures: Vec<Failure>,
+}
+
+/// A step of the deploy tool: a phase and a wave.
+pub type Step = (u8, i64);
+
+/// An object for the test cluster.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Manifest {
+    /// The object of the manifests that it stands for.
+    pub id: ObjectId,
+    pub json: Value,
+    /// When it is applied in an installation, and in an upgrade.
+    pub install: Option<Step>,
+    pub upgrade: Option<Step>,
+    /// Whether the tool deletes it when another version lacks it.
+    pub is_pruned: bool,
+}
+
+/// A workload, a Job or a CronJob.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Component {
+    pub manifest: Manifest,
+    pub kind: ComponentKind,
+    /// The value of [`COMPONENT_LABEL`].
+    pub label: String,
+    /// Changes whenever the pods or their configuration do.
+    pub revision: String,
+    /// The number of pods in the test cluster.
+    pub pods: usize,
+    /// The pod spec.
+    pub site: Site,
+    pub programs: Vec<Program>,
+    /// The workloads that its running containers call.
+    pub callees: BTreeSet<ObjectId>,
+    pub membership: Option<Membership>,
+    pub has_cluster_dns: bool,
+    /// The ServiceAccount, if the pods get its token.
+    pub account: Option<String>,
+    /// What the account of the old version may do, and what the loss of each permission weighs.
+    pub permissions: Vec<(Permission, Weight)>,
+    /// How many members its PodDisruptionBudget lets go at once.
+    pub budget: Option<i32>,
+    /// Whether it is a Job that is deleted after it has completed.
+    pub is_cleaned_up: bool,
+    /// The longest time for which a healthy pod may show no progress.
+    pub patience: Duration,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ComponentKind {
+    Workload,
+    Job,
+    /// It runs once after each deploy.
+    CronJob,
+}
+
+/// How the pods of a workload depend on each other.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub enum Membership {
+    /// The workload works while most of its members do.
+    Quorum {
+        members: usize,
+        /// Whether a member is ready only with a quorum.
+        gates_readiness: bool,
+        /// The headless Service through which the members find each other.
+        service: Option<String>,
+        weight: Weight,
+    },
+    /// Only the pod that has run longest is ready.
+    Leader,
+}
+
+/// A request to the apiserver.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Permission {
+    pub namespace: String,
+    pub group: String,
+    pub resource: String,
+    /// The name of the object; empty for all.
+    pub name: String,
+    pub verb: String,
+}
+
+/// What runs in a container.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Program {
+    pub name: String,
+    /// The image in the manifests.
+    pub image: String,
+    pub site: Site,
+    pub lifetime: Lifetime,
+    /// Whether it is the container that stands for its pod.
+    pub is_main: bool,
+    /// Whether the old version has the same image.
+    pub is_proven: bool,
+    /// Whether its command is a shell script.
+    pub has_script: bool,
+    /// Whether the manifests have all of its variables and mounted files.
+    pub has_known_inputs: bool,
+    /// Whether the test cluster also has their real values.
+    pub has_real_values: bool,
+    /// The ports, each with whether the program fails if it is taken.
+    pub ports: BTreeMap<u16, bool>,
+    pub needs: Vec<Need>,
+    pub calls: Vec<Call>,
+    pub data: Vec<DataDirectory>,
+    /// The probes and hooks, by the name of their field.
+    pub handlers: BTreeMap<String, Handler>,
+    pub starts_in: Duration,
+    /// The least time that the `preStop` hook takes.
+    pub hook_time: Duration,
+    /// How long it keeps listening after its stop signal.
+    pub stop_delay: Duration,
+    pub task: Option<Task>,
+    /// Whether it migrates the database to the schema of its image.
+    pub migrates: bool,
+    /// If it is ready only after that migration: how sure that is.
+    pub awaits_migration: Option<Weight>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Lifetime {
+    /// It runs as long as its pod.
+    Server,
+    /// It is an init container or belongs to a Job, and exits.
+    Once,
+    /// It should exit, but does not.
+    Endless(Weight),
+}
+
+/// Something without which a program does not start.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Need {
+    pub resource: Resource,
+    /// What the container lacks otherwise, as the predicate of a sentence.
+    pub lack: String,
+    pub weight: Weight,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub enum Resource {
+    Variable(String),
+    File(String),
+    WritableDirectory(String),
+    /// Something that the test cluster does not simulate, and that the manifests deny.
+    Denied,
+}
+
+/// A connection that a program opens.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Call {
+    /// The name of the setting that has the address.
+    pub setting: String,
+    pub site: Site,
+    pub address: Address,
+    /// Whether the program is known to expect a Service of the application there.
+    pub is_internal: bool,
+    /// Whether several workloads get the setting, so that this one may ignore it.
+    pub is_shared: bool,
+    /// Whether a Job or an init container cannot complete without it.
+    pub is_prerequisite: bool,
+    pub weight: Weight,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Address {
+    pub host: String,
+    /// `None` if the program chooses the port.
+    pub port: Option<u16>,
+    /// Whether it is from a Secret, and must not be shown.
+    pub is_secret: bool,
+}
+
+/// A directory whose files must outlive the pod.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct DataDirectory {
+    /// Identifies the data within its workload, in every version.
+    pub key: String,
+    pub path: String,
+    /// The version of the program, if it cannot read the files of any other.
+    pub format: Option<String>,
+    /// Where the files really are, as a clause.
+    pub storage: String,
+    pub weight: Weight,
+}
+
+/// What a probe or a hook does.
+#[derive(Debug, Serialize, Deserialize)]
+pub enum Handler {
+    Connect(u16),
+    Run(Vec<String>),
+    /// It fails for this reason.
+    Fail(String),
+}
+
+/// The longest piece of work that a program takes on.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Task {
+    pub length: Duration,
+    /// The grace period of the pod.
+    pub grace: Duration,
+    /// Whether a shell keeps the stop signal from the worker, which then takes tasks until it is killed.
+    pub misses_signal: bool,
+    pub weight: Weight,
+}
+
+/// What the manifests say about a Service.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Service {
+    pub tcp_ports: Vec<u16>,
+    pub other_ports: Vec<u16>,
+    pub is_headless: bool,
+    /// Whether its pods are not in the manifests.
+    pub is_external: bool,
+    /// The workloads that it selects.
+    pub workloads: BTreeSet<ObjectId>,
+}
+
+/// A request that the test's own client sends: to a port of a Service, or to the backend of a route.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Entry {
+    pub site: Site,
+    pub address: Address,
+    /// The labels of the pods that may get the request.
+    pub subset: Labels,
+    /// The container behind the port, if no other check sends it requests during a rollout.
+    pub unwatched: Option<(String, Site)>,
+}
+
+impl Plan {
+    /// Returns when the deploy tool applies an object; `None` if it does not.
+    pub(crate) const fn step(&self, manifest: &Manifest) -> Option<Step> {
+        if self.old.is_some() { manifest.upgrade } else { manifest.install }
+    }
+
+    /// Returns the names of the new workloads that call a workload, directly or through others.
+    pub(crate) fn callers(&self, id: &ObjectId) -> Vec<String> {
+        let mut found = vec![id];
+        let mut next = 0;
+        while let Some(callee) = found.get(next).copied() {
+            let workloads =
+                self.new.of_kind(ComponentKind::Workload).filter(|it| it.pods > 0 && it.callees.contains(callee));
+            found.extend(Vec::from_iter(workloads.map(Component::id).filter(|id| !found.contains(id))));
+            next += 1;
+        }
+        found.iter().skip(1).map(|id| id.name.clone()).collect()
+    }
+}
+
+impl Version {
+    pub fn manifests(&self) -> impl Iterator<Item = &Manifest> {
+        self.objects.iter().chain(self.components.iter().map(|component| &component.manifest))
+    }
+
+    pub fn of_kind(&self, kind: ComponentKind) -> impl Iterator<Item = &Component> {
+        self.components.iter().filter(move |component| component.kind == kind)
+    }
+}
+
+impl Component {
+    /// Returns whether a new pod depends on earlier pods, or on what else runs at that time.
+    pub fn has_state(&self) -> bool {
+        let depends = |program: &Program| {
+            program.has_script
+                || program.lifetime != Lifetime::Server
+                || !program.data.is_empty()
+                || program.handlers.iter().any(|(name, it)| name != "preStop" && matches!(it, Handler::Run(_)))
+        };
+        self.membership.is_some() || self.programs.iter().any(depends)
+    }
+
+    pub const fn id(&self) -> &ObjectId {
+        &self.manifest.id
+    }
+}
+
+impl Address {
+    pub fn new(host: &str, port: Option<u16>) -> Self {
+        Self { host: host.trim_end_matches('.').to_ascii_lowercase(), port, is_secret: false }
+    }
+}
+
+impl std::fmt::Display for Address {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.port {
+            _ if self.is_secret => f.write_str("an address from a Secret"),
+            Some(port) => write!(f, "{}:{port}", self.host),
+            None => f.write_str(&self.host),
+        }
+    }
+}
+
+/// Returns the image under which a container of a component runs in the test cluster.
+pub fn image(revision: &str, container: &str) -> String {
+    format!("squall.test/{revision}:{container}")
+}
+
+/// Returns a short name for a value.
+pub fn digest(value: &impl std::hash::Hash) -> String {
+    let mut hasher = std::hash::DefaultHasher::new();
+    value.hash(&mut hasher);
+    format!("{:016x}", std::hash::Hasher::finish(&hasher))
+}

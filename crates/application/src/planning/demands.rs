@@ -1,0 +1,129 @@
+//! Finds what only the new version asks of nodes, classes, gateways and its own images. The simulation has none of these.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::json;
+use squall_api::quantity;
+use squall_manifest_model::{items, probes, text};
+use squall_objects::ObjectId;
+
+use crate::failure::{Failure, Site, Weight};
+use crate::hosts::is_misspelling;
+use crate::profile::apps::{App, Release};
+
+/// The requests that fit on any ordinary node, in thousandths.
+const ORDINARY_REQUESTS: [(&str, i128); 3] =
+    [("cpu", 4_000), ("memory", 8_000 << 30), ("ephemeral-storage", 20_000 << 30)];
+
+/// Returns the new requirements. One that misspells an object of the manifests is certain to be unmet.
+pub fn new(new: &Release<'_>, old: &Release<'_>) -> Vec<Failure> {
+    let known: BTreeSet<String> = demands(old, old).into_iter().map(|(what, _)| what).collect();
+    let mut all = demands(new, old);
+    all.retain(|(what, _)| !known.contains(what));
+    let defined = Vec::from_iter(new.model.target.documents.iter().map(|document| document.title()));
+    let requirement = |(what, site): (String, Site)| {
+        let failure = Failure::requirement(site, &what);
+        match defined.iter().find(|title| is_misspelling(title, &what)) {
+            Some(meant) => Failure {
+                hint: format!("Correct the name. The manifests have {meant}."),
+                weight: Weight::Certain,
+                ..failure
+            },
+            None => failure,
+        }
+    };
+    all.into_iter().map(requirement).collect()
+}
+
+fn demands(release: &Release<'_>, old: &Release<'_>) -> Vec<(String, Site)> {
+    let mut all = Vec::new();
+    let mut class = |kind: &str, name: &str, site: Site| {
+        let id = ObjectId::built_in(kind, "", name);
+        let is_known = name.is_empty()
+            || name.starts_with("system-")
+            || release.model.target.documents.iter().any(|it| it.kind() == kind && it.name() == name);
+        all.extend(
+            (!is_known && !release.model.cluster.storage_classes.contains_key(name)).then(|| (id.to_string(), site)),
+        );
+    };
+    for (id, object) in release.objects.iter().filter(|(id, _)| !id.is("PersistentVolume")) {
+        let templates = (0..items(&object.json, "/spec/volumeClaimTemplates").len())
+            .map(|it| format!("/spec/volumeClaimTemplates/{it}"));
+        for pointer in templates.chain([String::new()]).map(|claim| claim + "/spec/storageClassName") {
+            class("StorageClass", text(&object.json, &pointer), Site::new(id, &pointer));
+        }
+        class("IngressClass", text(&object.json, "/spec/ingressClassName"), Site::new(id, "/spec/ingressClassName"));
+    }
+    for route in release.model.target.documents.iter().filter(|it| it.group() == "gateway.networking.k8s.io") {
+        for (index, parent) in items(&route.json, "/spec/parentRefs").enumerate() {
+            let site = Site::new(&route.id(&release.model.target.namespace), format!("/spec/parentRefs/{index}/name"));
+            class(parent["kind"].as_str().unwrap_or("Gateway"), text(parent, "/name"), site);
+        }
+    }
+    for app in &release.apps {
+        class("PriorityClass", &app.pod().priority_class_name, app.site.join("/priorityClassName"));
+        class(
+            "RuntimeClass",
+            app.pod().runtime_class_name.as_deref().unwrap_or_default(),
+            app.site.join("/runtimeClassName"),
+        );
+    }
+    for app in &release.apps {
+        if !release.model.cluster.is_stated() {
+            all.extend(node_demands(app, old));
+        }
+        let is_deployed = |image: &str| {
+            old.apps
+                .iter()
+                .flat_map(|it| &it.members)
+                .any(|it| it.container.image == image && probes(it.container).next().is_some())
+        };
+        for member in app.members.iter().filter(|member| is_deployed(&member.container.image)) {
+            let paths =
+                probes(member.container).filter_map(|probe| probe.handler.http_get.as_ref()).map(|http| &http.path);
+            all.extend(paths.map(|path| {
+                (format!("a handler for {path} in the image {}", member.container.image), member.site.clone())
+            }));
+        }
+    }
+    all
+}
+
+fn node_demands(app: &App<'_>, old: &Release<'_>) -> Vec<(String, Site)> {
+    let pod = app.pod();
+    let mut labels =
+        Vec::from_iter(pod.node_selector.iter().map(|(key, value)| (format!("{key}={value}"), "/nodeSelector")));
+    let affinity = json!(pod.affinity);
+    let terms = items(&affinity, "/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution/nodeSelectorTerms");
+    for term in terms
+        .flat_map(|term| items(term, "/matchExpressions"))
+        .filter(|it| ["In", "Exists"].contains(&text(it, "/operator")))
+    {
+        let values = Vec::from_iter(items(term, "/values").filter_map(|value| value.as_str())).join(" or ");
+        labels.push((
+            format!("{}={values}", text(term, "/key")).trim_end_matches('=').to_owned(),
+            "/affinity/nodeAffinity",
+        ));
+    }
+    labels.retain(|(label, _)| !label.ends_with("kubernetes.io/os=linux"));
+    let mut all =
+        Vec::from_iter(labels.iter().map(|(label, at)| (format!("a node with the label {label}"), app.site.join(at))));
+    all.extend(
+        (!pod.node_name.is_empty()).then(|| (format!("the node {}", pod.node_name), app.site.join("/nodeName"))),
+    );
+    if !["", "default-scheduler"].contains(&&*pod.scheduler_name) {
+        all.push((format!("the scheduler {}", pod.scheduler_name), app.site.join("/schedulerName")));
+    }
+    for member in &app.members {
+        let resources = &member.container.resources;
+        for (name, amount) in BTreeMap::from_iter(resources.limits.iter().chain(&resources.requests)) {
+            let earlier = old.apps.iter().flat_map(|app| &app.members).map(|member| &member.container.resources);
+            let earlier = earlier.filter_map(|it| quantity::parse(it.requests.get(name).or(it.limits.get(name))?));
+            let ordinary = ORDINARY_REQUESTS.iter().filter(|(resource, _)| resource == name).map(|(_, amount)| *amount);
+            if quantity::parse(amount).map(|it| it.0) > earlier.map(|it| it.0).chain(ordinary).max() {
+                all.push((format!("a node with {} {name} free", amount.string), member.site.join("/resources")));
+            }
+        }
+    }
+    all
+}

@@ -1,0 +1,157 @@
+//! Describes the Services, and lists a request for each of their ports and for each backend of a route.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+use squall_api::core::v1::ServicePort;
+use squall_api::labels::Labels;
+use squall_edge::routes::BackendPort;
+use squall_manifest_model::{is_operational_port, items, text};
+use squall_objects::ObjectId;
+
+use crate::failure::{Failure, Outcome, Site, Weight};
+use crate::hosts::Hosts;
+use crate::plan::{Address, Entry, Service};
+use crate::profile::apps::{App, Release};
+
+/// The most requests of the test's own client.
+const MAX_ENTRIES: usize = 1_000;
+
+pub fn services(release: &Release<'_>, old: Option<&Release<'_>>) -> BTreeMap<String, Service> {
+    let services = release.objects.iter().filter_map(|(id, object)| {
+        let spec = object.content.service()?;
+        let numbers = |is_tcp: bool| {
+            let ports = spec.ports.iter().filter(|port| (port.protocol == "TCP") == is_tcp);
+            ports.filter_map(|port| port.port.try_into().ok()).collect()
+        };
+        let workloads: BTreeSet<ObjectId> = selected(id, release).map(|app| app.id.clone()).collect();
+        // Controllers add labels to pods, and other objects may run the pods or list their addresses.
+        let has_lost_pods = old.is_some_and(|old| selected(id, old).next().is_some())
+            && release.model.services.iter().any(|it| it.object.document == object.document && it.selects_nothing);
+        let service = Service {
+            tcp_ports: numbers(true),
+            other_ports: numbers(false),
+            is_headless: spec.cluster_ip == "None" || spec.r#type == "ExternalName",
+            is_external: workloads.is_empty() && !has_lost_pods,
+            workloads,
+        };
+        Some((format!("{}.{}", id.name, id.namespace), service))
+    });
+    services.collect()
+}
+
+/// Returns the requests. A backend that cannot even be addressed is added to `failures`.
+pub fn list(
+    release: &Release<'_>,
+    old: Option<&Release<'_>>,
+    hosts: &Hosts,
+    failures: &mut Vec<Failure>,
+) -> Vec<Entry> {
+    let mut entries = Vec::new();
+    for (id, spec) in release.objects.iter().filter_map(|(id, object)| Some((id, object.content.service()?))) {
+        let mut earlier = old.into_iter().flat_map(|old| selected(id, old));
+        let is_meant =
+            selected(id, release).next().is_some() || earlier.any(|it| release.apps.iter().any(|app| app.id == it.id));
+        for (index, port) in spec.ports.iter().enumerate().filter(|(_, port)| is_meant && port.protocol == "TCP") {
+            let unwatched =
+                selected(id, release).find_map(|app| unwatched(app, port)).filter(|_| spec.cluster_ip != "None");
+            let site = Site::new(id, format!("/spec/ports/{index}"));
+            entries.push(Entry { unwatched, ..entry(site, &id.name, port.port.try_into().ok()) });
+        }
+        if spec.external_name.contains(".svc") {
+            entries.push(entry(Site::new(id, "/spec/externalName"), &spec.external_name, None));
+        }
+    }
+    for index in release.model.accepted() {
+        let document = release.model.document(index);
+        let id = document.id(&release.model.target.namespace);
+        let rules = release.model.content(index).route().into_iter().flat_map(|route| &route.rules);
+        for backend in rules.flat_map(|rule| &rule.backends).filter(|backend| backend.weight > 0) {
+            let service = release.objects.get(&ObjectId::built_in("Service", &backend.namespace, &backend.service));
+            let port = match &backend.port {
+                BackendPort::Number(number) => Some(*number),
+                BackendPort::Name(name) if name == "use-annotation" => continue,
+                BackendPort::Name(name) => {
+                    let mut ports = service.and_then(|it| it.content.service()).into_iter().flat_map(|it| &it.ports);
+                    Some(ports.find(|port| port.name == *name).and_then(|port| port.port.try_into().ok()).unwrap_or(0))
+                }
+                BackendPort::Unset => None,
+            };
+            let host = if backend.namespace == id.namespace {
+                backend.service.clone()
+            } else {
+                format!("{}.{}.svc", backend.service, backend.namespace)
+            };
+            entries.push(entry(Site::new(&id, &backend.pointer), &host, port));
+        }
+        if id.kind == "VirtualService" && id.group == "networking.istio.io" {
+            for (site, destination) in istio_destinations(&id, &document.json).take(MAX_ENTRIES) {
+                match istio_entry(site, destination, release, hosts) {
+                    Ok(entry) => entries.push(entry),
+                    Err(failure) => failures.push(*failure),
+                }
+            }
+        }
+    }
+    entries.truncate(MAX_ENTRIES);
+    entries
+}
+
+fn entry(site: Site, host: &str, port: Option<u16>) -> Entry {
+    Entry { site, address: Address::new(host, port), subset: Labels::new(), unwatched: None }
+}
+
+fn selected<'a>(service: &'a ObjectId, release: &'a Release<'a>) -> impl Iterator<Item = &'a App<'a>> {
+    release.apps.iter().filter(|app| app.id.namespace == service.namespace && app.services.contains_key(&*service.name))
+}
+
+/// Returns the container behind a port, unless the requests of the check `rollout` pass it.
+fn unwatched(app: &App<'_>, port: &ServicePort) -> Option<(String, Site)> {
+    let workload = app.workload.filter(|workload| workload.entry.is_some() && !is_operational_port(&port.name))?;
+    let owner = workload.owner_of_port(workload.resolve_port(&port.target_port)?)?;
+    let member = app.members.iter().find(|member| member.container.name == owner.name && !member.is_init)?;
+    let is_watched = workload.chain.path.iter().any(|hop| hop.name == owner.name) || is_operational_port(&owner.name);
+    (!is_watched && app.replicas > 1).then(|| (owner.name.clone(), member.site.clone()))
+}
+
+fn istio_destinations<'a>(id: &'a ObjectId, json: &'a Value) -> impl Iterator<Item = (Site, &'a Value)> {
+    let rules = ["/spec/http", "/spec/tcp", "/spec/tls"].into_iter();
+    let rules = rules
+        .flat_map(|list| items(json, list).enumerate().map(move |(index, rule)| (format!("{list}/{index}"), rule)));
+    rules.flat_map(move |(pointer, rule)| {
+        let routes = items(rule, "/route").enumerate().filter(|(_, route)| route["weight"] != 0);
+        routes.map(move |(index, route)| {
+            (Site::new(id, format!("{pointer}/route/{index}/destination")), &route["destination"])
+        })
+    })
+}
+
+fn istio_entry(site: Site, destination: &Value, release: &Release<'_>, hosts: &Hosts) -> Result<Entry, Box<Failure>> {
+    let (host, subset) = (text(destination, "/host"), text(destination, "/subset"));
+    let entry = entry(site.clone(), host, destination["port"]["number"].as_u64().and_then(|port| port.try_into().ok()));
+    let Some(service) = hosts.find(host, &site.object.namespace).filter(|_| !subset.is_empty()) else {
+        return Ok(entry);
+    };
+    let target = &release.model.target;
+    let rules = target.documents.iter().filter(|document| document.kind() == "DestinationRule");
+    let mut rules = rules
+        .filter(|it| hosts.find(it.text("/spec/host"), it.namespace_or(&target.namespace)).as_ref() == Some(&service))
+        .peekable();
+    let weight =
+        if rules.peek().is_some() { Weight::IfNew } else { Weight::only_if("no DestinationRule elsewhere defines it") };
+    let Some(found) = rules.flat_map(|rule| items(&rule.json, "/spec/subsets")).find(|it| it["name"] == subset) else {
+        let message = format!("requests to {host} fail, because no DestinationRule defines the subset {subset}");
+        let hint = "Define the subset in a DestinationRule, and deploy that before the route.";
+        return Err(Failure::new(
+            Outcome::RequestsSucceed,
+            site.join("/subset"),
+            format!("subset {subset}"),
+            message,
+            hint,
+        )
+        .weighing(weight)
+        .into());
+    };
+    let labels = found["labels"].as_object().into_iter().flatten();
+    Ok(Entry { subset: labels.map(|(key, value)| (key.clone(), text(value, "").to_owned())).collect(), ..entry })
+}

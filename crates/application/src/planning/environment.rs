@@ -1,0 +1,240 @@
+//! Decides what the test cluster provides beyond the manifests.
+//!
+//! Whatever the old version relies on exists. What only the new version needs is named as a requirement and provided
+//! too, unless the manifests show that the reference is wrong. Then it is withheld, and the pods fail by themselves.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::json;
+
+use squall_manifest_files::target::Target;
+use squall_manifest_model::{Details, items};
+use squall_objects::{ObjectId, Usage, pod_references};
+
+use super::demands;
+use super::objects::{claim_spec, placeholders, provided, unlimited_role};
+use super::pods::inline_claim;
+use crate::failure::{Failure, Site};
+use crate::hosts::{Hosts, is_misspelling};
+use crate::plan::{Manifest, digest};
+use crate::profile::apps::{App, Release};
+use crate::profile::data::claim_templates;
+
+/// The roles that every cluster has.
+const DEFAULT_ROLES: [&str; 4] = ["admin", "cluster-admin", "edit", "view"];
+/// The parts of custom kinds and groups that only describe other objects, and create no Service.
+const PASSIVE_KINDS: [&str; 12] = [
+    "Autoscaler",
+    "Certificate",
+    "Config",
+    "Middleware",
+    "Monitor",
+    "Policy",
+    "Rollout",
+    "Route",
+    "Rule",
+    "Scaled",
+    "Secret",
+    "istio.io",
+];
+
+/// The objects of all targets of a test, each with the names of its targets.
+#[derive(Debug, Clone, Default)]
+pub struct Neighbors(BTreeMap<ObjectId, BTreeSet<String>>);
+
+/// A reference to an object that must exist.
+struct Reference<'a> {
+    object: ObjectId,
+    key: Option<&'a str>,
+    site: Site,
+}
+
+impl Neighbors {
+    /// Collects the objects of some targets.
+    pub fn of<'a>(targets: impl Iterator<Item = &'a Target>) -> Self {
+        let mut neighbors = Self::default();
+        for target in targets {
+            for id in target.ids() {
+                neighbors.0.entry(id).or_default().insert(target.name.clone());
+            }
+        }
+        neighbors
+    }
+
+    /// Returns the objects of the other targets. One with the same workloads is an alternative to this target, such as
+    /// another overlay, and provides nothing.
+    fn beside<'a>(&'a self, release: &'a Release<'_>) -> BTreeSet<&'a ObjectId> {
+        let copies = release.apps.iter().filter_map(|app| self.0.get(&app.id)).flatten();
+        let own: BTreeSet<&String> = copies.chain([&release.model.target.name]).collect();
+        self.0.iter().filter(|(_, targets)| targets.iter().any(|name| !own.contains(name))).map(|(id, _)| id).collect()
+    }
+}
+
+/// Returns the names of both versions.
+pub fn hosts(new: &Release<'_>, old: Option<&Release<'_>>, neighbors: &Neighbors) -> Hosts {
+    let mut hosts = Hosts::default();
+    let key = |id: &ObjectId| format!("{}.{}", id.name, id.namespace);
+    for release in old.into_iter().chain([new]) {
+        hosts.services.extend(release.objects.keys().filter(|id| id.is("Service")).map(key));
+        hosts.namespaces.extend(release.apps.iter().map(|app| app.id.namespace.clone()));
+    }
+    let namespaces = new.model.target.own_documents().filter(|document| document.kind() == "Namespace");
+    hosts.own_namespaces.extend(namespaces.map(|document| document.name().to_owned()));
+    // A neighbor that nothing mentions must not change the plan, which is the key of its result.
+    let settings = new.apps.iter().flat_map(|app| &app.members).flat_map(|member| &member.settings.all);
+    let words = settings.flat_map(|setting| setting.value.split(|c: char| !c.is_ascii_alphanumeric() && c != '-'));
+    let routes = new.model.accepted().map(|index| new.model.content(index));
+    let backends = routes.flat_map(|route| {
+        let standard = route.route().into_iter().flat_map(|route| &route.services).map(|service| &*service.name);
+        standard.chain(route.mentioned_services.iter().map(|[_, name]| &**name))
+    });
+    let words: BTreeSet<&str> = words.chain(backends).collect();
+    let others = neighbors.beside(new);
+    hosts.neighbors.extend(others.iter().copied().filter(|id| id.is("Service") && words.contains(&*id.name)).map(key));
+    let own = new.model.uninterpreted().chain(&new.model.target.delegated).map(|document| document.id(""));
+    let is_mentioned = |id: &&ObjectId| words.range(&*id.name..).next().is_some_and(|word| word.starts_with(&id.name));
+    let custom = own.chain(others.iter().copied().filter(is_mentioned).cloned()).filter(|id| !id.group.is_empty());
+    let operands =
+        custom.filter(|id| !PASSIVE_KINDS.iter().any(|part| id.kind.contains(part) || id.group.contains(part)));
+    hosts.operands.extend(operands.map(|id| id.name));
+    hosts
+}
+
+/// Returns the objects that the cluster is assumed to have, and the requirements that are new.
+pub fn provide(
+    release: &Release<'_>,
+    old: Option<&Release<'_>>,
+    neighbors: &Neighbors,
+) -> (Vec<Manifest>, Vec<Failure>) {
+    let (now, before) = (references(release), old.map(references).unwrap_or_default());
+    let relied_on: BTreeSet<_> = before.iter().flat_map(|it| [(&it.object, None), (&it.object, it.key)]).collect();
+    let others = neighbors.beside(release);
+    let mut keys: BTreeMap<&ObjectId, BTreeSet<&str>> = BTreeMap::new();
+    let mut requirements = old.map(|old| demands::new(release, old)).unwrap_or_default();
+    for reference @ Reference { object, key, site } in &now {
+        match (release.objects.get(object).map(|it| &it.content.details), old) {
+            // A controller fills an object without data.
+            (Some(Details::Data(data)), _) if data.is_empty() => {}
+            (Some(_), _) => continue,
+            (None, None) => {}
+            (None, Some(_)) if others.contains(object) || is_generated(object, release) => {}
+            (None, Some(old)) if old.objects.contains_key(object) => continue,
+            (None, Some(_)) if relied_on.contains(&(object, *key)) => {}
+            (None, Some(_)) if relied_on.contains(&(object, None)) => {
+                let what = format!("the key {} of {object}", key.unwrap_or_default());
+                requirements.push(Failure::requirement(site.clone(), &what));
+            }
+            (None, Some(_)) if is_wrong(reference, [&before, &now], release) => continue,
+            (None, Some(_)) => requirements.push(Failure::requirement(site.clone(), &object.to_string())),
+        }
+        keys.entry(object).or_default().extend(*key);
+    }
+    for reference in &before {
+        keys.entry(&reference.object).and_modify(|keys| keys.extend(reference.key));
+    }
+    let stub = |(id, keys): (&ObjectId, BTreeSet<&str>)| match id.kind.as_str() {
+        "ConfigMap" => provided(id, json!({"data": placeholders(keys.into_iter())})),
+        "Secret" => provided(id, json!({"stringData": placeholders(keys.into_iter())})),
+        "PersistentVolumeClaim" => provided(id, json!({"spec": claim_spec()})),
+        "Role" | "ClusterRole" => provided(id, unlimited_role()),
+        _ => provided(id, json!({})),
+    };
+    let accounts = keys.keys().filter(|id| id.is("ServiceAccount"));
+    let mut objects = Vec::from_iter(accounts.filter_map(|account| outside_binding(account, release)));
+    objects.extend(keys.into_iter().map(stub));
+    for app in &release.apps {
+        let claims = app.pod().volumes.iter().filter_map(|volume| inline_claim(&volume.volume_source));
+        let ids = claims.map(|name| ObjectId::built_in("PersistentVolumeClaim", &app.id.namespace, &name));
+        objects.extend(ids.map(|id| stub((&id, BTreeSet::new()))));
+    }
+    (objects, requirements)
+}
+
+/// Whoever provides a ServiceAccount also gives it its roles, unless the manifests do.
+fn outside_binding(account: &ObjectId, release: &Release<'_>) -> Option<Manifest> {
+    let mut subjects = release.objects.values().flat_map(|binding| items(&binding.json, "/subjects"));
+    subjects.all(|subject| subject["name"] != *account.name).then(|| {
+        let role = json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "cluster-admin"});
+        let subject = json!({"kind": account.kind, "namespace": account.namespace, "name": account.name});
+        provided(
+            &ObjectId::built_in("ClusterRoleBinding", "", &digest(account)),
+            json!({"roleRef": role, "subjects": [subject]}),
+        )
+    })
+}
+
+fn references<'a>(release: &Release<'a>) -> Vec<Reference<'a>> {
+    let mut all = Vec::new();
+    for app in release.apps.iter().filter(|app| app.replicas > 0) {
+        let templates: Vec<&str> = claim_templates(app).collect();
+        let volumes = app.pod().volumes.iter().enumerate().filter(|(_, volume)| templates.contains(&&*volume.name));
+        let replaced: Vec<String> = volumes.map(|(index, _)| format!("/volumes/{index}")).collect();
+        let needed =
+            pod_references(app.pod()).into_iter().filter(|it| !it.is_optional && !replaced.contains(&it.pointer));
+        let needed = needed.filter(|reference| match reference.usage {
+            Usage::ServiceAccount => !["", "default"].contains(&reference.name),
+            Usage::Mount { .. } | Usage::Volume { is_mounted: false } => false,
+            Usage::ImagePull | Usage::Claim | Usage::Environment { .. } | Usage::Volume { .. } => {
+                reference.name != "kube-root-ca.crt"
+            }
+        });
+        all.extend(needed.map(|it| Reference {
+            object: it.object(&app.id.namespace),
+            key: it.key,
+            site: app.site.join(&it.pointer),
+        }));
+    }
+    for (id, binding) in &release.objects {
+        if let Details::Binding { role, .. } = &binding.content.details
+            && !(role.kind == "ClusterRole"
+                && (DEFAULT_ROLES.contains(&&*role.name) || role.name.starts_with("system:")))
+        {
+            let object =
+                ObjectId::built_in(&role.kind, if role.kind == "Role" { &id.namespace } else { "" }, &role.name);
+            all.push(Reference { object, key: None, site: Site::new(id, "/roleRef/name") });
+        }
+    }
+    all
+}
+
+/// Returns whether a controller, an operator or a Job may create an object.
+fn is_generated(id: &ObjectId, release: &Release<'_>) -> bool {
+    let model = release.model;
+    let by_operator = model.custom.iter().any(|index| match &model.content(*index).details {
+        Details::SecretGenerator(names) => id.is("Secret") && names.contains(&id.name),
+        _ => {
+            let custom = model.document(*index).id("");
+            id.name.contains(&custom.name)
+                && !PASSIVE_KINDS.iter().any(|it| custom.kind.contains(it) || custom.group.contains(it))
+        }
+    });
+    let creates_it = |app: &App<'_>| {
+        let is_named = || app.main().settings.all.iter().any(|setting| setting.value == id.name);
+        (id.is("Secret") && app.object.kind_name() == "Job" && is_named())
+            || claim_templates(app).any(|claim| id.name.starts_with(&format!("{claim}-{}-", app.id.name)))
+    };
+    by_operator || release.apps.iter().any(creates_it)
+}
+
+/// Returns whether the manifests have the object that was meant: the one that this field named before, or one that
+/// differs only by a typo or its namespace.
+fn is_wrong(reference: &Reference<'_>, [before, now]: [&[Reference<'_>]; 2], release: &Release<'_>) -> bool {
+    let Reference { object, site, key } = reference;
+    let has_key = |id: &ObjectId| {
+        release.objects.get(id).is_some_and(|it| key.is_none_or(|key| it.content.data().contains_key(key)))
+    };
+    let uses = |all: &[Reference<'_>], id: &ObjectId| {
+        all.iter().filter(|it| it.site.object == site.object && it.object == *id).count()
+    };
+    let is_displaced = |old: &Reference<'_>| {
+        old.site == *site
+            && old.object.kind == object.kind
+            && has_key(&old.object)
+            && uses(now, &old.object) < uses(before, &old.object)
+    };
+    let mut same_kind = release.objects.keys().filter(|id| id.kind == object.kind);
+    !site.pointer.ends_with("/imagePullSecrets")
+        && (before.iter().any(is_displaced)
+            || same_kind
+                .any(|id| id.name == object.name || (is_misspelling(&id.name, &object.name) && uses(now, id) == 0)))
+}

@@ -1,0 +1,134 @@
+//! Adapts the objects without pods to the test cluster.
+
+use serde_json::{Map, Value, json};
+use squall_manifest_files::deploy_order::Stage;
+use squall_manifest_model::{Model, Object, ROLLOUT_HASH_LABEL, items, text};
+use squall_objects::ObjectId;
+
+use crate::failure::Weight;
+use crate::plan::{Manifest, PLACEHOLDER, STORAGE_CLASS, Step};
+use crate::profile::apps::Release;
+
+/// The label of the pods that Services may select. Another check covers a Service that selects a Job.
+pub const SERVER_LABEL: &str = "squall.test/server";
+/// The step before all others.
+const FIRST_STEP: Step = (0, i64::MIN);
+/// The longest value of a ConfigMap that scripts can read.
+const MAX_VALUE_LEN: usize = 32 << 10;
+
+/// Returns the objects that affect what a container can do.
+pub fn adapt(release: &Release<'_>) -> Vec<Manifest> {
+    let model = release.model;
+    let generated =
+        model.services.iter().map(|it| &it.object).filter(|it| model.document(it.document).kind() != "Service");
+    let adapted = model.objects.iter().chain(generated).filter_map(|object| {
+        let id = ObjectId::built_in(object.kind_name(), &object.namespace, &object.name);
+        let data = object.content.data();
+        let fields = match object.kind_name() {
+            "ConfigMap" | "Secret" if data.is_empty() => return None,
+            "ConfigMap" => {
+                let value = |key| data.get(key)?.text().filter(|text| text.len() <= MAX_VALUE_LEN);
+                let entry = |key: &'_ str, value: Option<&str>| (key.to_owned(), value.unwrap_or(PLACEHOLDER).into());
+                json!({"data": Map::from_iter(data.keys().map(|key| entry(key, value(key).as_deref())))})
+            }
+            "Secret" => json!({"stringData": placeholders(data.keys())}),
+            "PersistentVolumeClaim" => json!({"spec": claim_spec()}),
+            "Service" => json!({"spec": service_spec(object)?}),
+            "ServiceAccount" => json!({}),
+            "NetworkPolicy" => pick(&object.json, &["spec"]),
+            "ClusterRole" if object.json["aggregationRule"].is_object() => unlimited_role(),
+            "Role" | "ClusterRole" => pick(&object.json, &["rules"]),
+            "RoleBinding" | "ClusterRoleBinding" => pick(&object.json, &["roleRef", "subjects"]),
+            "Namespace" => {
+                let mut labels = object.content.metadata.labels.clone();
+                labels.retain(|key, _| !key.starts_with("pod-security.kubernetes.io/"));
+                return Some(provided(&id, json!({"metadata": {"labels": labels}})));
+            }
+            _ => return None,
+        };
+        Some(deployed(model, object, id.clone(), named(&id, fields)))
+    });
+    adapted.collect()
+}
+
+/// Returns the manifest of something that the deploy tool applies together with `object`.
+pub fn deployed(model: &Model, object: &Object, id: ObjectId, json: Value) -> Manifest {
+    let (document, tool) = (model.document(object.document), model.target.tool);
+    // A chart may define an object twice: as a hook, and as an ordinary object.
+    let copies = model.superseded.iter().map(|index| model.document(*index));
+    let all: Vec<_> = copies.filter(|it| it.kind() == id.kind && it.name() == id.name).chain([document]).collect();
+    let step = |stage: Stage| (stage.phase as u8, stage.wave);
+    Manifest {
+        install: all.iter().filter_map(|it| tool.installation_stage(it)).min().map(step),
+        upgrade: all.iter().filter_map(|it| tool.stage(it)).min().map(step),
+        is_pruned: document.lender.unwrap_or(tool).prunes() && !tool.is_hook(document) && !tool.spares(document),
+        id,
+        json,
+    }
+}
+
+/// Returns the manifest of something that the cluster has anyway.
+pub fn provided(id: &ObjectId, fields: Value) -> Manifest {
+    let step = Some(FIRST_STEP);
+    Manifest { id: id.clone(), json: named(id, fields), install: step, upgrade: step, is_pruned: false }
+}
+
+/// Adds the kind, the namespace and the name to the other fields of an object.
+pub fn named(id: &ObjectId, mut fields: Value) -> Value {
+    fields["kind"] = json!(id.kind);
+    fields["metadata"]["namespace"] = json!(id.namespace);
+    fields["metadata"]["name"] = json!(id.name.trim_end_matches('-'));
+    fields
+}
+
+/// Returns some fields of a mapping.
+pub fn pick(json: &Value, names: &[&str]) -> Value {
+    names.iter().filter_map(|name| Some((*name, json.get(name)?.clone()))).collect()
+}
+
+pub fn placeholders<'a>(keys: impl Iterator<Item = &'a str>) -> Value {
+    keys.map(|key| (key, PLACEHOLDER)).collect()
+}
+
+pub fn claim_spec() -> Value {
+    let resources = json!({"requests": {"storage": "1Gi"}});
+    json!({"accessModes": ["ReadWriteMany"], "storageClassName": STORAGE_CLASS, "resources": resources})
+}
+
+/// Returns the fields of a role whose real rules are unknown.
+pub fn unlimited_role() -> Value {
+    json!({"rules": [{"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}]})
+}
+
+/// Returns what a blocked connection weighs. The test cluster has neither the user's addresses, nor the labels of
+/// namespaces that are defined elsewhere, nor the policies of a network plugin.
+pub fn policy_weight(release: &Release<'_>) -> Weight {
+    let model = release.model;
+    let policies = model.objects_of("NetworkPolicy").map(|policy| &policy.json);
+    let rules = policies.flat_map(|policy| items(policy, "/spec/ingress").chain(items(policy, "/spec/egress")));
+    let has_namespaces = release.apps.iter().all(|app| model.namespace(&app.id.namespace).is_some());
+    let is_unknown = |peer: &Value| {
+        let mut labels = peer["namespaceSelector"]["matchLabels"].as_object().into_iter().flatten();
+        !["", "0.0.0.0/0"].contains(&text(peer, "/ipBlock/cidr"))
+            || labels
+                .any(|(key, value)| key != "kubernetes.io/metadata.name" && (!has_namespaces || value == "kube-system"))
+    };
+    let has_plugin_policy = model.custom.iter().any(|index| model.document(*index).kind().ends_with("NetworkPolicy"));
+    match has_plugin_policy || rules.flat_map(|rule| items(rule, "/from").chain(items(rule, "/to"))).any(is_unknown) {
+        true => Weight::only_if("no address range, namespace label or policy of your network plugin allows it"),
+        false => Weight::IfNew,
+    }
+}
+
+fn service_spec(object: &Object) -> Option<Value> {
+    let service = object.content.service().filter(|it| !it.selector.is_empty() && it.r#type != "ExternalName")?;
+    let mut spec = pick(&object.json["spec"], &["publishNotReadyAddresses", "internalTrafficPolicy"]);
+    let ports = items(&object.json, "/spec/ports");
+    spec["ports"] = ports.map(|port| pick(port, &["name", "protocol", "port", "targetPort"])).collect();
+    let selector = service.selector.iter().filter(|(key, _)| *key != ROLLOUT_HASH_LABEL);
+    spec["selector"] = selector.map(|(key, value)| (&**key, &**value)).chain([(SERVER_LABEL, "true")]).collect();
+    if service.cluster_ip == "None" {
+        spec["clusterIP"] = "None".into();
+    }
+    Some(spec)
+}

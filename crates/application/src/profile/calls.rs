@@ -1,0 +1,135 @@
+//! Finds the addresses that a container connects to.
+
+use std::collections::BTreeSet;
+
+use super::apps::View;
+use super::knowledge::KNOWLEDGE;
+use super::settings::{Origin, Setting, Settings};
+use super::work::migrates;
+use crate::failure::Weight;
+use crate::hosts::{Hosts, is_local};
+use crate::plan::{Address, Call, ComponentKind};
+
+/// The most addresses of one container that are called.
+const MAX_CALLS: usize = 64;
+/// The longest name in DNS.
+const MAX_HOST_LEN: usize = 253;
+/// How many lines of a file may be between a host and its port.
+const MAX_PORT_DISTANCE: usize = 3;
+
+/// Returns the calls of a container. `local_ports` are those of the other containers in the old version of its pod.
+pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts, local_ports: &BTreeSet<u16>) -> Vec<Call> {
+    let (settings, namespace) = (new.settings(), &new.app.id.namespace);
+    let is_known = |address: &Address| match is_local(&address.host) {
+        true => address.port.is_some_and(|port| local_ports.contains(&port)),
+        false => hosts.find(&address.host, namespace).is_some(),
+    };
+    let upstreams =
+        settings.all.iter().filter(|setting| setting.name == "upstream" && setting.origin > Origin::Variable);
+    let aliases = upstreams.filter_map(|setting| setting.value.split([' ', '{']).next());
+    let aliases: BTreeSet<&str> =
+        aliases.chain(new.app.pod().host_aliases.iter().flat_map(|it| &it.hostnames).map(String::as_str)).collect();
+    // The simulated shell makes the connections of a script, which may well tolerate a failure.
+    let is_script = new.member.command_line().contains(['\n', ';', '|']);
+    let mut seen = BTreeSet::new();
+    let mut calls = Vec::new();
+    for setting in settings.all.iter().filter(|setting| !is_script || setting.origin != Origin::Argument) {
+        let before = old.and_then(|old| Some(addresses(old.settings().counterpart(setting)?, old.settings())));
+        let is_internal = before.iter().flatten().any(is_known);
+        let all = addresses(setting, settings);
+        for address in all.iter().filter(|address| !aliases.contains(address.host.as_str())) {
+            let is_url = setting.value.contains("://");
+            let is_named = KNOWLEDGE.host_words.contains(setting.last_word());
+            let is_plausible = match setting.origin {
+                _ if is_local(&address.host) => false,
+                Origin::File(_) => setting.last_word() == "pass" && is_url,
+                Origin::Variable | Origin::Argument => {
+                    (is_named && address.port.is_some()) || (setting.last_word() == "host" && setting.words.len() > 1)
+                }
+            };
+            let is_call = is_internal || is_known(address) || address.host.contains(".svc") || is_plausible;
+            // A name with an underscore is a placeholder or an alias, unless it replaces that of a Service.
+            if !is_call
+                || (address.host.contains('_') && !is_internal)
+                || calls.len() >= MAX_CALLS
+                || !seen.insert(address.clone())
+            {
+                continue;
+            }
+            let is_reader =
+                |settings: &Settings| settings.counterpart(setting).is_some_and(|it| it.site == setting.site);
+            let callees = new.release.behind(&address.host, namespace, hosts);
+            let is_store =
+                callees.iter().any(|app| app.id != new.app.id && app.workload.is_some_and(|it| it.is_back_end));
+            // A hook or an init container often gets all settings of its app, but needs only the database.
+            let does_work = !new.member.is_init || migrates(new);
+            calls.push(Call {
+                is_prerequisite: does_work
+                    && (is_store || callees.is_empty() || new.app.kind == ComponentKind::CronJob),
+                setting: setting.title(),
+                site: setting.site.clone(),
+                address: address.clone(),
+                is_internal,
+                is_shared: new.release.apps.iter().filter(|app| is_reader(&app.main().settings)).count() > 1,
+                weight: if all.len() > 1 {
+                    Weight::only_if("the app needs each address of the list")
+                } else {
+                    Weight::IfNew
+                },
+            });
+        }
+    }
+    calls
+}
+
+/// Returns whatever has the form of an address in a setting.
+pub fn addresses(setting: &Setting, settings: &Settings) -> Vec<Address> {
+    let is_own = |word: &String| KNOWLEDGE.own_address_words.contains(word) || KNOWLEDGE.listen_words.contains(word);
+    if setting.words.iter().any(is_own) {
+        return Vec::new();
+    }
+    let is_host = KNOWLEDGE.host_words.contains(setting.last_word()) && !setting.value.contains([' ', '=', '/']);
+    let takes_bare_host = is_host && !["backend", "broker", "pass", "target"].contains(&setting.last_word());
+    let tokens = setting.value.split([' ', ',', ';', '"', '\'', '[', ']']);
+    let found = tokens.filter_map(|token| {
+        let (scheme, rest) = token.split_once("://").map_or((None, token), |(scheme, rest)| (Some(scheme), rest));
+        let scheme = scheme.and_then(|scheme| scheme.rsplit([':', '=']).next()?.split('+').next());
+        let rest = if scheme == Some("dns") { rest.trim_start_matches('/') } else { rest };
+        let authority = rest.rsplit('@').next()?.split(['/', '?']).next()?.rsplit('=').next()?;
+        let authority = authority.strip_prefix("tcp(").map_or(authority, |inner| inner.trim_end_matches(')'));
+        let (host, port) = match (authority.split_once(':'), scheme) {
+            (Some((host, port)), _) => (host, Some(port.parse().ok()?)),
+            (None, Some(scheme)) => {
+                (authority, Some(separate_port(setting, settings).unwrap_or(*KNOWLEDGE.scheme_ports.get(scheme)?)))
+            }
+            (None, None) if takes_bare_host => (authority, separate_port(setting, settings)),
+            (None, None) => return None,
+        };
+        let is_name = (1..=MAX_HOST_LEN).contains(&host.len())
+            && host.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || ".-_".contains(c))
+            && !["true", "false", "none", "null", "0.0.0.0"].contains(&host);
+        is_name.then(|| Address { is_secret: setting.is_secret(), ..Address::new(host, port) })
+    });
+    found.collect()
+}
+
+/// Returns the setting with the port for a host, such as `DB_PORT` for `DB_HOST`.
+pub fn port_setting<'a>(host: &Setting, settings: &'a Settings) -> Option<&'a Setting> {
+    let (_, prefix) = host.words.split_last().filter(|(last, _)| !["url", "uri", "pass"].contains(&last.as_str()))?;
+    let is_port = |other: &&Setting| {
+        let rest = other.words.strip_prefix(prefix).unwrap_or_default();
+        other.origin == host.origin && (rest == ["port"] || rest == ["port", "number"] || rest == ["port", "value"])
+    };
+    match host.origin {
+        Origin::File(_) => {
+            let following = settings.all.iter().skip_while(|other| !std::ptr::eq(*other, host)).skip(1);
+            following.take(MAX_PORT_DISTANCE).take_while(|other| !other.name.is_empty()).find(is_port)
+        }
+        Origin::Argument | Origin::Variable => settings.all.iter().find(is_port),
+    }
+    .filter(|_| !prefix.is_empty() || host.origin > Origin::Variable || host.last_word() == "host")
+}
+
+fn separate_port(host: &Setting, settings: &Settings) -> Option<u16> {
+    port_setting(host, settings).filter(|port| host.is_secret() || !port.is_secret())?.value.parse().ok()
+}

@@ -1,0 +1,198 @@
+//! What a container probably needs from its volumes and its user, but the simulation cannot try. It has neither file
+//! owners, nor capabilities, nor the values of Secrets.
+
+use std::collections::BTreeSet;
+
+use super::apps::View;
+use super::data::{self, claim_templates};
+use super::knowledge::{self, KNOWLEDGE};
+use super::settings::{Origin, Setting};
+use crate::failure::{Failure, Outcome, Weight};
+
+/// Returns the concerns about a container. Each holds only under a condition.
+pub fn find(new: View<'_>, old: Option<View<'_>>) -> Vec<Failure> {
+    let all = [unmounted_claim(new), foreign_files(new, old), missing_capability(new, old), missing_credential(new)];
+    all.into_iter()
+        .chain([old.and_then(|old| changed_credential(new, old)).map(|it| Failure { is_about_secret: true, ..it })])
+        .flatten()
+        .collect()
+}
+
+struct Concern<'a> {
+    outcome: Outcome,
+    key: &'a str,
+    /// The field of the container.
+    field: &'a str,
+    message: String,
+    condition: &'a str,
+    hint: &'a str,
+}
+
+impl Concern<'_> {
+    fn about(self, view: View<'_>) -> Option<Failure> {
+        let (key, site) = (format!("{} {}", view.container().name, self.key), view.member.site.join(self.field));
+        Some(Failure::new(self.outcome, site, key, self.message, self.hint).weighing(Weight::only_if(self.condition)))
+    }
+}
+
+fn unmounted_claim(view: View<'_>) -> Option<Failure> {
+    let containers = || view.app.members.iter().map(|member| member.container);
+    let is_used = |name: &str| {
+        containers().any(|it| {
+            it.volume_mounts.iter().any(|it| it.name == name) || it.volume_devices.iter().any(|it| it.name == name)
+        })
+    };
+    let volumes = view.app.pod().volumes.iter().filter(|volume| volume.volume_source.persistent_volume_claim.is_some());
+    let mut claims = claim_templates(view.app).chain(volumes.map(|volume| volume.name.as_str()));
+    let claim =
+        claims.find(|name| view.member.is_main && !is_used(name)).filter(|_| data::find(view, None).is_empty())?;
+    Concern {
+        outcome: Outcome::DataSurvives,
+        key: "mount",
+        field: "/volumeMounts",
+        message: format!(
+            "no container mounts the claim {claim}, so the data of {} is lost with each pod",
+            view.app.id.name
+        ),
+        condition: "the claim is meant for that data",
+        hint: "Mount the claim at the data directory, or remove it. Copy the data out of the running pod first.",
+    }
+    .about(view)
+}
+
+/// A new disk belongs to root, and the files on an old one to the old user.
+fn foreign_files(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
+    let has_group = new.app.pod().security_context.as_ref().is_some_and(|pod| pod.fs_group.is_some());
+    let is_prepared = new
+        .app
+        .members
+        .iter()
+        .any(|it| it.is_init && ["chown", "chmod"].iter().any(|tool| it.command_line().contains(tool)));
+    let user = user(new).filter(|user| *user != 0 && !has_group && !is_prepared)?;
+    let path = data::find(new, old).pop().filter(|data| new.member.mount_of(&data.path).is_some())?.path;
+    Concern {
+        outcome: Outcome::PodsStart,
+        key: &format!("user {user}"),
+        field: "/securityContext",
+        message: format!(
+            "container {} runs as user {user}, and nothing lets that user write to {path}",
+            new.container().name
+        ),
+        condition: "the files belong to another user, as those of a new disk do",
+        hint: "Set `fsGroup` in the security context of the pod.",
+    }
+    .about(new)
+}
+
+/// Compares what the commands of a container need, or what the same image had, with what the container may do.
+fn missing_capability(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
+    let line = new.member.command_line();
+    let is_tolerant = line.contains("||") || line.contains("id -u");
+    let mut needed = Vec::from_iter(
+        KNOWLEDGE
+            .capabilities
+            .iter()
+            .filter(|(command, _)| !is_tolerant && line.contains(*command))
+            .map(|(command, name)| (name.clone(), format!("`{}` needs", command.trim()))),
+    );
+    let switches_user = knowledge::image(&new.container().image)
+        .is_some_and(|it| it.is_root && (it.data.is_some() || !it.writes.is_empty()));
+    if switches_user
+        && user(new).is_none_or(|user| user == 0)
+        && new.container().command.is_empty()
+        && new.member.is_main
+    {
+        needed.push(("SETUID".to_owned(), "the image needs to leave the user root".to_owned()));
+    }
+    let added =
+        old.filter(|old| old.has_same_program(new) && user(*old) == user(new)).map(|old| capabilities(old)[0].clone());
+    needed.extend(
+        added
+            .into_iter()
+            .flatten()
+            .filter(|it| !capabilities(new)[0].contains(it))
+            .map(|name| (name, "the same image has in the old version".to_owned())),
+    );
+    let (name, reason) = needed.into_iter().find(|(name, _)| !has_capability(new, name))?;
+    Concern {
+        outcome: Outcome::PodsStart,
+        key: &name,
+        field: "/securityContext",
+        message: format!("container {} lacks the capability {name}, which {reason}", new.container().name),
+        condition: "the container depends on that operation",
+        hint: "Run this container as root with the capability, or remove the need for it.",
+    }
+    .about(new)
+}
+
+/// A Job that has the image and a database address of a workload probably needs its password too.
+fn missing_credential(view: View<'_>) -> Option<Failure> {
+    let own = Some(view.settings())
+        .filter(|own| view.member.must_exit && view.member.is_main && own.unknown_sources.is_empty())?;
+    let mut peers = view
+        .release
+        .apps
+        .iter()
+        .filter(|app| !app.main().must_exit && app.main().container.image == view.container().image);
+    let is_missing = |it: &&Setting| {
+        let host = it.name.rsplit_once('_').and_then(|(prefix, _)| own.variable(&format!("{prefix}_HOST")));
+        is_credential(it) && host.is_some() && own.variable(&it.name).is_none()
+    };
+    let (peer, setting) = peers.find_map(|app| Some((app, app.main().settings.all.iter().find(is_missing)?)))?;
+    Concern {
+        outcome: Outcome::WorkFinishes,
+        key: &setting.name,
+        field: "/env",
+        message: format!("{} has the image and a host of {}, but not its {}", view.app.id, peer.id, setting.name),
+        condition: "it connects to that host",
+        hint: "Give both the same variables.",
+    }
+    .about(view)
+}
+
+/// Many programs store their passwords, or data that a key protects, only at their first start.
+fn changed_credential(new: View<'_>, old: View<'_>) -> Option<Failure> {
+    let differs = |it: &&Setting| {
+        old.settings().counterpart(it).is_some_and(|old| old.value != it.value && old.is_known() && it.is_known())
+    };
+    let setting = new.settings().all.iter().filter(|it| is_credential(it)).find(differs)?;
+    let path = data::find(new, Some(old)).pop()?.path;
+    Concern {
+        outcome: Outcome::DataSurvives,
+        key: &setting.name,
+        field: "/env",
+        message: format!(
+            "{} of {} changes, but the data in {path} was written with the old value",
+            setting.name, new.app.id.name
+        ),
+        condition: "the app stores the value at its first start",
+        hint: "Keep the value, or change it inside the running app first.",
+    }
+    .about(new)
+}
+
+fn is_credential(setting: &Setting) -> bool {
+    setting.origin == Origin::Variable && KNOWLEDGE.credential_endings.suffix_of(&setting.name).is_some()
+}
+
+fn user(view: View<'_>) -> Option<i64> {
+    let own = view.container().security_context.as_ref().and_then(|it| it.run_as_user);
+    let of_pod = view.app.pod().security_context.as_ref().and_then(|it| it.run_as_user);
+    own.or(of_pod).or_else(|| knowledge::image(&view.container().image)?.user)
+}
+
+/// Returns the added and the dropped capabilities.
+fn capabilities(view: View<'_>) -> [BTreeSet<String>; 2] {
+    let lists = view.container().security_context.as_ref().and_then(|it| it.capabilities.as_ref());
+    let normalized = |names: &Vec<String>| names.iter().map(|name| name.to_uppercase().replace("CAP_", "")).collect();
+    lists.map(|it| [&it.add, &it.drop].map(normalized)).unwrap_or_default()
+}
+
+fn has_capability(view: View<'_>, name: &str) -> bool {
+    let [added, dropped] = capabilities(view);
+    let is_default =
+        KNOWLEDGE.default_capabilities.contains(name) && !dropped.contains(name) && !dropped.contains("ALL");
+    let is_privileged = view.container().security_context.as_ref().is_some_and(|it| it.privileged == Some(true));
+    let is_added = added.contains(name) || (name == "DAC_OVERRIDE" && added.contains("DAC_READ_SEARCH"));
+    user(view).is_none_or(|user| user == 0) && (is_privileged || is_added || is_default)
+}

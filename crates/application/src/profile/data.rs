@@ -1,0 +1,208 @@
+//! Finds the directories in which a container keeps data.
+
+use std::path::Path;
+
+use serde_json::json;
+use squall_api::core::v1::{VolumeMount, VolumeSource};
+use squall_manifest_model::knowledge::NAMES;
+use squall_manifest_model::{items, text};
+use squall_objects::ObjectId;
+
+use super::apps::{App, View};
+use super::knowledge::{self, KNOWLEDGE, major_version};
+use super::settings::Setting;
+use crate::failure::Weight;
+use crate::plan::DataDirectory;
+
+/// Returns the data directories of a container.
+pub fn find(new: View<'_>, old: Option<View<'_>>) -> Vec<DataDirectory> {
+    if new.member.must_exit || new.app.object.kind_name() == "DaemonSet" {
+        return Vec::new();
+    }
+    let directory = |key: String, path: String, weight: Weight| DataDirectory {
+        storage: describe_storage(new, &path),
+        weight: weight.and(&weight_of_move(new, old, &path)),
+        format: None,
+        key,
+        path,
+    };
+    let stated = new.app.facts.data_directories.iter().filter(|_| new.member.is_main).enumerate();
+    let mut all: Vec<_> =
+        stated.map(|(at, path)| directory(format!("stated {at}"), path.clone(), Weight::Certain)).collect();
+    let has_volume = |view: View<'_>| {
+        lasting_mounts(view).next().is_some() || (view.member.is_main && claim_templates(view.app).next().is_some())
+    };
+    if !all.is_empty() {
+        return all;
+    }
+    if !has_volume(new) && !old.is_some_and(has_volume) {
+        // An `emptyDir` says that the data may be lost. A store without any mount may be an oversight.
+        let is_durable = knowledge::image(&new.container().image).is_some_and(|known| known.volume.is_some());
+        let path =
+            known_directory(new).map(|(path, _)| path).filter(|it| is_durable && new.member.mount_of(it).is_none());
+        return Vec::from_iter(
+            path.map(|path| directory("data".to_owned(), path, Weight::only_if("the data must last"))),
+        );
+    }
+    if let Some((path, weight)) = known_directory(new) {
+        let image = &new.container().image;
+        let may_upgrade = new.app.members.iter().any(|it| {
+            it.is_init
+                && format!("{} {} {}", it.container.name, it.container.image, it.command_line()).contains("upgrade")
+        });
+        let is_versioned = knowledge::image(image).is_some_and(|known| known.has_versioned_data) && !may_upgrade;
+        let format = major_version(image).filter(|_| is_versioned).map(|version| version.to_string());
+        return vec![DataDirectory { format, ..directory("data".to_owned(), path, weight) }];
+    }
+    let named = new
+        .settings()
+        .all
+        .iter()
+        .filter(|it| is_path(it) && KNOWLEDGE.data_settings.suffix_of(&it.words.concat()).is_some());
+    if let [setting] = Vec::from_iter(named)[..]
+        && !lasting_mounts(new).any(|it| {
+            Path::new(&it.mount_path).starts_with(&setting.value)
+                || Path::new(&setting.value).starts_with(&it.mount_path)
+        })
+    {
+        let weight = Weight::OnlyIf(format!("{} names data that must last", setting.title()));
+        all.push(directory(setting.name.clone(), setting.value.clone(), weight));
+    }
+    let origin = old.unwrap_or(new);
+    for mount in lasting_mounts(origin) {
+        let path = match naming_setting(origin, mount).map(|setting| new.settings().counterpart(setting)) {
+            Some(now) => now.filter(|now| is_path(now)).map(|now| now.value.clone()),
+            None if origin.has_same_program(new) && !new.settings().adds_to(origin.settings()) => {
+                Some(mount.mount_path.clone())
+            }
+            // Another program may expect its data elsewhere, but still needs the same files.
+            None => new
+                .container()
+                .volume_mounts
+                .iter()
+                .find(|now| now.mount_path == mount.mount_path)
+                .map(|now| now.mount_path.clone()),
+        };
+        let is_scratch = mount.mount_path.split(['/', '-', '.']).any(|word| KNOWLEDGE.scratch_words.contains(word));
+        let weight = if is_scratch { Weight::only_if("the data must last") } else { Weight::IfNew };
+        all.extend(path.map(|path| directory(mount.mount_path.clone(), path, weight)));
+    }
+    all
+}
+
+/// Returns the `VOLUME` of a well-known image, if it hides a part of a mount.
+pub fn hiding_volume(view: View<'_>) -> Option<&'static str> {
+    let volume = knowledge::image(&view.container().image)?.volume.as_deref()?;
+    view.member.mount_of(volume).filter(|mount| Path::new(&mount.mount_path) != Path::new(volume)).map(|_| volume)
+}
+
+/// Returns whether the files of a volume outlive its pod.
+pub fn is_lasting(source: &VolumeSource) -> bool {
+    let is_system =
+        |path: &str| path == "/" || NAMES.node_system_paths.iter().any(|it| Path::new(path).starts_with(it));
+    source.persistent_volume_claim.is_some()
+        || source.nfs.is_some()
+        || source.host_path.as_ref().is_some_and(|host| !is_system(&host.path))
+        || ["awsElasticBlockStore", "azureDisk", "azureFile", "cephfs", "gcePersistentDisk", "iscsi", "rbd"]
+            .iter()
+            .any(|kind| json!(source).get(kind).is_some())
+}
+
+/// Returns the names of a StatefulSet's claim templates.
+pub fn claim_templates<'a>(app: &App<'a>) -> impl Iterator<Item = &'a str> {
+    items(&app.object.json, "/spec/volumeClaimTemplates").map(|claim| text(claim, "/metadata/name"))
+}
+
+fn source_of<'a>(view: View<'a>, mount: &VolumeMount) -> Option<&'a VolumeSource> {
+    let volume = view.app.pod().volumes.iter().find(|volume| volume.name == mount.name)?;
+    claim_templates(view.app).all(|name| name != mount.name).then_some(&volume.volume_source)
+}
+
+fn lasting_mounts(view: View<'_>) -> impl Iterator<Item = &VolumeMount> {
+    let is_writable = |source: &VolumeSource| source.persistent_volume_claim.as_ref().is_none_or(|it| !it.read_only);
+    view.container().volume_mounts.iter().filter(move |mount| {
+        !mount.read_only
+            && mount.sub_path_expr.is_empty()
+            && source_of(view, mount).is_none_or(|source| is_lasting(source) && is_writable(source))
+    })
+}
+
+fn is_path(setting: &Setting) -> bool {
+    setting.value.starts_with('/') && !setting.value.contains(['$', ' ', ',', '{']) && !setting.is_secret()
+}
+
+/// Returns the setting that puts a program's data into a mount.
+fn naming_setting<'a>(view: View<'a>, mount: &VolumeMount) -> Option<&'a Setting> {
+    view.settings().all.iter().find(|setting| {
+        let is_about_data = setting.words.iter().any(|word| KNOWLEDGE.data_words.contains(word));
+        is_path(setting)
+            && view.member.mount_of(&setting.value) == Some(mount)
+            && (is_about_data || (setting.value == mount.mount_path && !setting.name.is_empty()))
+    })
+}
+
+fn known_directory(view: View<'_>) -> Option<(String, Weight)> {
+    let (container, settings) = (view.container(), view.settings());
+    // The image of a store also has its clients, which need no Service.
+    let executable = container.command.first().or(container.args.first()).filter(|word| !word.starts_with('-'));
+    let is_server = view.member.is_main && (executable.is_none() || !view.app.services.is_empty());
+    let known = knowledge::image(&container.image).filter(|_| is_server)?;
+    let named =
+        |name: &String| settings.all.iter().filter(|it| it.name.eq_ignore_ascii_case(name)).min_by_key(|it| &it.origin);
+    let version = major_version(&container.image);
+    if known.has_versioned_data && version.is_none() {
+        return None;
+    }
+    if let Some(setting) = known.data_settings.iter().find_map(named) {
+        return is_path(setting).then(|| (setting.value.clone(), Weight::Certain));
+    }
+    let path = known
+        .data
+        .as_ref()
+        .filter(|_| container.working_dir.is_empty())?
+        .replace("{version}", &version.unwrap_or(0).to_string());
+    let is_default = known.volume.is_some() && container.command.is_empty() && settings.unknown_sources.is_empty();
+    // With a mount inside the directory, the owner has chosen which files to keep.
+    let is_partial =
+        |mount: &VolumeMount| Path::new(&mount.mount_path).parent().is_some_and(|it| it.starts_with(&path));
+    let is_whole = view.member.mount_of(&path).is_some() || !lasting_mounts(view).any(is_partial);
+    is_whole.then_some((path, if is_default { Weight::Certain } else { Weight::IfNew }))
+}
+
+/// The test cannot see the files in a volume that was prepared elsewhere, or whether a dropped volume is still needed.
+fn weight_of_move(new: View<'_>, old: Option<View<'_>>, path: &str) -> Weight {
+    let Some((old, before)) = old.and_then(|old| Some((old, old.member.mount_of(path)?))) else {
+        return Weight::Certain;
+    };
+    let is_prepared = |source: &VolumeSource| match &source.persistent_volume_claim {
+        Some(claim) => {
+            let id = ObjectId::built_in("PersistentVolumeClaim", &new.app.id.namespace, &claim.claim_name);
+            let has_origin = |spec: &serde_json::Value| {
+                ["dataSource", "dataSourceRef", "volumeName"].iter().any(|it| spec.get(it).is_some())
+            };
+            new.release.objects.get(&id).is_none_or(|claim| has_origin(&claim.json["spec"]))
+        }
+        None => is_lasting(source),
+    };
+    match new.member.mount_of(path).map(|mount| source_of(new, mount)) {
+        Some(now) if now != source_of(old, before) && now.is_some_and(is_prepared) => {
+            Weight::only_if("the data was not copied to the new volume")
+        }
+        None if source_of(old, before).is_some() && source_of(new, before).is_none() => {
+            Weight::only_if("the app still uses the directory")
+        }
+        Some(_) | None => Weight::Certain,
+    }
+}
+
+fn describe_storage(view: View<'_>, path: &str) -> String {
+    let Some(mount) = view.member.mount_of(path) else { return "no volume is mounted there".to_owned() };
+    let hiding = hiding_volume(view).filter(|it| Path::new(path).starts_with(it) && it.len() > mount.mount_path.len());
+    match (hiding, source_of(view, mount).is_none_or(is_lasting)) {
+        (Some(volume), _) => {
+            format!("the image declares a volume at {volume}, which hides the mount at {}", mount.mount_path)
+        }
+        (None, true) => format!("that is now another directory or another volume ({})", mount.name),
+        (None, false) => format!("the volume {} is deleted with the pod", mount.name),
+    }
+}

@@ -1,0 +1,111 @@
+//! The types of `knowledge.yaml`.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use serde::Deserialize;
+use squall_api::names::image::NameParts;
+use squall_manifest_model::is_repository;
+use squall_manifest_model::knowledge::Words;
+
+#[expect(clippy::expect_used, reason = "the file is compiled in, and a test parses it")]
+pub static KNOWLEDGE: LazyLock<Knowledge> =
+    LazyLock::new(|| squall_api::manifest::typed(include_str!("knowledge.yaml")).expect("the file is valid"));
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Knowledge {
+    images: Vec<Image>,
+    /// The images, by the last part of their names, whose programs run until they are stopped.
+    pub daemons: Words,
+    /// The parts of a script that never end.
+    pub endless_scripts: Words,
+    /// The parts of a command line with which it may end nevertheless.
+    pub script_endings: Words,
+    /// The images whose entry point is the simulated command of the same name.
+    pub entry_points: Words,
+    /// The parts of a Job's name that mark the setup or the migration of a database.
+    pub setup_jobs: Words,
+    /// The parts of a command that mark a database migration.
+    pub migrations: Words,
+    /// The parts of a command that fails while a migration is pending.
+    pub migration_checks: Words,
+    /// The options that limit the length of a worker's tasks, in seconds.
+    pub task_limits: Words,
+    /// The last words in the names of settings that have an address.
+    pub host_words: Words,
+    /// The words that mark an address which the program only passes on or compares.
+    pub own_address_words: Words,
+    /// The words that mark an address on which the program listens.
+    pub listen_words: Words,
+    /// The words of a setting that is about the program's main server.
+    pub generic_words: Words,
+    /// The words of a setting that names where data is kept.
+    pub data_words: Words,
+    /// The endings of the names of such settings, without separators, that leave little doubt.
+    pub data_settings: Words,
+    /// The words in the path of files that may be lost.
+    pub scratch_words: Words,
+    /// The endings of mounted files that have no settings.
+    pub other_files: Words,
+    /// The endings of the variables whose values a program may store.
+    pub credential_endings: Words,
+    /// The capabilities that a runtime gives to root.
+    pub default_capabilities: Words,
+    /// The capability that each command needs, according to capabilities(7).
+    pub capabilities: BTreeMap<String, String>,
+    /// The default port of each URL scheme.
+    pub scheme_ports: BTreeMap<String, u16>,
+}
+
+/// A well-known image.
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct Image {
+    names: Vec<String>,
+    /// The first major version to which the entry applies.
+    since: Option<u32>,
+    /// The default directory of the data.
+    pub data: Option<String>,
+    /// The settings that name another directory, strongest first.
+    pub data_settings: Vec<String>,
+    /// The `VOLUME` of the image. A runtime mounts a new directory there, unless the pod has a mount at exactly this path.
+    pub volume: Option<String>,
+    /// Whether a major version cannot read the data of another.
+    pub has_versioned_data: bool,
+    /// The other directories to which it writes with its default configuration.
+    pub writes: Vec<String>,
+    /// Whether it starts as root.
+    pub is_root: bool,
+    /// The user, if it is not root.
+    pub user: Option<i64>,
+    /// If its pods form a quorum: the parts of a probe that passes only with one.
+    pub quorum_probes: Option<Vec<String>>,
+    source: String,
+}
+
+/// Returns what is known about an image.
+pub fn image(name: &str) -> Option<&'static Image> {
+    let repository = NameParts::split(name).repository;
+    let mut entries = KNOWLEDGE.images.iter().filter(|entry| entry.since <= major_version(name));
+    entries.find(|entry| entry.names.iter().any(|known| is_repository(repository, known)))
+}
+
+/// Returns the major version in a tag such as `16.2-alpine` or `0.8.0-pg16`.
+pub fn major_version(image: &str) -> Option<u32> {
+    NameParts::split(image).tag?.rsplit("pg").next()?.split(['.', '-']).next()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entries_have_sources_and_apply_by_version() {
+        assert!(KNOWLEDGE.images.iter().all(|image| !image.source.is_empty()));
+        let volume = |name| image(name).and_then(|image| image.volume.as_deref());
+        assert_eq!(volume("docker.io/library/postgres:17.2"), Some("/var/lib/postgresql/data"));
+        assert_eq!(volume("pgvector/pgvector:0.8.1-pg18"), Some("/var/lib/postgresql"));
+        assert_eq!(volume("acme/postgres:17"), None);
+    }
+}

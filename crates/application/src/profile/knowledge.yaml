@@ -1,0 +1,126 @@
+# `knowledge.rs` says what each field means. "General knowledge" marks what was not checked against a document.
+
+# The first match applies.
+images:
+- names: [postgres, postgis/postgis, pgvector/pgvector]
+  since: 18
+  data: /var/lib/postgresql/{version}/docker
+  dataSettings: [PGDATA]
+  volume: /var/lib/postgresql
+  hasVersionedData: true
+  writes: [/var/run/postgresql]
+  isRoot: true
+  source: general knowledge of docker-library/postgres
+- names: [postgres, postgis/postgis, pgvector/pgvector]
+  data: /var/lib/postgresql/data
+  dataSettings: [PGDATA]
+  volume: /var/lib/postgresql/data
+  hasVersionedData: true
+  writes: [/var/run/postgresql]
+  isRoot: true
+  source: general knowledge of docker-library/postgres
+- {names: [bitnami/postgresql, bitnamilegacy/postgresql], data: /bitnami/postgresql/data,
+  dataSettings: [PGDATA, POSTGRESQL_DATA_DIR, POSTGRESQL_VOLUME_DIR], hasVersionedData: true, source: general knowledge}
+- {names: [mysql, mariadb], data: /var/lib/mysql, dataSettings: [datadir], volume: /var/lib/mysql,
+  writes: [/var/run/mysqld], isRoot: true, source: general knowledge}
+- {names: [bitnami/mysql, bitnamilegacy/mysql], data: /bitnami/mysql/data, dataSettings: [datadir],
+  source: general knowledge}
+- {names: [bitnami/mariadb, bitnamilegacy/mariadb], data: /bitnami/mariadb/data, dataSettings: [datadir],
+  source: general knowledge}
+- {names: [mongo], data: /data/db, dataSettings: [dbpath], volume: /data/db, isRoot: true, source: general knowledge}
+- {names: [bitnami/mongodb, bitnamilegacy/mongodb], data: /bitnami/mongodb/data, dataSettings: [dbpath],
+  source: general knowledge}
+- {names: [redis, valkey/valkey], data: /data, dataSettings: [dir], isRoot: true, source: general knowledge}
+- {names: [rabbitmq], data: /var/lib/rabbitmq/mnesia, dataSettings: [RABBITMQ_MNESIA_DIR, RABBITMQ_MNESIA_BASE],
+  volume: /var/lib/rabbitmq, isRoot: true, quorumProbes: [check_running, check_port_connectivity, node_health_check],
+  source: general knowledge}
+- {names: [clickhouse/clickhouse-server], data: /var/lib/clickhouse, dataSettings: [path], volume: /var/lib/clickhouse,
+  source: general knowledge}
+- {names: [cassandra], data: /var/lib/cassandra/data, volume: /var/lib/cassandra, source: general knowledge}
+- {names: [elasticsearch, elasticsearch/elasticsearch], data: /usr/share/elasticsearch/data, dataSettings: [path.data],
+  user: 1000, source: general knowledge}
+- {names: [opensearchproject/opensearch], data: /usr/share/opensearch/data, dataSettings: [path.data],
+  user: 1000, source: general knowledge}
+- {names: [etcd, coreos/etcd, etcd-development/etcd, bitnami/etcd, bitnamilegacy/etcd],
+  dataSettings: [data-dir, ETCD_DATA_DIR], quorumProbes: [health, readyz], source: general knowledge}
+- {names: [zookeeper], data: /data, dataSettings: [ZOO_DATA_DIR, dataDir], volume: /data, quorumProbes: [status],
+  source: general knowledge}
+- {names: [bitnami/zookeeper, bitnamilegacy/zookeeper, confluentinc/cp-zookeeper], quorumProbes: [status],
+  source: general knowledge}
+- {names: [consul, hashicorp/consul], dataSettings: [data-dir, data_dir], quorumProbes: [status/leader],
+  source: general knowledge}
+- {names: [cockroachdb/cockroach], data: /cockroach/cockroach-data, dataSettings: [store], quorumProbes: [ready=1],
+  source: general knowledge}
+- {names: [apache/kafka, confluentinc/cp-kafka], dataSettings: [KAFKA_LOG_DIRS, log.dirs], source: general knowledge}
+- {names: [grafana/grafana], data: /var/lib/grafana, dataSettings: [GF_PATHS_DATA], user: 472, source: general knowledge}
+- {names: [prom/prometheus, prometheus/prometheus], data: /prometheus/data, dataSettings: [storage.tsdb.path], user: 65534,
+  source: general knowledge}
+- {names: [jenkins/jenkins], data: /var/jenkins_home, dataSettings: [JENKINS_HOME], user: 1000, source: general knowledge}
+- {names: [nginx], writes: [/var/cache/nginx, /var/run], isRoot: true, source: general knowledge}
+- {names: [nginxinc/nginx-unprivileged], writes: [/tmp], source: general knowledge}
+- {names: [alpine, busybox, debian, httpd, node, python, ubuntu], isRoot: true, source: general knowledge}
+
+daemons:
+  source: general knowledge of the projects' images
+  items: [alloydb-auth-proxy, alloy, cloud-sql-proxy, configmap-reload, envoy, filebeat, fluent-bit, fluentd, gce-proxy,
+    haproxy, jaeger-agent, memcached, nginx, oauth2-proxy, opentelemetry-collector, opentelemetry-collector-contrib,
+    pgbouncer, promtail, proxyv2, redis, statsd-exporter, telegraf, vector]
+endlessScripts:
+  source: POSIX.1-2017, Shell and Utilities
+  items: [sleep infinity, tail -f, tail -F, while true, 'while :']
+scriptEndings:
+  source: POSIX.1-2017, Shell and Utilities; options of the daemons
+  items: [break, exit, kill, return, timeout, --pid, ' & ', " &\n", once, ' -t', validate, dry-run, istio-iptables]
+entryPoints:
+  source: general knowledge of the projects' images
+  items: [curl, dockerize, k8s-wait-for, kubectl, wait-for, wait-for-it, wait4x]
+setupJobs:
+  source: naming convention
+  items: [init, migrat, schema]
+migrations:
+  source: commands of Django, Rails, Laravel, Prisma, Flyway, Alembic and Airflow
+  items: [migrat, alembic upgrade, db upgrade, 'db:prepare', _prepare]
+migrationChecks:
+  source: commands of Django, Rails, Prisma and Airflow
+  items: [migrate --check, abort_if_pending_migrations, migrate status, check-migrations, wait-for-migrations,
+    wait_for_migrations]
+taskLimits:
+  source: options of Celery, Sidekiq and Laravel, as PROGRAM OPTION
+  items: [celery time-limit, celery soft-time-limit, sidekiq timeout, sidekiq t, 'queue:work timeout']
+hostWords:
+  source: naming convention
+  items: [addr, address, addresses, backend, broker, brokers, dsn, endpoint, endpoints, host, hostname, hosts, pass,
+    server, servers, target, upstream, uri, url, urls]
+ownAddressWords:
+  source: naming convention
+  items: [advertise, advertised, allow, allowed, announce, audience, callback, cors, domain, external, header, image,
+    issuer, 'no', origin, origins, public, redirect, regex, replacement, trusted, virtual]
+listenWords:
+  source: naming convention
+  items: [bind, listen, listeners]
+genericWords:
+  source: naming convention
+  items: [addr, address, app, bind, host, http, listen, port, server, web]
+dataWords:
+  source: naming convention
+  items: [data, database, datadir, db, dbpath, storage, store]
+dataSettings:
+  source: naming convention
+  items: [databasepath, datadir, datadirectory, datafolder, datapath, dbpath, pathdata, pgdata, storagedir, storagepath]
+scratchWords:
+  source: naming convention
+  items: [cache, log, logs, scratch, temp, tmp]
+otherFiles:
+  source: file name extensions of code, documents and keys
+  items: [.crt, .css, .html, .js, .key, .lua, .md, .pem, .py, .rb, .sh, .sql, .tmpl, .txt]
+credentialEndings:
+  source: naming convention
+  items: [_COOKIE, _ENCRYPTION_KEY, _PASS, _PASSWORD]
+defaultCapabilities:
+  source: general knowledge of containerd
+  items: [AUDIT_WRITE, CHOWN, DAC_OVERRIDE, FOWNER, FSETID, KILL, MKNOD, NET_BIND_SERVICE, NET_RAW, SETFCAP, SETGID,
+    SETPCAP, SETUID, SYS_CHROOT]
+capabilities: {'chown ': CHOWN, chown -R: DAC_OVERRIDE, 'gosu ': SETUID, iptables -: NET_ADMIN, 'su-exec ': SETUID,
+  sysctl -w: SYS_ADMIN, apk add: CHOWN, apt-get install: CHOWN}
+schemePorts: {amqp: 5672, http: 80, https: 443, mongodb: 27017, mysql: 3306, nats: 4222, postgres: 5432,
+  postgresql: 5432, redis: 6379, ws: 80}

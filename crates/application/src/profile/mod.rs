@@ -1,0 +1,20 @@
+//! Infers what the program in each container does.
+//!
+//! The old version runs in production, so a container with the same image still listens where it did, and needs what it
+//! had. Without that evidence, the manifests are trusted.
+//!
+//! - `apps` reads the objects that have pods, and `settings` the configuration of each container.
+//! - `calls`, `ports`, `needs`, `data` and `work` each infer one aspect, and `program` puts them together.
+//! - `concerns` lists what may fail in ways that the simulation cannot try.
+//! - `knowledge` has the facts about well-known images, and the words that mark a kind of setting.
+
+pub mod apps;
+mod calls;
+pub mod concerns;
+pub mod data;
+pub mod knowledge;
+mod needs;
+mod ports;
+pub mod program;
+mod settings;
+pub mod work;

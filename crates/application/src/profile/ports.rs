@@ -1,0 +1,171 @@
+//! Decides on which ports a container listens, and what its probes therefore find.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use squall_api::core::v1::Probe;
+use squall_manifest_model::{known_image, probe_port, probes};
+
+use super::apps::View;
+use super::calls::{addresses, port_setting};
+use super::knowledge::KNOWLEDGE;
+use super::settings::Setting;
+use crate::hosts::is_local;
+use crate::plan::Handler;
+
+type Ports = BTreeSet<u16>;
+
+/// Returns the ports of a container, each with whether the container fails if another one has it.
+pub fn listening(new: View<'_>, old: Option<View<'_>>) -> BTreeMap<u16, bool> {
+    if new.member.must_exit {
+        return BTreeMap::new();
+    }
+    let mut ports = match old.filter(|old| old.has_same_program(new) && !old.member.must_exit) {
+        Some(old) => &expected(old) | &credible_additions(new, old),
+        None => expected(new),
+    };
+    let mut firm = claimed(new);
+    if let Some(old) = old {
+        follow_settings(&mut ports, new, old);
+        let before = Ports::from_iter(configured(old).map(|(_, port)| port));
+        firm.extend(configured(new).map(|(_, port)| port).filter(|port| !before.contains(port) && !before.is_empty()));
+    }
+    let taken: Ports = new.siblings().flat_map(claimed).collect();
+    let kept = ports.into_iter().filter(|port| firm.contains(port) || !taken.contains(port));
+    kept.map(|port| (port, firm.contains(&port))).collect()
+}
+
+/// Returns the ports at which the manifests expect a container.
+pub fn expected(view: View<'_>) -> Ports {
+    let of_siblings: Ports = view.siblings().flat_map(|other| &claimed(other) | &probed(other)).collect();
+    let targets = targets(view).into_iter().filter(|port| view.member.is_main && !of_siblings.contains(port));
+    claimed(view).into_iter().chain(probed(view)).chain(defaults(view)).chain(targets).collect()
+}
+
+/// Returns what a probe does. `None` is a probe that Kubernetes cannot run.
+pub fn probe_handler(probe: &Probe, new: View<'_>, old: Option<View<'_>>) -> Option<Handler> {
+    if let Some(exec) = &probe.handler.exec {
+        return Some(Handler::Run(exec.command.clone()));
+    }
+    let port = port_of(probe, new)?;
+    let protocol = |probe: &Probe| {
+        let http = probe.handler.http_get.as_ref().map(|http| http.scheme.clone());
+        http.or(probe.handler.grpc.as_ref().map(|_| "gRPC".to_owned()))
+    };
+    let old = old.filter(|old| old.has_same_program(new) && !is_reconfigured(new, *old));
+    let earlier = old.iter().flat_map(|old| probes(old.container()).filter(|it| port_of(it, *old) == Some(port)));
+    let spoken: Vec<String> = earlier.filter_map(protocol).collect();
+    Some(match protocol(probe).filter(|used| !spoken.contains(used)).zip(spoken.first()) {
+        Some((used, spoken)) => Handler::Fail(format!("it uses {used}, but port {port} serves {spoken}")),
+        None => Handler::Connect(port),
+    })
+}
+
+/// Returns the settings that may choose a port to listen on, each with that port.
+pub fn configured(view: View<'_>) -> impl Iterator<Item = (&Setting, u16)> {
+    let settings = view.settings();
+    let remote = settings.all.iter().filter(|it| addresses(it, settings).iter().any(|to| !is_local(&to.host)));
+    let remote_ports: Vec<&Setting> = remote.filter_map(|host| port_setting(host, settings)).collect();
+    settings.all.iter().filter_map(move |setting| {
+        let value = setting.value.split(' ').next()?;
+        let (host, port) = value.rsplit_once(':').map_or((None, value), |(host, port)| (host.rsplit('/').next(), port));
+        let port = port.parse().ok()?;
+        let is_listener = match host {
+            Some(host) => ["", "0.0.0.0", "[::]", "*", "+"].contains(&host),
+            None => {
+                setting.last_word() == "port" || setting.words.iter().any(|word| KNOWLEDGE.listen_words.contains(word))
+            }
+        };
+        let is_other = setting.is_secret()
+            || setting.words.iter().any(|word| KNOWLEDGE.own_address_words.contains(word))
+            || remote_ports.iter().any(|remote| std::ptr::eq(*remote, setting));
+        (is_listener && !is_other).then_some((setting, port))
+    })
+}
+
+/// Returns the ports that the same program may have had unnoticed, or has been told to open. A port that merely
+/// replaces another in a declaration, a probe or a Service is not among them.
+fn credible_additions(new: View<'_>, old: View<'_>) -> Ports {
+    let keeps = |ports: fn(View<'_>) -> Ports| ports(old).is_subset(&ports(new));
+    let was_used = &probed(old) | &targets(old);
+    let mut credible: Ports = configured(new).map(|(_, port)| port).chain(defaults(new)).collect();
+    if is_reconfigured(new, old) || (&declared(old) & &was_used).is_subset(&declared(new)) {
+        credible.extend(declared(new));
+    }
+    let count = |view: View<'_>| view.app.services.values().map(|service| service.ports.len()).sum::<usize>();
+    let is_captured = |name: &&str| {
+        !old.app.services.contains_key(name)
+            && old
+                .release
+                .apps
+                .iter()
+                .any(|app| app.id.namespace == old.app.id.namespace && app.services.contains_key(name))
+    };
+    if count(new) > count(old) && keeps(targets) && !new.app.services.keys().any(is_captured) {
+        credible.extend(targets(new));
+    }
+    if probed(old).is_empty() && declared(old).is_empty() {
+        credible.extend(probed(new));
+    }
+    &credible & &expected(new)
+}
+
+/// Moves each port whose setting has changed. Nobody else reaches a server that has moved to the loopback address.
+fn follow_settings(ports: &mut Ports, new: View<'_>, old: View<'_>) {
+    let (before, now) = (expected(old), Vec::from_iter(configured(new)));
+    let is_loopback = |setting: &Setting| setting.value.contains("127.0.0.1") || setting.value.contains("localhost");
+    let is_proxied = new.siblings().next().is_some();
+    for (setting, port) in configured(old).filter(|(_, port)| before.contains(port)) {
+        let Some(successor) = new.settings().counterpart(setting) else { continue };
+        let moved = now.iter().find(|(other, _)| std::ptr::eq(*other, successor)).map(|(_, port)| *port);
+        if now.iter().all(|(_, other)| *other != port) && (moved.is_some() || (is_loopback(successor) && !is_proxied)) {
+            ports.remove(&port);
+            ports.extend(moved);
+        }
+    }
+    let is_main_host = |setting: &&Setting| {
+        setting.value == "0.0.0.0" && setting.words.iter().all(|word| KNOWLEDGE.generic_words.contains(word))
+    };
+    let mut hosts = old.settings().all.iter().filter(is_main_host);
+    if !is_proxied && hosts.any(|host| new.settings().counterpart(host).is_some_and(is_loopback)) {
+        ports.clear();
+    }
+}
+
+pub fn is_reconfigured(new: View<'_>, old: View<'_>) -> bool {
+    new.settings().adds_to(old.settings()) || old.settings().adds_to(new.settings())
+}
+
+/// Returns the declared ports, or else those of a well-known image without any configuration.
+fn claimed(view: View<'_>) -> Ports {
+    let is_unconfigured = view.settings().all.is_empty() && view.container().volume_mounts.is_empty();
+    if is_unconfigured && view.container().ports.is_empty() { defaults(view) } else { declared(view) }
+}
+
+fn declared(view: View<'_>) -> Ports {
+    let tcp = view.container().ports.iter().filter(|port| port.protocol == "TCP");
+    tcp.filter_map(|port| port.container_port.try_into().ok()).collect()
+}
+
+fn probed(view: View<'_>) -> Ports {
+    probes(view.container()).filter_map(|probe| port_of(probe, view)).collect()
+}
+
+fn defaults(view: View<'_>) -> Ports {
+    let known = known_image(&view.container().image).filter(|_| configured(view).next().is_none());
+    known.iter().flat_map(|known| &known.ports).filter_map(|port| u16::try_from(*port).ok()).collect()
+}
+
+/// Returns the ports of the pod to which its Services send requests.
+fn targets(view: View<'_>) -> Ports {
+    let ports = view.app.services.values().flat_map(|service| &service.ports).filter(|port| port.protocol == "TCP");
+    let declared = || view.app.members.iter().flat_map(|member| &member.container.ports);
+    let number = |name| declared().find(|port| port.name == name).map(|port| port.container_port);
+    let numbers = ports.filter_map(|port| port.target_port.as_str().map_or(port.target_port.as_int(), number));
+    numbers.filter_map(|port| port.try_into().ok()).collect()
+}
+
+fn port_of(probe: &Probe, view: View<'_>) -> Option<u16> {
+    let port = probe_port(probe)?;
+    let number = |name| view.container().ports.iter().find(|port| port.name == name).map(|port| port.container_port);
+    port.as_str().map_or(port.as_int(), number)?.try_into().ok()
+}

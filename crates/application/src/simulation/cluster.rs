@@ -1,0 +1,199 @@
+//! Starts the simulated cluster, writes objects to it, and follows its pods.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use serde_json::{Value, json};
+use squall_api::Kind;
+use squall_api::core::v1::Pod;
+use squall_api::kinds::is_pod_ready;
+use squall_client::{Cache, Client, DeleteRequest, Encoding, Reason, ResourceRef, WAIT_TIMEOUT, WriteOptions};
+use squall_cluster::{Lifetime, Options, TimingProfile, wait_until_ready};
+use squall_manifest_model::node_name;
+use tokio::time::{Instant, sleep};
+
+use super::process::CLIENT_IMAGE;
+use super::world::{World, reference};
+use crate::plan::{COMPONENT_LABEL, Component, ComponentKind, Membership, NODES, STORAGE_CLASS};
+
+/// The pod annotation that changes with each rollout.
+const ROLLOUT_ANNOTATION: &str = "squall.test/rollout";
+pub const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// How long the nodes take to learn of a change to a Service or a policy, and a program without a probe to start.
+pub const PROPAGATION_TIME: Duration = Duration::from_secs(4);
+/// The longest wait for pods that keep changing.
+const MAX_WAIT: Duration = Duration::from_secs(5 * 60 * 60);
+
+pub struct Cluster {
+    pub world: &'static World,
+    pub pods: Cache<Pod>,
+    /// How often each component has been restarted, by its label.
+    restarts: RefCell<BTreeMap<&'static str, usize>>,
+}
+
+/// Starts the processes of a lean cluster.
+pub async fn start(directory: &Path) -> anyhow::Result<(squall_cluster::Cluster, Client)> {
+    squall_server::lean::enable();
+    squall_server::direct::allow();
+    let options = Options {
+        apiservers: 1,
+        controller_managers: 1,
+        nodes: NODES,
+        crowd: true,
+        timing: TimingProfile::K8s,
+        late_services: true,
+        journal: false,
+        ..Options::default()
+    };
+    let mut members = squall_cluster::Cluster::create(directory, options, Lifetime::Attached)?;
+    members.start_all()?;
+    let client = members.client()?;
+    wait_until_ready(&mut members, &client, WAIT_TIMEOUT).await.context("waiting for the cluster")?;
+    Ok((members, client))
+}
+
+impl Cluster {
+    pub fn new(world: &'static World) -> Self {
+        let pods = Cache::grouped(|pod: &Pod| pod.metadata.labels.get(COMPONENT_LABEL).map_or("", String::as_str));
+        Self { world, pods, restarts: RefCell::default() }
+    }
+
+    /// Creates the namespaces, the storage class and the test's client.
+    pub async fn prepare(&self) -> anyhow::Result<()> {
+        let versions = self.world.plan.old.iter().chain([&self.world.plan.new]);
+        let manifests = versions.flat_map(|it| it.manifests());
+        let namespaces = std::collections::BTreeSet::from_iter(manifests.map(|manifest| &manifest.id.namespace));
+        for name in namespaces.into_iter().filter(|name| !name.is_empty()) {
+            self.write(json!({"kind": "Namespace", "metadata": {"name": name}})).await?;
+        }
+        self.write(
+            json!({"kind": "StorageClass", "metadata": {"name": STORAGE_CLASS}, "provisioner": "nfs.csi.k8s.io"}),
+        )
+        .await?;
+        self.patch_node(NODES - 1, &json!({"spec": {"unschedulable": true}})).await?;
+        let containers = json!([{"name": "client", "image": CLIENT_IMAGE}]);
+        let spec =
+            json!({"nodeName": node_name(NODES - 1), "automountServiceAccountToken": false, "containers": containers});
+        self.write(
+            json!({"kind": "Pod", "metadata": {"name": "squall-test-client", "namespace": "default"}, "spec": spec}),
+        )
+        .await
+    }
+
+    pub async fn patch_node(&self, index: usize, patch: &Value) -> anyhow::Result<()> {
+        let node = ResourceRef::object(Kind::Node, "", &node_name(index));
+        Ok(self.world.client.patch(&node, patch, WriteOptions::default()).await.map(drop)?)
+    }
+
+    /// Creates or replaces an object. Another check reports the updates that a cluster rejects.
+    pub async fn write(&self, mut object: Value) -> anyhow::Result<()> {
+        let (client, target) = (&self.world.client, reference(&object)?);
+        object["apiVersion"] = json!(target.kind.info().api_version());
+        // Without field owners, each later write of the object is cheaper.
+        object["metadata"]["managedFields"] = json!([{}]);
+        let body =
+            || squall_client::Manifest { encoding: Some(Encoding::Json(object.to_string().into_bytes().into())) };
+        let collection = ResourceRef::collection(target.kind, &target.namespace);
+        let create = || client.create(&collection, body(), WriteOptions::default());
+        let result = match create().await {
+            Err(error) if error.is(Reason::AlreadyExists) && object["kind"] == "PersistentVolumeClaim" => return Ok(()),
+            Err(error) if error.is(Reason::AlreadyExists) => {
+                match client.update(&target, body(), WriteOptions::default()).await {
+                    Err(error) if error.is(Reason::Invalid) => {
+                        self.delete(&object).await?;
+                        create().await
+                    }
+                    result => result,
+                }
+            }
+            result => result,
+        };
+        result.map(drop).with_context(|| format!("applying {} {}", target.kind.info().kind, target.name))
+    }
+
+    pub async fn delete(&self, object: &Value) -> anyhow::Result<()> {
+        let request = DeleteRequest { propagation_policy: "Background".to_owned(), ..DeleteRequest::default() };
+        match self.world.client.delete(&reference(object)?, request).await {
+            Err(error) if !error.is_not_found() => Err(error.into()),
+            Ok(_) | Err(_) => Ok(()),
+        }
+    }
+
+    /// Applies a workload, which replaces its pods only if it has changed.
+    pub async fn apply(&self, component: &Component) -> anyhow::Result<()> {
+        let mut object = component.manifest.json.clone();
+        object["spec"]["template"]["metadata"]["annotations"][ROLLOUT_ANNOTATION] = self.rollout(component).into();
+        self.write(object).await
+    }
+
+    /// Replaces the pods of a workload, or runs a Job anew.
+    pub async fn restart(&self, component: &'static Component) -> anyhow::Result<()> {
+        *self.restarts.borrow_mut().entry(&component.label).or_default() += 1;
+        if component.kind != ComponentKind::Workload {
+            self.delete(&component.manifest.json).await?;
+        }
+        self.apply(component).await
+    }
+
+    fn rollout(&self, component: &Component) -> String {
+        format!("{}-{}", component.revision, self.restarts.borrow().get(&*component.label).unwrap_or(&0))
+    }
+
+    /// Returns the pods of the latest rollout of a component that are not being deleted.
+    pub fn current_pods(&self, component: &Component) -> Vec<Arc<Pod>> {
+        let (mut pods, rollout) = (self.pods.group(&component.label), self.rollout(component));
+        pods.retain(|pod| {
+            pod.metadata.annotations.get(ROLLOUT_ANNOTATION) == Some(&rollout)
+                && pod.metadata.deletion_timestamp.is_none()
+        });
+        pods
+    }
+
+    /// Returns whether a Job has completed, or a workload has exactly its current pods and they work.
+    pub fn is_settled(&self, component: &Component) -> bool {
+        let pods = self.current_pods(component);
+        if component.kind != ComponentKind::Workload {
+            return pods.iter().any(|pod| pod.status.phase == "Succeeded");
+        }
+        let needed = if matches!(component.membership, Some(Membership::Leader)) { 1 } else { component.pods };
+        pods.len() == component.pods
+            && self.pods.group(&component.label).len() == component.pods
+            && pods.iter().filter(|pod| is_pod_ready(pod)).count() >= needed
+            && self.world.containers(component.id()).iter().all(|container| container.is_serving())
+            && (component.membership.is_none() || self.world.members(component.id()).len() == component.pods)
+    }
+
+    /// Returns the components of a kind that have settled.
+    pub fn working(&self, kind: ComponentKind) -> impl Iterator<Item = &'static Component> {
+        self.world.version().of_kind(kind).filter(|component| self.is_settled(component))
+    }
+
+    /// Returns whether all workloads have settled.
+    pub fn is_healthy(&self) -> bool {
+        self.world.version().of_kind(ComponentKind::Workload).all(|workload| self.is_settled(workload))
+    }
+
+    /// Waits until some components have settled, or make no more progress. Returns those that have not settled.
+    pub async fn settle(&self, components: impl IntoIterator<Item = &'static Component>) -> Vec<&'static Component> {
+        let mut open = Vec::from_iter(components);
+        let patience = self.world.version().components.iter().map(|it| it.patience).max().unwrap_or_default();
+        let (start, mut changed_at, mut last) = (Instant::now(), Instant::now(), Vec::new());
+        while !open.is_empty() && changed_at.elapsed() < patience && start.elapsed() < MAX_WAIT {
+            sleep(POLL_INTERVAL.max(start.elapsed() / 50)).await;
+            open.retain(|component| !self.is_settled(component));
+            let pods = Vec::from_iter(open.iter().flat_map(|component| self.pods.group(&component.label)));
+            let progress = Vec::from_iter(pods.iter().map(|pod| {
+                let statuses = pod.status.init_container_statuses.iter().chain(&pod.status.container_statuses);
+                (pod.metadata.uid.clone(), statuses.filter(|status| status.ready).count())
+            }));
+            if progress != last || pods.iter().any(|pod| pod.metadata.deletion_timestamp.is_some()) {
+                (changed_at, last) = (Instant::now(), progress);
+            }
+        }
+        open
+    }
+}

@@ -1,0 +1,255 @@
+//! Connects to an address as a pod does: through DNS, the node's Service table and the NetworkPolicies.
+
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+use squall_manifest_model::items;
+use squall_platform::net::TcpStream;
+use squall_sim_shell::network::{Connection, Lookup, PodNetwork};
+
+use super::world::{Container, Obstacle, World};
+use crate::failure::{Failure, Site, Weight};
+use crate::hosts::{ServiceName, has_wrong_domain, is_local, is_misspelling};
+use crate::plan::{Address, Call, Component, PLACEHOLDER, Service};
+use crate::profile::work::MAX_MEMBERS;
+
+/// A connection that takes longer is blocked.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(100);
+/// Stands for any host outside the cluster. The simulation only asks the policies about it.
+const OUTSIDE_HOST: &str = "example.com";
+const DNS_PORT: u16 = 53;
+const POLICY_HINT: &str = "Allow the connection in the policies of both pods, and DNS if they restrict egress.";
+const PORT_HINT: &str = "Use the port on which the app listens, or configure the app to listen on this one.";
+
+/// Who opens a connection.
+#[derive(Clone, Copy)]
+pub struct Caller<'a> {
+    pub world: &'a World,
+    pub network: &'a dyn PodNetwork,
+    /// `None` for the test's own client, to which no policy applies.
+    pub component: Option<&'a Component>,
+    /// The field that has the address. Its object decides the namespace.
+    pub site: &'a Site,
+    /// Whether the caller is known to expect a Service of the application.
+    pub is_internal: bool,
+    /// Whether the caller may ignore the address.
+    pub is_shared: bool,
+}
+
+impl Container {
+    pub fn caller(&self) -> Caller<'_> {
+        Caller {
+            world: self.world,
+            network: &*self.environment.network,
+            component: Some(self.component),
+            site: &self.program.site,
+            is_internal: true,
+            is_shared: false,
+        }
+    }
+
+    /// Calls an address from a setting.
+    pub async fn call(&self, call: &Call) -> Result<(), Obstacle> {
+        let caller =
+            Caller { site: &call.site, is_internal: call.is_internal, is_shared: call.is_shared, ..self.caller() };
+        caller.connect(&call.address).await.map(drop).map_err(|obstacle| Obstacle {
+            key: format!("{} {}", call.setting, obstacle.key),
+            text: obstacle.text.replacen(": ", &format!(" ({}): ", call.setting), 1),
+            weight: obstacle.weight.and(&call.weight),
+            ..obstacle
+        })
+    }
+}
+
+impl<'a> Caller<'a> {
+    /// Connects to each pod that a connection to an address may reach, and returns their addresses.
+    pub async fn connect(self, address: &'a Address) -> Result<Vec<SocketAddr>, Obstacle> {
+        let fail = |reason: &str, hint| obstacle(address, reason, hint);
+        if is_local(&address.host)
+            || address.host == self.network.pod().name
+            || address.host == self.network.pod().address.to_string()
+        {
+            let own = SocketAddr::new(self.network.pod().address, address.port.unwrap_or(0));
+            let refused = |_| {
+                obstacle(
+                    &Address { host: "localhost".to_owned(), ..address.clone() },
+                    "no running container of the pod listens there",
+                    PORT_HINT,
+                )
+            };
+            return TcpStream::connect(own).await.map(|_| Vec::new()).map_err(refused);
+        }
+        let Some((name, service)) = self.resolve(address)? else { return self.leave_cluster(address).await };
+        let Some(port) = address.port.or(service.tcp_ports.first().copied()) else { return Ok(Vec::new()) };
+        if !service.tcp_ports.contains(&port) {
+            let old = self.world.plan.old.as_ref().and_then(|old| old.services.get(&name.key()));
+            let was_tcp = old.is_some_and(|old| old.tcp_ports.contains(&port));
+            if service.other_ports.contains(&port) && !was_tcp {
+                return Ok(Vec::new());
+            }
+            if !service.is_headless {
+                let ports = Vec::from_iter(service.tcp_ports.iter().map(u16::to_string)).join(", ");
+                let reason = format!("the Service has no such TCP port, only [{ports}]");
+                return Err(fail(&reason, "Use a `port` of the Service, or add this one to it."));
+            }
+        }
+        if service.is_external {
+            return Ok(Vec::new());
+        }
+        let pods = self.network.destinations(&name.qualified(), port);
+        if pods.is_empty() {
+            return Err(self.without_pods(address, service));
+        }
+        // A headless Service does not map ports, so its list says nothing about those that its clients use.
+        let has_port = !service.is_headless || (self.component.is_some() && address.port.is_some());
+        for pod in pods.iter().filter(|_| has_port) {
+            let connection = match self.component {
+                Some(_) => self.network.connect(&pod.ip().to_string(), pod.port(), CONNECT_TIMEOUT).await,
+                None => {
+                    TcpStream::connect(*pod).await.map_or(Connection::Refused(*pod), |it| Connection::Open(it, *pod))
+                }
+            };
+            match connection {
+                Connection::Open(..) | Connection::Outside => {}
+                Connection::TimedOut(_) | Connection::Unknown => return Err(self.blocked(address, "the connection")),
+                Connection::Refused(_) => {
+                    let refused =
+                        fail(&format!("a pod behind the Service does not listen on port {}", pod.port()), PORT_HINT);
+                    return Err(Obstacle { depends_on: service.workloads.iter().cloned().collect(), ..refused });
+                }
+            }
+        }
+        Ok(pods)
+    }
+
+    /// Looks up a host. Returns `None` if it is not a Service of the application, and is assumed to exist.
+    pub fn resolve(self, address: &'a Address) -> Result<Option<(ServiceName<'a>, &'static Service)>, Obstacle> {
+        let (world, host) = (self.world, address.host.as_str());
+        let pod = self.network.pod();
+        if host.contains(PLACEHOLDER)
+            || host == pod.name
+            || pod.aliases.iter().any(|it| it.names.contains(&address.host))
+        {
+            return Ok(None);
+        }
+        if self.component.is_some() && self.network.is_lookup_blocked(host) {
+            return Err(Obstacle { key: "DNS".to_owned(), ..self.blocked(address, "DNS") });
+        }
+        let Some(name) = world.plan.hosts.parse(host, &self.site.object.namespace) else { return Ok(None) };
+        if has_wrong_domain(host) {
+            return Err(obstacle(address, "the name of a Service ends with .svc.cluster.local", "Correct the name."));
+        }
+        let ordinal = name.pod.and_then(|pod| pod.rsplit('-').next()?.parse::<usize>().ok());
+        let service = world.version().services.get(&name.key());
+        if ordinal >= Some(MAX_MEMBERS) || (service.is_none() && self.is_assumed(name, address)) {
+            return Ok(None);
+        }
+        if self.component.is_some_and(|component| !component.has_cluster_dns) {
+            let hint = "Set `dnsPolicy` to `ClusterFirst`, or to `ClusterFirstWithHostNet` with `hostNetwork`.";
+            return Err(obstacle(address, "the pod uses the DNS of its node, which knows no Services", hint));
+        }
+        let exists = self.network.look_up(&name.qualified()) != Lookup::Missing;
+        let versions = world.plan.old.iter().chain([&world.plan.new]);
+        match service.or(versions.filter(|_| exists).find_map(|version| version.services.get(&name.key()))) {
+            Some(service) if exists || service.is_external => Ok(Some((name, service))),
+            Some(service) => Err(self.without_pods(address, service)),
+            None => {
+                let similar = world.plan.hosts.similar(name).filter(|_| !address.is_secret);
+                let reason = format!(
+                    "there is no such Service{}",
+                    similar.map(|it| format!(", but there is {it}")).unwrap_or_default()
+                );
+                Err(obstacle(address, &reason, "Correct the name, or add the Service."))
+            }
+        }
+    }
+
+    /// Decides whether a Service exists that the manifests lack, and names it if only the new version needs it.
+    fn is_assumed(self, name: ServiceName<'_>, address: &Address) -> bool {
+        let (world, hosts) = (self.world, &self.world.plan.hosts);
+        if world.is_learning() {
+            world.state.lock().outside_services.insert(name.key());
+        }
+        let outside = world.state.lock().outside_services.clone();
+        if outside.contains(&name.key()) || hosts.is_provided(name) {
+            return true;
+        }
+        // As far as the old version shows, the manifests have all Services of the namespace.
+        let is_in_namespace =
+            |key: &String| key.split_once('.').is_some_and(|(_, namespace)| namespace == name.namespace);
+        let is_complete = world.plan.old.is_some()
+            && !outside.iter().any(is_in_namespace)
+            && ((self.is_internal && hosts.services.iter().filter(|key| is_in_namespace(key)).count() > 1)
+                || hosts.own_namespaces.contains(name.namespace));
+        let has_similar = hosts.similar(name).is_some_and(|key| {
+            let is_typo = is_misspelling(key, &name.key()) || self.is_internal;
+            let fits = |service: &Service| {
+                address.port.map_or(is_typo, |port| service.is_headless || service.tcp_ports.contains(&port))
+            };
+            world.version().services.get(key).is_some_and(fits)
+                && (self.is_internal || is_in_namespace(&key.to_owned()))
+        });
+        if is_complete || has_similar || hosts.services.contains(&name.key()) {
+            return false;
+        }
+        let what = if address.is_secret {
+            "a Service that a Secret names".to_owned()
+        } else {
+            format!("the Service {}", address.host)
+        };
+        let site = self.component.map_or(self.site, |component| &component.site);
+        world.report(Failure { site: self.site.clone(), ..Failure::requirement(site.clone(), &what) });
+        true
+    }
+
+    /// A host outside the cluster works, unless a policy keeps the pod from it.
+    async fn leave_cluster(self, address: &Address) -> Result<Vec<SocketAddr>, Obstacle> {
+        let Some((component, port)) = self.component.zip(address.port) else { return Ok(Vec::new()) };
+        let host = if address.host.parse::<IpAddr>().is_ok() { &address.host } else { OUTSIDE_HOST };
+        // The labels of the pods behind a Service of another target are unknown.
+        let is_service = self.world.plan.hosts.parse(&address.host, "").is_some();
+        if (is_service && may_allow(self.world, component, port))
+            || !matches!(self.network.connect(host, port, CONNECT_TIMEOUT).await, Connection::TimedOut(_))
+        {
+            return Ok(Vec::new());
+        }
+        let blocked = self.blocked(address, "the connection");
+        let is_link = !is_service && [80, 443].contains(&port);
+        Err(Obstacle {
+            weight: if is_link { Weight::only_if("the app calls this address itself") } else { blocked.weight.clone() },
+            ..blocked
+        })
+    }
+
+    fn blocked(self, address: &Address, what: &str) -> Obstacle {
+        let weight = match self.is_shared {
+            true => Weight::only_if("this workload uses the address, which it shares with others"),
+            false => self.world.version().policy_weight.clone(),
+        };
+        Obstacle { weight, ..obstacle(address, &format!("a NetworkPolicy blocks {what}"), POLICY_HINT) }
+    }
+
+    fn without_pods(self, address: &Address, service: &Service) -> Obstacle {
+        let reason = if service.workloads.is_empty() {
+            "the Service selects no pod"
+        } else {
+            "no ready pod is behind that address"
+        };
+        let hint = "Check the selector, the `targetPort` and the traffic policy of the Service, and that its pods can \
+                    start without this caller.";
+        Obstacle { depends_on: service.workloads.iter().cloned().collect(), ..obstacle(address, reason, hint) }
+    }
+}
+
+/// Returns whether an egress rule in the namespace of a component may cover a Service whose pods are unknown. The port of
+/// those pods may differ from that of the Service.
+fn may_allow(world: &World, component: &Component, port: u16) -> bool {
+    let objects = world.version().objects.iter().filter(|it| it.id.namespace == component.id().namespace);
+    objects.flat_map(|policy| items(&policy.json, "/spec/egress")).any(|rule| {
+        items(rule, "/ports").len() == 0 || items(rule, "/ports").any(|it| it["port"] == port || it["port"] != DNS_PORT)
+    })
+}
+
+fn obstacle(address: &Address, reason: &str, hint: &'static str) -> Obstacle {
+    Obstacle::new(address.to_string(), format!("cannot reach {address}: {reason}"), hint)
+}

@@ -1,0 +1,142 @@
+//! Takes an application through its events, and returns the failures that are not consequences of others.
+
+use std::collections::BTreeSet;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use futures_util::future::LocalBoxFuture;
+use serde::{Deserialize, Serialize};
+use squall_api::Kind;
+use squall_client::Selection;
+use squall_objects::ObjectId;
+use tokio::time::sleep;
+
+use super::cluster::{self, Cluster, PROPAGATION_TIME};
+use super::process;
+use super::world::World;
+use crate::failure::{Event, Failure, Outcome, Weight};
+use crate::plan::Plan;
+
+/// The argument that makes the simulator run [`simulate`].
+pub const JOB_ARGUMENT: &str = "application";
+
+/// What the simulator prints, as JSON.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub enum Response {
+    Finished(Vec<Failure>),
+    /// The old version does not work in the simulation, for this reason, and so is no evidence.
+    OldVersionFails(String),
+    /// The cluster has failed.
+    Error(String),
+}
+
+impl Plan {
+    /// Returns the request for [`simulate`]. The cluster keeps its files in `directory`.
+    ///
+    /// # Errors
+    /// If the path is not Unicode.
+    pub fn request(&self, directory: &Path) -> anyhow::Result<Vec<u8>> {
+        serde_json::to_vec(&(self, directory)).context("encoding the application")
+    }
+}
+
+impl Response {
+    /// Reads the output of the simulator.
+    ///
+    /// # Errors
+    /// If it is not a response.
+    pub fn decode(output: &str) -> anyhow::Result<Self> {
+        serde_json::from_str(output).context("reading the result of the simulation")
+    }
+}
+
+/// Returns the first process of a simulation, which runs a [`Plan::request`] and prints a [`Response`].
+///
+/// # Errors
+/// If the request cannot be decoded.
+pub fn simulate(request: &[u8]) -> anyhow::Result<LocalBoxFuture<'static, ()>> {
+    let (plan, directory): (Plan, PathBuf) = serde_json::from_slice(request).context("decoding the application")?;
+    Ok(Box::pin(async move {
+        let response = run(plan, &directory).await.unwrap_or_else(|error| Response::Error(format!("{error:#}")));
+        // Writing fails only if the parent is gone.
+        drop(writeln!(std::io::stdout(), "{}", serde_json::json!(response)));
+    }))
+}
+
+async fn run(plan: Plan, directory: &Path) -> anyhow::Result<Response> {
+    let (mut members, client) = cluster::start(directory).await?;
+    // The programs of the containers refer to both until the simulator exits.
+    let plan: &Plan = Box::leak(Box::new(plan));
+    let world: &World = Box::leak(Box::new(World::new(plan, client.clone())));
+    squall_sim_shell::hosted::install(move |launch| process::launch(world, launch));
+    let cluster = Cluster::new(world);
+    let response = tokio::select! {
+        error = cluster.pods.follow(client, Selection::all(Kind::Pod), drop) => Err(error.into()),
+        response = run_events(&cluster) => response,
+    };
+    let failure = members.first_failure();
+    // The exit ends the members much faster.
+    std::mem::forget(members);
+    failure.map_or(response, |failure| Err(anyhow::Error::msg(failure)))
+}
+
+async fn run_events(cluster: &Cluster) -> anyhow::Result<Response> {
+    let (world, plan) = (cluster.world, cluster.world.plan);
+    cluster.prepare().await?;
+    if let Some(old) = &plan.old {
+        if let Some(failure) = cluster.deploy(old, None).await?.pop() {
+            return Ok(Response::OldVersionFails(failure.message));
+        }
+        let postponed = std::mem::take(&mut world.state.lock().postponed);
+        for (container, address) in postponed {
+            // While the old version is installed, this only records what is to be tolerated.
+            drop(container.unless_tolerated(container.caller().connect(&address).await.map(drop)));
+        }
+        cluster.verify().await?;
+    }
+    for event in [Event::Deploy].iter().chain(&plan.events).copied() {
+        world.state.lock().event = Some(event);
+        let stuck = match (event, &plan.old) {
+            (Event::Deploy, old) => cluster.deploy(&plan.new, old.as_ref()).await?,
+            (Event::Restart, _) => cluster.restart_all().await?,
+            (Event::Drain, _) => cluster.drain_all().await?,
+            (Event::ColdStart, _) => cluster.start_from_zero().await?,
+            (Event::Rollback, Some(old)) if cluster.is_healthy() => cluster.deploy(old, Some(&plan.new)).await?,
+            (Event::Rollback, _) => continue,
+        };
+        // A change that certainly breaks a workload needs no further events. A weaker failure must not hide others.
+        let is_decided = plan.old.is_some()
+            && stuck.iter().any(|it| it.outcome == Outcome::PodsStart && !matches!(it.weight, Weight::OnlyIf(_)));
+        stuck.into_iter().for_each(|failure| world.report(Failure { is_stuck: true, ..failure }));
+        sleep(PROPAGATION_TIME).await;
+        cluster.verify().await?;
+        if event == Event::Deploy {
+            cluster.verify_permissions().await?;
+        }
+        if is_decided {
+            break;
+        }
+    }
+    let all = std::mem::take(&mut world.state.lock().failures);
+    let causes = all.iter().filter(|failure| !is_consequence(failure, &all));
+    Ok(Response::Finished(causes.map(|it| Failure { callers: plan.callers(&it.subject), ..it.clone() }).collect()))
+}
+
+/// Returns whether a failure is due to a component that is stuck for another reason. Of components that wait for each
+/// other, the first stands for all.
+fn is_consequence(failure: &Failure, all: &[Failure]) -> bool {
+    let stuck = || all.iter().filter(|it| it.is_stuck);
+    let awaited_by = |start: &Failure| {
+        let mut found: BTreeSet<&ObjectId> = BTreeSet::new();
+        let mut open = Vec::from_iter(stuck().filter(|it| start.depends_on.contains(&it.subject)));
+        while let Some(next) = open.pop() {
+            if found.insert(&next.subject) {
+                open.extend(stuck().filter(|it| next.depends_on.contains(&it.subject)));
+            }
+        }
+        found
+    };
+    let awaited = awaited_by(failure);
+    !awaited.is_empty() && (failure.outcome == Outcome::RequestsSucceed || awaited.first() != Some(&&failure.subject))
+}

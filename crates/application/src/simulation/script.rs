@@ -1,0 +1,159 @@
+//! Runs a command of a container in the simulated shell, and decides whether its result can be trusted.
+//!
+//! The shell does not know the files and programs of an image. So a script fails only if it has met a real obstacle, or
+//! if the shell understands all of it. Any other script is assumed to succeed.
+
+use std::net::{IpAddr, SocketAddr};
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+use squall_sim_shell::environment::{Environment, PredefinedCommands};
+use squall_sim_shell::network::{Connection, Lookup, PodIdentity, PodNetwork};
+use squall_sim_shell::shell::{self, RunResult};
+use squall_sim_shell::streams::{Sink, Streams};
+use squall_sim_shell::value::{Provenance, Value};
+use tokio::time::{Instant, timeout};
+
+use super::kubectl;
+use super::world::{Container, Obstacle};
+use crate::failure::Weight;
+use crate::plan::{Address, Lifetime, PLACEHOLDER};
+use crate::profile::knowledge::KNOWLEDGE;
+
+/// How long a script is watched after its last progress.
+const WATCH_TIME: Duration = Duration::from_secs(3);
+/// How long a script may take to try something again.
+const RETRY_TIME: Duration = Duration::from_secs(31);
+/// The most characters of an error message that are shown.
+const MAX_MESSAGE_LEN: usize = 200;
+
+/// One run of a command. It stands between the shell and the network.
+struct Script {
+    container: Arc<Container>,
+    /// The failure of its latest attempt to reach something.
+    obstacle: Arc<Mutex<Option<(Instant, Obstacle)>>>,
+}
+
+/// Runs a command until it ends, or runs on without waiting for anything. `waiting` is told what it waits for.
+pub async fn run(container: &Arc<Container>, argv: &[String], waiting: impl Fn(Obstacle)) -> Result<(), Obstacle> {
+    let script = Arc::new(Script { container: container.clone(), obstacle: Arc::default() });
+    let environment = Environment { image: script.clone(), network: script.clone(), ..container.environment.clone() };
+    let errors = Arc::new(Mutex::new(Value::default()));
+    let streams =
+        Streams { input: None, client_input: None, output: Sink::Discard, errors: Sink::Buffer(errors.clone()) };
+    let mut running = pin!(shell::run(argv, &environment, streams));
+    let outcome = loop {
+        let result = timeout(WATCH_TIME, &mut running).await;
+        let obstacle = script.obstacle.lock().clone().filter(|(at, _)| at.elapsed() <= RETRY_TIME);
+        match (result, obstacle) {
+            (Ok(RunResult::Exited(outcome)), Some((_, obstacle))) if outcome.code != 0 => return Err(obstacle),
+            (Ok(RunResult::Exited(outcome)), None) if outcome.code != 0 => break outcome,
+            (Err(_), Some((_, obstacle))) => waiting(obstacle),
+            (Ok(_), _) | (Err(_), None) => return Ok(()),
+        }
+    };
+    let message: String = errors.lock().text.lines().last().unwrap_or_default().chars().take(MAX_MESSAGE_LEN).collect();
+    let is_understood = shell::survey(argv, &|_| false, &|path| environment.files.text(path)).unsimulated.is_none();
+    let is_about_mounts = ["Read-only file system", "Permission denied"].iter().any(|error| message.ends_with(error));
+    let program = container.program;
+    let has_inputs =
+        program.has_known_inputs && (program.has_real_values || message.ends_with("No such file or directory"));
+    let is_trusted = is_about_mounts || (has_inputs && (is_understood || program.is_proven));
+    if !is_trusted || outcome.provenance == Provenance::Assumed || message.contains(PLACEHOLDER) {
+        return Ok(());
+    }
+    let text = format!("exits with code {}{}{message}", outcome.code, if message.is_empty() { "" } else { ": " });
+    let weight = if is_about_mounts || is_understood {
+        Weight::IfNew
+    } else {
+        Weight::only_if("no program in the script prevents that")
+    };
+    let obstacle = Obstacle::new("exit", text, "Correct the command, or provide what it needs.");
+    container.unless_tolerated(Err(Obstacle { weight, ..obstacle }))
+}
+
+impl Script {
+    /// Records the result of an attempt, and returns whether the attempt counts as a success.
+    fn record(&self, result: Result<(), Obstacle>) -> bool {
+        let obstacle = self.container.unless_tolerated(result).err();
+        *self.obstacle.lock() = obstacle.clone().map(|obstacle| (Instant::now(), obstacle));
+        obstacle.is_none()
+    }
+
+    /// The old version's pods start in any order, so their connections to each other are tried again later.
+    fn postpones(&self, address: &Address, result: &Result<(), Obstacle>) -> bool {
+        let world = self.container.world;
+        let is_early = world.is_learning() && result.as_ref().is_err_and(|it| !it.key.starts_with("localhost"));
+        world.state.lock().postponed.extend(is_early.then(|| (self.container.clone(), address.clone())));
+        is_early
+    }
+}
+
+impl PodNetwork for Script {
+    fn pod(&self) -> &PodIdentity {
+        self.container.environment.network.pod()
+    }
+
+    fn look_up(&self, host: &str) -> Lookup {
+        let address = Address::new(host, None);
+        let result = self.container.caller().resolve(&address).map(drop);
+        if self.postpones(&address, &result) || self.record(result) { Lookup::Outside } else { Lookup::Missing }
+    }
+
+    fn is_lookup_blocked(&self, _: &str) -> bool {
+        false
+    }
+
+    fn name_of(&self, address: &str) -> Option<String> {
+        self.container.environment.network.name_of(address)
+    }
+
+    fn has_endpoints(&self, address: IpAddr) -> Option<bool> {
+        self.container.environment.network.has_endpoints(address)
+    }
+
+    fn destinations(&self, host: &str, port: u16) -> Vec<SocketAddr> {
+        self.container.environment.network.destinations(host, port)
+    }
+
+    /// What a server responds is unknown, so the shell treats each open connection like one that leaves the cluster.
+    fn connect<'a>(&'a self, host: &'a str, port: u16, _: Duration) -> BoxFuture<'a, Connection> {
+        Box::pin(async move {
+            let (container, address) = (&self.container, Address::new(host, Some(port)));
+            let result = container.caller().connect(&address).await.map(drop);
+            // A script may start a server itself, and an unknown program may have ports that nothing declares.
+            let is_own_port = result.as_ref().is_err_and(|obstacle| obstacle.key.starts_with("localhost"))
+                && match container.program.lifetime {
+                    Lifetime::Server => !container.is_serving() || !container.program.is_proven,
+                    Lifetime::Once | Lifetime::Endless(_) => {
+                        container.component.programs.iter().all(|it| !it.ports.contains_key(&port))
+                    }
+                };
+            match is_own_port || self.postpones(&address, &result) || self.record(result) {
+                true => Connection::Outside,
+                false => Connection::Refused(SocketAddr::new(self.pod().address, port)),
+            }
+        })
+    }
+}
+
+impl PredefinedCommands for Script {
+    fn result(&self, _: &str, _: Duration) -> Option<(i32, &str)> {
+        None
+    }
+
+    fn intercept<'a>(&'a self, argv: &'a [Value]) -> Option<BoxFuture<'a, bool>> {
+        let words: Vec<&str> = argv.iter().map(|word| word.text.as_str()).collect();
+        if KNOWLEDGE.migration_checks.occurs_in(&words.join(" ")) && words.first() != Some(&"echo") {
+            return Some(async { self.record(self.container.check_migration()) }.boxed());
+        }
+        let command = kubectl::Command::parse(&words, &self.pod().namespace)?;
+        let is_known =
+            argv.iter().all(|word| word.provenance == Provenance::Simulated && !word.text.contains(PLACEHOLDER));
+        Some(async move { !is_known || self.record(command.run(&self.container).await) }.boxed())
+    }
+}

@@ -1,0 +1,90 @@
+//! What a program checks in its variables and files when it starts.
+
+use squall_sim_shell::files::{FileError, LastLink};
+use squall_sim_shell::shell::{self, RunResult};
+use squall_sim_shell::streams::{Sink, Streams};
+use squall_sim_shell::value::Provenance;
+
+use super::world::{Container, Obstacle};
+use crate::failure::{Failure, Outcome, Weight};
+use crate::plan::{DataDirectory, Resource, digest};
+
+impl Container {
+    /// Fails at the first need that the container does not meet.
+    pub async fn check_needs(&self) -> Result<(), Obstacle> {
+        for need in &self.program.needs {
+            let is_met = match &need.resource {
+                Resource::Variable(name) => self.environment.variables.iter().any(|variable| variable.name == *name),
+                Resource::File(path) => self.has_file(path),
+                Resource::WritableDirectory(path) => self.write(path, ".squall").await,
+                Resource::Denied => false,
+            };
+            let hint = "Provide what the container needs, or change its configuration with it.";
+            let obstacle =
+                Obstacle { weight: need.weight.clone(), ..Obstacle::new(&need.lack, need.lack.clone(), hint) };
+            match self.unless_tolerated(if is_met { Ok(()) } else { Err(obstacle) }) {
+                // A doubtful need must not hide what fails later.
+                Err(obstacle @ Obstacle { weight: Weight::OnlyIf(_), .. }) => {
+                    let subject = format!("container {}", self.program.name);
+                    self.world.report(obstacle.into_failure(Outcome::PodsStart, self.program.site.clone(), &subject));
+                }
+                result => result?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads the marker that an earlier pod has left in a data directory, and leaves one.
+    pub async fn open_data(&self, data: &DataDirectory) -> Result<(), Obstacle> {
+        let (id, path) = (self.component.id(), &data.path);
+        let pod = &self.environment.network.pod().name;
+        let ordinal = pod.rsplit('-').next().filter(|_| id.is("StatefulSet")).unwrap_or("0");
+        let marker = format!("{}-{ordinal}", marker_prefix(&id.namespace, &id.name, data));
+        let written = self.world.state.lock().markers.get(&marker).cloned();
+        match (written, &data.format) {
+            (Some(_), _) if !self.has_file(&format!("{path}/{marker}")) => {
+                let message = format!("a new pod of {} does not find the data in {path}: {}", id.name, data.storage);
+                let hint = "Mount the volume that has the data at the directory which the app uses. Copy the data out of \
+                            the running pod first, because any change replaces that pod.";
+                let failure = Failure::new(
+                    Outcome::DataSurvives,
+                    self.program.site.join("/volumeMounts"),
+                    &data.key,
+                    message,
+                    hint,
+                );
+                self.world.report(failure.weighing(data.weight.clone()));
+            }
+            (Some(Some(old)), Some(new)) if old != *new => {
+                let text = format!("has version {new}, and cannot read the data that version {old} wrote to {path}");
+                return Err(Obstacle::new("format", text, "Convert the data first, or keep the major version."));
+            }
+            _ => {}
+        }
+        if self.write(path, &marker).await {
+            self.world.state.lock().markers.insert(marker, data.format.clone());
+            return Ok(());
+        }
+        let obstacle =
+            Obstacle::new(path, format!("cannot write its data to {path}"), "Mount a writable volume there.");
+        self.unless_tolerated(Err(Obstacle { weight: data.weight.clone(), ..obstacle }))
+    }
+
+    fn has_file(&self, path: &str) -> bool {
+        match self.environment.files.seen_from("/").info(path, LastLink::Follow) {
+            Ok(info) => info.provenance == Provenance::Simulated,
+            Err(FileError::Os(_) | FileError::Unknown) => false,
+        }
+    }
+
+    async fn write(&self, directory: &str, file: &str) -> bool {
+        let argv = ["sh", "-c", r#"mkdir -p "$0"; echo > "$0/$1""#, directory, file].map(str::to_owned);
+        let streams = Streams { input: None, client_input: None, output: Sink::Discard, errors: Sink::Discard };
+        matches!(shell::run(&argv, &self.environment, streams).await, RunResult::Exited(outcome) if outcome.code == 0)
+    }
+}
+
+/// Returns what the markers of all pods of a workload in one directory start with.
+pub fn marker_prefix(namespace: &str, workload: &str, data: &DataDirectory) -> String {
+    digest(&(namespace, workload, &data.key))
+}

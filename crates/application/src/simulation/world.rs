@@ -1,0 +1,202 @@
+//! The state that the programs of all containers share with the run.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use anyhow::Context;
+use parking_lot::Mutex;
+use serde_json::Value;
+use squall_api::{Kind, manifest};
+use squall_client::{Client, ResourceRef};
+use squall_manifest_model::text;
+use squall_objects::ObjectId;
+use squall_sim_shell::environment::Environment;
+use squall_sim_shell::network::PodNetwork;
+use tokio::time::Instant;
+
+use crate::failure::{Event, Failure, Outcome, Site, Weight};
+use crate::plan::{Address, Component, Plan, Program, Version};
+
+/// How long a member of a quorum is assumed to take until it votes again.
+const JOIN_TIME: Duration = Duration::from_secs(5);
+
+pub struct World {
+    pub plan: &'static Plan,
+    pub client: Client,
+    pub state: Mutex<State>,
+}
+
+pub struct State {
+    /// The version that is being deployed, or has been.
+    pub version: &'static Version,
+    /// `None` while the old version is installed. Nothing fails then, and whatever would have failed is tolerated.
+    pub event: Option<Event>,
+    /// The keys of the obstacles that the old version has. It works, so they are flaws of the simulation.
+    pub tolerated: BTreeSet<String>,
+    /// The Services that the old version uses, although it does not define them.
+    pub outside_services: BTreeSet<String>,
+    /// The connections of the old version's scripts, to be tried again once everything runs.
+    pub postponed: Vec<(Arc<Container>, Address)>,
+    pub containers: Vec<Weak<Container>>,
+    /// The network of the test's own client.
+    pub client_network: Option<Arc<dyn PodNetwork>>,
+    /// The markers that have been written, each with the version of the program that wrote it.
+    pub markers: BTreeMap<String, Option<String>>,
+    /// The images whose migrations have run.
+    pub migrated: BTreeSet<&'static str>,
+    /// The number of pods of each workload that were killed during a task.
+    pub killed_tasks: BTreeMap<&'static ObjectId, usize>,
+    /// Whether Jobs keep running, so that a drain meets them.
+    pub holds_jobs: bool,
+    pub failures: Vec<Failure>,
+}
+
+/// A container that has started.
+pub struct Container {
+    pub world: &'static World,
+    pub component: &'static Component,
+    pub program: &'static Program,
+    pub environment: Environment,
+    pub status: Mutex<Status>,
+}
+
+#[derive(Default)]
+pub struct Status {
+    pub serving_since: Option<Instant>,
+    /// When the container was first asked to stop.
+    pub stopping_since: Option<Instant>,
+    pub has_exited: bool,
+    /// What keeps it from starting or finishing.
+    pub obstacle: Option<Obstacle>,
+}
+
+/// Why something that a container does fails.
+#[derive(Clone)]
+pub struct Obstacle {
+    /// What the container needs. It is the same in each run.
+    pub key: String,
+    /// What happens, as the predicate of a sentence about the container.
+    pub text: String,
+    pub hint: &'static str,
+    pub weight: Weight,
+    /// The workloads and Jobs that would have to work.
+    pub depends_on: Vec<ObjectId>,
+}
+
+impl World {
+    pub fn new(plan: &'static Plan, client: Client) -> Self {
+        let state = State {
+            version: &plan.new,
+            event: None,
+            tolerated: BTreeSet::new(),
+            outside_services: BTreeSet::new(),
+            postponed: Vec::new(),
+            containers: Vec::new(),
+            client_network: None,
+            markers: BTreeMap::new(),
+            migrated: BTreeSet::new(),
+            killed_tasks: BTreeMap::new(),
+            holds_jobs: false,
+            failures: Vec::new(),
+        };
+        Self { plan, client, state: Mutex::new(state) }
+    }
+
+    pub fn version(&self) -> &'static Version {
+        self.state.lock().version
+    }
+
+    pub fn event(&self) -> Option<Event> {
+        self.state.lock().event
+    }
+
+    /// Returns whether the old version is being installed.
+    pub fn is_learning(&self) -> bool {
+        self.event().is_none()
+    }
+
+    /// Returns whether the old version has the problem with this key.
+    pub fn tolerates(&self, key: &str) -> bool {
+        let mut state = self.state.lock();
+        if state.event.is_none() {
+            state.tolerated.insert(key.to_owned());
+        }
+        state.tolerated.contains(key)
+    }
+
+    /// Records a failure, unless the old version or an earlier event has shown it.
+    pub fn report(&self, failure: Failure) {
+        if !self.tolerates(&format!("{} {}", failure.subject.name, failure.key))
+            && let Some(event) = self.event()
+        {
+            let failures = &mut self.state.lock().failures;
+            if !failures.iter().any(|earlier| earlier.is_same(&failure)) {
+                failures.push(Failure { event, ..failure });
+            }
+        }
+    }
+
+    /// Returns the running containers of a workload or a Job, oldest first.
+    pub fn containers(&self, id: &ObjectId) -> Vec<Arc<Container>> {
+        let all = self.state.lock().containers.clone();
+        all.iter()
+            .filter_map(Weak::upgrade)
+            .filter(|it| it.component.id() == id && !it.status.lock().has_exited)
+            .collect()
+    }
+
+    /// Returns the main containers of a workload that have joined the others.
+    pub fn members(&self, id: &ObjectId) -> Vec<Arc<Container>> {
+        let mut all = self.containers(id);
+        all.retain(|it| {
+            it.program.is_main && it.status.lock().serving_since.is_some_and(|at| at.elapsed() >= JOIN_TIME)
+        });
+        all
+    }
+}
+
+impl Container {
+    pub fn is_serving(&self) -> bool {
+        self.status.lock().serving_since.is_some()
+    }
+
+    /// Turns a failure into a success if this container has it in the old version too.
+    pub fn unless_tolerated(&self, result: Result<(), Obstacle>) -> Result<(), Obstacle> {
+        result.or_else(|obstacle| match self.world.tolerates(&format!("{} {}", self.program.name, obstacle.key)) {
+            true => Ok(()),
+            false => Err(obstacle),
+        })
+    }
+
+    /// Fails while the release has a migration for the container's image that has not run.
+    pub fn check_migration(&self) -> Result<(), Obstacle> {
+        let image = self.program.image.as_str();
+        let migrates = |other: &&Component| other.programs.iter().any(|it| it.migrates && it.image == image);
+        let is_done = self.world.is_learning() || self.world.state.lock().migrated.contains(image);
+        let Some(job) = self.world.version().components.iter().find(migrates).filter(|_| !is_done) else {
+            return Ok(());
+        };
+        let text = format!("waits for the migration of {}", job.id());
+        let hint = "Run the migration before the upgrade, as a `pre-upgrade` or `PreSync` hook, or as an ordinary Job.";
+        Err(Obstacle { depends_on: vec![job.id().clone()], ..Obstacle::new("migration", text, hint) })
+    }
+}
+
+impl Obstacle {
+    pub fn new(key: impl Into<String>, text: String, hint: &'static str) -> Self {
+        Self { key: key.into(), text, hint, weight: Weight::IfNew, depends_on: Vec::new() }
+    }
+
+    /// Returns the failure whose message is `subject` followed by the obstacle.
+    pub fn into_failure(self, outcome: Outcome, site: Site, subject: &str) -> Failure {
+        let failure = Failure::new(outcome, site, self.key, format!("{subject} {}", self.text), self.hint);
+        Failure { weight: self.weight, depends_on: self.depends_on, ..failure }
+    }
+}
+
+/// Returns where an object is in the cluster.
+pub fn reference(object: &Value) -> anyhow::Result<ResourceRef> {
+    let kind = Kind::from_user_name(&text(object, "/kind").to_lowercase()).context("an object has an unknown kind")?;
+    Ok(ResourceRef::object(kind, manifest::meta(object, "namespace"), manifest::meta(object, "name")))
+}

@@ -1,0 +1,61 @@
+//! What the checks of a whole application are given, and what they find.
+
+use squall_application::{Event, Failure, Neighbors, Plan, Surroundings};
+use squall_manifest_model::{Context, Model};
+use squall_objects::ObjectId;
+
+use crate::cause::Cause;
+use crate::check::Check;
+
+/// The result of the checks `application` and `cold-start` for one target.
+#[derive(Debug, Default)]
+pub struct ApplicationResult {
+    /// The workloads and Jobs that ran together.
+    pub components: Vec<ObjectId>,
+    pub failures: Vec<TracedFailure>,
+    /// Why the application was not simulated, although that could have shown something.
+    pub untested: Option<String>,
+}
+
+/// A failure, and where it comes from.
+#[derive(Debug)]
+pub struct TracedFailure {
+    pub failure: Failure,
+    pub origin: Origin,
+}
+
+#[derive(Debug)]
+pub enum Origin {
+    /// The test has no old version.
+    Unknown,
+    /// The old version has the failure too.
+    OldVersion,
+    /// The change causes it. These are the fewest parts that do, or none if they were not searched for.
+    Change(Vec<Cause>),
+}
+
+/// Returns the version that is the evidence for a target. A target that a change adds has none.
+pub fn old_version(model: &Model) -> Option<&Model> {
+    model.old_version().filter(|old| old.target.own_documents().next().is_some())
+}
+
+/// Returns the check that an event belongs to.
+pub const fn check_of(event: Event) -> Check {
+    match event {
+        Event::ColdStart => Check::ColdStart,
+        Event::Deploy | Event::Restart | Event::Drain | Event::Rollback => Check::Application,
+    }
+}
+
+/// Returns the events of some checks that follow the deploy.
+pub fn events(checks: &[Check]) -> Vec<Event> {
+    let all = [Event::Restart, Event::Drain, Event::ColdStart, Event::Rollback];
+    all.into_iter().filter(|event| checks.contains(&check_of(*event))).collect()
+}
+
+/// Describes what each container of a target does in the checks, or why the target is too large for them.
+#[must_use]
+pub fn describe(model: &Model, context: &Context) -> Vec<String> {
+    let surroundings = Surroundings { context, neighbors: &Neighbors::default(), events: &[] };
+    Plan::new(model, old_version(model), surroundings).map_or_else(|limit| vec![limit], |plan| plan.describe())
+}

@@ -1,0 +1,70 @@
+//! Locates and describes the parts of a change that cause a finding.
+
+use std::path::Path;
+
+use squall_application::Site;
+use squall_application::cause::Part;
+use squall_manifest_files::inline_yaml::to_inline_yaml;
+use squall_manifest_files::target::{Document, Location};
+use squall_manifest_model::Model;
+use squall_objects::pointer::field_path;
+
+/// The longest value that a description shows.
+const MAX_VALUE_LEN: usize = 80;
+
+const CREDENTIAL_WORDS: [&str; 2] = ["passw", "token"];
+
+/// A part of a change, as a finding shows it.
+#[derive(Debug)]
+pub struct Cause {
+    pub site: Site,
+    pub location: Location,
+    /// A line for the details of the finding.
+    pub description: String,
+}
+
+impl Cause {
+    /// Describes a part. For a line within a text, this reads the file to find that line.
+    pub fn of(part: &Part, model: &Model) -> Self {
+        let Part { site, old, new, is_line } = part;
+        let mut location = locate(model, site);
+        if let Some(line) = new.as_ref().and_then(|line| line.as_str()).filter(|_| *is_line)
+            && let Ok(file) = model.target.boundary.text(Path::new(&location.file))
+        {
+            let mut rest = (1..).zip(file.lines()).skip_while(|(number, _)| *number <= location.line);
+            location.line =
+                rest.find(|(_, text)| text.trim() == line.trim()).map_or(location.line, |(number, _)| number);
+        }
+        let subject = if site.pointer.is_empty() { site.object.to_string() } else { field_path(&site.pointer) };
+        let [before, after] = [old, new].map(|value| {
+            value.as_ref().map(|value| {
+                value.as_str().filter(|_| *is_line).map_or_else(|| to_inline_yaml(value), |it| it.trim().to_owned())
+            })
+        });
+        // A URL, a connection string, a setting or a list of them may have a password.
+        let is_shown = |text: &String| {
+            !text.contains(['@', '?', '=', '{'])
+                && !CREDENTIAL_WORDS.iter().any(|word| format!("{subject} {text}").to_lowercase().contains(word))
+                && text.len() <= MAX_VALUE_LEN
+        };
+        let change = match (&before, &after) {
+            _ if !site.object.is("Secret") && before.iter().chain(&after).all(is_shown) => {
+                let [before, after] = [&before, &after].map(|text| text.as_deref().unwrap_or("(not set)"));
+                format!(": {before} → {after}")
+            }
+            (None, _) => " is added".to_owned(),
+            (_, None) => " is removed".to_owned(),
+            (Some(_), Some(_)) => " changes".to_owned(),
+        };
+        Self { site: site.clone(), description: format!("caused by {location} {subject}{change}"), location }
+    }
+}
+
+/// Returns the line of a field. An object that only the old version has is located there.
+pub fn locate(model: &Model, site: &Site) -> Location {
+    let found = [model].into_iter().chain(model.old_version()).find_map(|version| {
+        let is_meant = |document: &&Document| document.id(&version.target.namespace) == site.object;
+        version.target.documents.iter().rfind(is_meant)
+    });
+    found.map(|document| document.location(&site.pointer)).unwrap_or_default()
+}

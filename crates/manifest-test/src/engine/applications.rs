@@ -1,0 +1,172 @@
+//! Simulates each target as one application, and searches its change for the cause of each failure.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
+
+use squall_application::{Event, Failure, Outcome, Plan, Response, Surroundings, Weight, cause};
+use squall_manifest_model::{Model, ProblemKind};
+
+use crate::application::{self, ApplicationResult, Origin, TracedFailure};
+use crate::cause::Cause;
+use crate::check::Check;
+use crate::finding::Finding;
+use crate::observation::Behavior;
+use crate::options::Options;
+use crate::rules;
+use crate::runner::ApplicationRunner;
+use crate::upgrade::Transition;
+
+/// The most versions between the old one and the new one that are simulated for one target.
+const MAX_TRIALS: usize = 48;
+
+/// Tests the application of a target. Fails if the test cluster does.
+pub async fn test(
+    model: &Model,
+    options: &Options,
+    runner: &ApplicationRunner<'_>,
+) -> anyhow::Result<ApplicationResult> {
+    let events = application::events(&options.checks);
+    let untested = |reason: String| Ok(ApplicationResult { untested: Some(reason), ..ApplicationResult::default() });
+    // Real programs run together in every check, and a release that a cluster rejects has an error already.
+    let is_rejected = Transition::of(model).is_some_and(|it| !it.is_version_bump && !it.rejections.is_empty());
+    if events.is_empty() || model.has_real_containers() || is_rejected {
+        return Ok(ApplicationResult::default());
+    }
+    let surroundings = Surroundings { context: &options.context, neighbors: &options.neighbors, events: &events };
+    let old = application::old_version(model);
+    let plan = match Plan::new(model, old, surroundings) {
+        Ok(plan) => plan,
+        Err(limit) => return untested(limit),
+    };
+    let mut result = ApplicationResult::default();
+    let mut failures = plan.evident_failures().to_vec();
+    if plan.needs_run() || options.checks.iter().all(|check| check.is_of_application()) {
+        if rejections(model) > old.map_or(0, rejections) {
+            return untested("some of its objects are invalid".to_owned());
+        } else if !squall_lab::simulator::is_available() {
+            return untested("that needs the squall binary".to_owned());
+        }
+        match runner.run(&plan).await? {
+            Response::Finished(found) => failures.extend(found),
+            Response::OldVersionFails(reason) => return untested(format!("in its old version, {reason}")),
+            Response::Error(error) => anyhow::bail!(error),
+        }
+        result.components.extend(plan.components().cloned());
+    }
+    let mut search = old.map(|old| Search { model, old, surroundings, runner, trials: BTreeMap::new() });
+    for failure in failures {
+        let origin = match &mut search {
+            Some(search) => search.trace(&failure).await?,
+            None => Origin::Unknown,
+        };
+        result.failures.push(TracedFailure { failure, origin });
+    }
+    Ok(result)
+}
+
+/// Names the cause of each new error that the manifests alone show, if it is in another line than the error.
+pub async fn trace_other_errors(model: &Model, options: &Options, findings: &mut [Finding]) {
+    let Some(old) = application::old_version(model).filter(|_| options.checks.contains(&Check::Application)) else {
+        return;
+    };
+    let errors = |model: &Model| -> Vec<_> {
+        let all = rules::find(model, &vec![Behavior::default(); model.workloads.len()]);
+        all.into_iter().filter(Finding::fails).map(|finding| (finding.rule, finding.object, finding.cause)).collect()
+    };
+    let (evident, parts) = (errors(model), cause::parts(&old.target, &model.target));
+    let mut trials = BTreeMap::new();
+    for finding in findings.iter_mut().filter(|finding| finding.fails()) {
+        let key = (finding.rule, finding.object.clone(), finding.cause.clone());
+        let shows = async |applied: &BTreeSet<usize>| {
+            if !trials.contains_key(applied) && trials.len() < MAX_TRIALS {
+                let target = cause::partly_applied(&old.target, &model.target, applied);
+                trials.insert(applied.clone(), errors(&Model::new(target, &options.context)));
+            }
+            Ok::<_, Infallible>(trials.get(applied).map(|errors| errors.contains(&key)))
+        };
+        let Ok(needed) = cause::minimize(if evident.contains(&key) { parts.len() } else { 0 }, shows).await;
+        for cause in needed.iter().flatten().map(|index| Cause::of(&parts[*index], model)) {
+            let is_obvious = cause.location == finding.location || cause.site.pointer.is_empty();
+            if !is_obvious && !finding.details.contains(&cause.description) {
+                finding.details.push(cause.description);
+            }
+        }
+    }
+}
+
+struct Search<'a> {
+    model: &'a Model,
+    old: &'a Model,
+    surroundings: Surroundings<'a>,
+    runner: &'a ApplicationRunner<'a>,
+    /// The failures up to an event, with each set of parts that has been tried.
+    trials: BTreeMap<(Event, BTreeSet<usize>), Vec<Failure>>,
+}
+
+impl Search<'_> {
+    async fn trace(&mut self, failure: &Failure) -> anyhow::Result<Origin> {
+        if failure.outcome == Outcome::NeedsNothingNew || failure.weight == Weight::Note {
+            return Ok(Origin::Change(Vec::new()));
+        }
+        let parts = cause::parts(&self.old.target, &self.model.target);
+        // The cause is usually in the objects that fail, which leaves far fewer parts to search.
+        let is_near = |index: &usize| {
+            [&failure.subject, &failure.site.object]
+                .into_iter()
+                .chain(&failure.depends_on)
+                .any(|id| *id == parts[*index].site.object)
+        };
+        let mut suspects: Vec<usize> = (0..parts.len()).filter(is_near).collect();
+        if suspects.len() < parts.len() && self.shows(failure, &suspects.iter().copied().collect()).await? != Some(true)
+        {
+            suspects = (0..parts.len()).collect();
+        }
+        let shows = async |applied: &BTreeSet<usize>| {
+            self.shows(failure, &applied.iter().map(|index| suspects[*index]).collect()).await
+        };
+        let found = cause::minimize(suspects.len(), shows).await?;
+        Ok(match found {
+            Some(needed) if needed.is_empty() => Origin::OldVersion,
+            // The old version says nothing about a workload that the change adds.
+            Some(_) | None
+                if failure.outcome == Outcome::AutoscalerWorks
+                    && !self.old.target.ids().any(|id| id == failure.subject) =>
+            {
+                Origin::Unknown
+            }
+            // The changed value is a password or a key.
+            Some(_) if failure.is_about_secret => Origin::Change(Vec::new()),
+            needed => Origin::Change(
+                needed.iter().flatten().map(|index| Cause::of(&parts[suspects[*index]], self.model)).collect(),
+            ),
+        })
+    }
+
+    /// Returns whether some parts of the change cause a failure; `None` if no trial is left.
+    async fn shows(&mut self, failure: &Failure, applied: &BTreeSet<usize>) -> anyhow::Result<Option<bool>> {
+        // What the deploy shows in the new version may show only in a restart if no pod changes.
+        let last = failure.event.max(Event::Restart);
+        let events = Vec::from_iter(self.surroundings.events.iter().copied().filter(|event| *event <= last));
+        let key = (last, applied.clone());
+        // Even after the last trial, it must be known whether the old version has the failure.
+        if !self.trials.contains_key(&key) && (self.trials.len() < MAX_TRIALS || applied.is_empty()) {
+            let target = cause::partly_applied(&self.old.target, &self.model.target, applied);
+            let model = Model::new(target, self.surroundings.context);
+            let mut failures = Vec::new();
+            // Some parts are valid only together with others.
+            if rejections(&model) <= rejections(self.old)
+                && let Ok(plan) =
+                    Plan::new(&model, Some(self.old), Surroundings { events: &events, ..self.surroundings })
+                && let Response::Finished(found) = self.runner.run(&plan).await?
+            {
+                failures = [plan.evident_failures(), &found].concat();
+            }
+            self.trials.insert(key.clone(), failures);
+        }
+        Ok(self.trials.get(&key).map(|failures| failures.iter().any(|other| other.is_same(failure))))
+    }
+}
+
+fn rejections(model: &Model) -> usize {
+    model.problems.iter().filter(|problem| problem.kind == ProblemKind::Rejected).count()
+}

@@ -1,0 +1,23 @@
+# The pod loses the group that lets its user write to the claim.
+# expect: advice
+# flags: --only application --from old.yaml
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers:
+      - name: web
+        image: shop/web:1
+        volumeMounts: [{name: files, mountPath: /srv/files}]
+      securityContext: {runAsUser: 1000}
+      volumes: [{name: files, persistentVolumeClaim: {claimName: files}}]
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: files}
+spec: {accessModes: [ReadWriteMany], resources: {requests: {storage: 1Gi}}}

@@ -1,0 +1,27 @@
+# A writable directory is removed together with the setting that names it.
+# expect: none
+# flags: --only application --from old.yaml
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: web
+spec:
+  replicas: 2
+  selector:
+    matchLabels:
+      app: web
+  template:
+    metadata:
+      labels:
+        app: web
+    spec:
+      containers:
+      - name: web
+        image: acme/web:1
+        ports:
+        - containerPort: 8080
+        readinessProbe:
+          tcpSocket:
+            port: 8080
+        securityContext:
+          readOnlyRootFilesystem: true

@@ -1,0 +1,31 @@
+//! The rule `cannot-start`.
+
+use squall_application::Outcome;
+
+use crate::check::Check;
+use crate::rule::{Declaration, Proof, Property, Rule};
+use crate::rules::detector::Detector;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "cannot-start",
+    problem: "Pods wait forever, lack something that they need, or fail their probes.",
+    remedy: "Provide what the pods need, or revert the lines that the finding names.",
+    page: include_str!("page.md"),
+    checks: &[Check::Application, Check::ColdStart],
+    proof: Proof::Run,
+    properties: &[
+        Property::Reports(Outcome::PodsStart),
+        Property::ExplainedBy(&[
+            "blocked-upgrade",
+            "lost-data",
+            "never-works",
+            "removed-config",
+            "run-as-non-root",
+            "stuck",
+        ]),
+    ],
+    example_of: &[Check::ColdStart],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[];

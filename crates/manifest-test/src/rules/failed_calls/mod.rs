@@ -1,0 +1,31 @@
+//! The rule `failed-calls`.
+
+use squall_application::Outcome;
+
+use crate::check::Check;
+use crate::rule::{Declaration, Proof, Property, Rule};
+use crate::rules::detector::Detector;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "failed-calls",
+    problem: "A workload or a route cannot reach what it calls.",
+    remedy: "Make the address, the Service, its pods and the policies agree.",
+    page: include_str!("page.md"),
+    checks: &[Check::Application],
+    proof: Proof::Run,
+    properties: &[
+        Property::Reports(Outcome::RequestsSucceed),
+        Property::ExplainedBy(&[
+            "policy-change",
+            "route",
+            "selector",
+            "service-change",
+            "shared-selector",
+            "target-port",
+        ]),
+    ],
+    example_of: &[Check::Application],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[];

@@ -1,0 +1,20 @@
+//! The rule `lost-quorum`.
+
+use squall_application::Outcome;
+
+use crate::check::Check;
+use crate::rule::{Declaration, Proof, Property, Rule};
+use crate::rules::detector::Detector;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "lost-quorum",
+    problem: "Too few members of a clustered store run during a rollout or a drain.",
+    remedy: "Replace one member at a time, and wait until it has joined.",
+    page: include_str!("page.md"),
+    checks: &[Check::Application],
+    proof: Proof::Run,
+    properties: &[Property::Reports(Outcome::QuorumHolds)],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[];

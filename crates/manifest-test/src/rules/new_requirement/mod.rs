@@ -1,0 +1,20 @@
+//! The rule `new-requirement`.
+
+use squall_application::Outcome;
+
+use crate::check::Check;
+use crate::rule::{Declaration, Proof, Property, Rule};
+use crate::rules::detector::Detector;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "new-requirement",
+    problem: "The manifests need something that neither they nor the old version provide.",
+    remedy: "Make sure that the cluster has it before you deploy.",
+    page: include_str!("page.md"),
+    checks: &[Check::Application],
+    proof: Proof::Manifests,
+    properties: &[Property::Reports(Outcome::NeedsNothingNew), Property::ExplainedBy(&["route"])],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[];

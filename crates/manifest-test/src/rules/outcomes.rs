@@ -1,0 +1,153 @@
+//! Turns the failures of an application into findings. A rule that explains the same failure keeps its own finding,
+//! which then also names the cause.
+
+use std::collections::BTreeSet;
+
+use squall_application::{Event, Failure, Outcome, Weight};
+
+use squall_manifest_model::Model;
+use squall_objects::ObjectId;
+
+use super::evidence::decide_severity;
+
+use crate::application::{Origin, TracedFailure, check_of};
+use crate::cause::{Cause, locate};
+use crate::check::Check;
+use crate::finding::{Finding, Guess, Severity, Status};
+use crate::rule::{Property, Rule};
+
+/// The most callers, and the most parts of a cause, that a finding lists.
+const MAX_LISTED: usize = 5;
+
+/// Adds the findings for the failures of a target to its other findings.
+pub fn add(rules: &[Rule], model: &Model, failures: &[TracedFailure], findings: &mut Vec<Finding>) {
+    let mut own = Vec::new();
+    for traced in failures {
+        let Some(rule) = rules.iter().find(|rule| rule.has(Property::Reports(traced.failure.outcome))) else {
+            continue;
+        };
+        match traced.failure.weight {
+            Weight::Note => add_impact(*rule, model, &traced.failure, findings),
+            Weight::Certain | Weight::IfNew | Weight::OnlyIf(_) => own.push((traced, finding(*rule, model, traced))),
+        }
+    }
+    own.sort_by_key(|(traced, finding)| (finding.severity, traced.failure.outcome));
+    let mut causes = BTreeSet::new();
+    let mut added = Vec::new();
+    for (traced, finding) in own {
+        let mut lines = Vec::from_iter(parts(traced).iter().map(|part| part.location.clone()));
+        let key = if lines.is_empty() { &*traced.failure.key } else { "" };
+        // One requirement is named once, however many workloads have it.
+        lines.extend((traced.failure.outcome != Outcome::NeedsNothingNew).then(|| finding.location.clone()));
+        if !causes.insert((lines, key)) {
+            continue;
+        }
+        let is_explanation = |other: &Finding| explains(model, other, &finding, traced);
+        match findings.iter_mut().find(|other| is_explanation(other) && other.severity <= finding.severity) {
+            Some(other) if other.location == finding.location => other.details.extend(affected(&traced.failure)),
+            Some(other) => other.details.extend(describe_cause(traced).chain(affected(&traced.failure))),
+            None => {
+                findings.retain(|other| !is_explanation(other) || other.fix().is_some());
+                added.push(finding);
+            }
+        }
+    }
+    findings.splice(0..0, added);
+}
+
+fn finding(rule: Rule, model: &Model, traced: &TracedFailure) -> Finding {
+    let TracedFailure { failure, origin } = traced;
+    // A new image often only triggers a flaw that was there before.
+    let (site, location) = match parts(traced).iter().find(|part| !part.site.pointer.ends_with("/image")) {
+        Some(part) => (&part.site, part.location.clone()),
+        None => (&failure.site, locate(model, &failure.site)),
+    };
+    let when = match failure.event {
+        Event::Restart if failure.outcome == Outcome::PodsStart => "at the next restart, ",
+        Event::Drain if failure.outcome != Outcome::WorkFinishes => "when nodes are drained, ",
+        Event::ColdStart => "after all pods were down, ",
+        Event::Rollback => "after a rollback, ",
+        Event::Deploy | Event::Restart | Event::Drain => "",
+    };
+    let (is_new, basis) = match origin {
+        Origin::Change(_) => (true, "a simulation of the application, with the old version as the evidence"),
+        Origin::Unknown | Origin::OldVersion => (false, "a simulation of the application"),
+    };
+    let workload = workload_index(model, &failure.subject);
+    let mut finding = Finding {
+        workload,
+        checks: vec![check_of(failure.event)],
+        details: describe_cause(traced).chain(affected(failure)).collect(),
+        status: if matches!(origin, Origin::OldVersion) { Status::Existing } else { Status::New },
+        ..Finding::new(rule, site.object.to_string(), location, format!("{when}{}", failure.message))
+    };
+    if let Weight::OnlyIf(condition) = &failure.weight {
+        finding.guesses.push(Guess { condition: condition.clone(), setting: None });
+    }
+    let is_unproven = failure.weight == Weight::IfNew && (!is_new || failure.outcome == Outcome::NeedsNothingNew);
+    let finding = finding.caused_by(&failure.key).with_basis(basis).with_decision(&failure.hint, Vec::new());
+    decide_severity(finding.advice_if(is_unproven))
+}
+
+/// Says who suffers while a workload is down: in the finding about its drain, or else in a note.
+fn add_impact(rule: Rule, model: &Model, failure: &Failure, findings: &mut Vec<Finding>) {
+    let workload = workload_index(model, &failure.subject);
+    let verb = if failure.callers.len() == 1 { "fails" } else { "fail" };
+    let text = format!("in a drain, {} {verb} {}", list(&failure.callers), failure.message);
+    let is_about_drain = |it: &&mut Finding| {
+        it.workload == workload && it.severity != Severity::Note && it.checks.contains(&Check::Drain)
+    };
+    if let Some(finding) = findings.iter_mut().find(is_about_drain) {
+        finding.details.push(text);
+    } else if model.old_version().is_none() {
+        let note = Finding::new(rule, failure.subject.to_string(), locate(model, &failure.site), text);
+        findings.push(Finding { severity: Severity::Note, workload, checks: vec![Check::Application], ..note });
+    }
+}
+
+/// Returns whether the finding of another rule is about the same failure.
+fn explains(model: &Model, other: &Finding, finding: &Finding, traced: &TracedFailure) -> bool {
+    let failure = &traced.failure;
+    let is_listed =
+        |property: &Property| matches!(property, Property::ExplainedBy(ids) if ids.contains(&other.rule.id));
+    let causes = parts(traced).iter().map(|part| &part.site.object);
+    let mut objects = causes.chain([&failure.subject]).chain(&failure.depends_on);
+    finding.rule.properties.iter().any(is_listed)
+        && (other.status != Status::Existing || finding.status == Status::Existing)
+        && objects.any(|id| {
+            other.object == id.to_string() || (other.workload.is_some() && other.workload == workload_index(model, id))
+        })
+}
+
+fn parts(traced: &TracedFailure) -> &[Cause] {
+    match &traced.origin {
+        Origin::Change(parts) => parts,
+        Origin::Unknown | Origin::OldVersion => &[],
+    }
+}
+
+fn describe_cause(traced: &TracedFailure) -> impl Iterator<Item = String> {
+    parts(traced).iter().take(MAX_LISTED).map(|part| part.description.clone())
+}
+
+fn affected(failure: &Failure) -> Option<String> {
+    let spreads = matches!(failure.outcome, Outcome::RequestsSucceed | Outcome::QuorumHolds | Outcome::DataSurvives);
+    (spreads && !failure.callers.is_empty())
+        .then(|| format!("this also affects its callers: {}", list(&failure.callers)))
+}
+
+fn list(names: &[String]) -> String {
+    match names {
+        _ if names.len() > MAX_LISTED => {
+            format!("{} and {} more", names[..MAX_LISTED].join(", "), names.len() - MAX_LISTED)
+        }
+        [others @ .., last] if !others.is_empty() => format!("{} and {last}", others.join(", ")),
+        _ => names.concat(),
+    }
+}
+
+fn workload_index(model: &Model, id: &ObjectId) -> Option<usize> {
+    model.workloads.iter().position(|it| {
+        it.object.name == id.name && model.document(it.object.document).id(&model.target.namespace) == *id
+    })
+}

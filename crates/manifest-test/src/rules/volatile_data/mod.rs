@@ -1,0 +1,20 @@
+//! The rule `volatile-data`.
+
+use squall_application::Outcome;
+
+use crate::check::Check;
+use crate::rule::{Declaration, Proof, Property, Rule};
+use crate::rules::detector::Detector;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "volatile-data",
+    problem: "A new pod does not find the data of the pod that it replaces.",
+    remedy: "Mount the volume with the data at the directory that the app uses.",
+    page: include_str!("page.md"),
+    checks: &[Check::Application],
+    proof: Proof::Run,
+    properties: &[Property::Reports(Outcome::DataSurvives), Property::ExplainedBy(&["lost-data"])],
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[];
