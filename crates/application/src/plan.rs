@@ -107,14 +107,14 @@ pub enum Membership {
     /// The workload works while most of its members do.
     Quorum {
         members: usize,
-        /// Whether a member is ready only with a quorum.
-        gates_readiness: bool,
+        /// The event from which on a member is ready only with a quorum.
+        gated_from: Option<Event>,
         /// The headless Service through which the members find each other.
         service: Option<String>,
         weight: Weight,
     },
     /// Only the pod that has run longest is ready.
-    Leader,
+    Leader(Weight),
 }
 
 /// A request to the apiserver.

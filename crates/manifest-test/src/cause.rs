@@ -4,6 +4,7 @@ use std::path::Path;
 
 use squall_application::Site;
 use squall_application::cause::Part;
+use squall_manifest_files::boundary::Boundary;
 use squall_manifest_files::inline_yaml::to_inline_yaml;
 use squall_manifest_files::target::{Document, Location};
 use squall_manifest_model::Model;
@@ -25,11 +26,11 @@ pub struct Cause {
 
 impl Cause {
     /// Describes a part. For a line within a text, this reads the file to find that line.
-    pub fn of(part: &Part, model: &Model) -> Self {
+    pub fn of(part: &Part, model: &Model, boundary: &Boundary) -> Self {
         let Part { site, old, new, is_line } = part;
         let mut location = locate(model, site);
         if let Some(line) = new.as_ref().and_then(|line| line.as_str()).filter(|_| *is_line)
-            && let Ok(file) = model.target.boundary.text(Path::new(&location.file))
+            && let Ok(file) = boundary.text(Path::new(&location.file))
         {
             let mut rest = (1..).zip(file.lines()).skip_while(|(number, _)| *number <= location.line);
             location.line =

@@ -41,7 +41,14 @@ pub fn mark(transition: &Transition<'_>, before: &[Behavior], after: &[Behavior]
         };
         let is_same = |old: &Finding| old.rule == finding.rule && old.cause == finding.cause && is_same_subject(old);
         if known.iter().any(|old| is_same(old) && old.severity <= finding.severity) {
-            finding.status = Status::Existing;
+            let is_rolled = transition
+                .pairs()
+                .any(|(index, old, new)| finding.workload == Some(index) && transition.replaces_pods(old, new));
+            if is_rolled && finding.rule.has(Property::BlocksRollout) {
+                finding.warn_of_old_blocker();
+            } else {
+                finding.status = Status::Existing;
+            }
         }
     }
     let model = transition.new.model;

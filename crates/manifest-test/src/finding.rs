@@ -277,6 +277,12 @@ impl Finding {
         self
     }
 
+    /// Makes advice of a problem that the old version has too, but that will block the rollout of this change.
+    pub fn warn_of_old_blocker(&mut self) {
+        (self.severity, self.status) = (self.severity.max(Severity::Advice), Status::New);
+        self.details.push("the old version has this problem too, and this change starts a rollout".to_owned());
+    }
+
     /// Sets the cause.
     #[must_use]
     pub fn caused_by(self, cause: impl Into<String>) -> Self {

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use squall_application::Neighbors;
 use squall_lab::runner::Backend;
 use squall_manifest_files::base::Base;
+use squall_manifest_files::boundary::Boundary;
 use squall_manifest_model::Context;
 
 use crate::cache::Cache;
@@ -39,6 +40,8 @@ pub struct Options {
     pub context: Context,
     /// The objects of all targets, also of those in other shards.
     pub neighbors: Neighbors,
+    /// The files that may be read.
+    pub boundary: Boundary,
     /// The findings to ignore.
     pub ignores: Vec<Ignore>,
     /// What the manifests are compared with, if the test is about a change.

@@ -70,6 +70,8 @@ pub enum Property {
     DependsOnStrategy,
     /// The findings depend on which nodes the pods happen to get, and the fix is tried beside a tainted node.
     DependsOnPlacement,
+    /// The problem keeps any rollout from finishing, and so also that of a change which does not cause it.
+    BlocksRollout,
     /// Clients that retry can hide the problem, and the report says how well.
     HiddenByRetries,
     /// The fix for one container moves the loss to the next container, until that one's fix is added.

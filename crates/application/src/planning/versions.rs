@@ -98,7 +98,7 @@ fn version(release: &Release<'_>, old: Option<&Release<'_>>, hosts: &Hosts, neig
     objects.extend(objects::adapt(release));
     failures.extend(autoscalers::check(release, old));
     let views = release.apps.iter().filter(|app| app.replicas > 0).flat_map(|app| release.views(app, old));
-    failures.extend(views.flat_map(|(new, old)| concerns::find(new, old)));
+    failures.extend(views.flat_map(|(new, old)| concerns::find(new, old, hosts)));
     Version {
         objects,
         components: release.apps.iter().map(|app| pods::component(app, release, old, hosts)).collect(),

@@ -206,6 +206,10 @@ impl<'a> View<'a> {
         own.image == other.image && own.command.first() == other.command.first()
     }
 
+    pub fn has_read_only_root(self) -> bool {
+        self.container().security_context.as_ref().is_some_and(|it| it.read_only_root_filesystem == Some(true))
+    }
+
     /// Returns the other containers that run at the same time.
     pub fn siblings(self) -> impl Iterator<Item = Self> {
         let others =

@@ -1,17 +1,27 @@
-//! What a container probably needs from its volumes and its user, but the simulation cannot try. It has neither file
-//! owners, nor capabilities, nor the values of Secrets.
+//! What a container probably needs from its volumes, its user and its settings, but the simulation cannot try. It has
+//! neither file owners, nor capabilities, nor the values of Secrets.
 
 use std::collections::BTreeSet;
 
 use super::apps::View;
+use super::calls;
 use super::data::{self, claim_templates};
 use super::knowledge::{self, KNOWLEDGE};
 use super::settings::{Origin, Setting};
 use crate::failure::{Failure, Outcome, Weight};
+use crate::hosts::Hosts;
 
 /// Returns the concerns about a container. Each holds only under a condition.
-pub fn find(new: View<'_>, old: Option<View<'_>>) -> Vec<Failure> {
-    let all = [unmounted_claim(new), foreign_files(new, old), missing_capability(new, old), missing_credential(new)];
+pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts) -> Vec<Failure> {
+    let all = [
+        unmounted_claim(new),
+        foreign_files(new, old),
+        missing_capability(new, old),
+        missing_credential(new),
+        unknown_password(new, hosts),
+        template_error(new),
+        read_only_root(new, old),
+    ];
     all.into_iter()
         .chain([old.and_then(|old| changed_credential(new, old)).map(|it| Failure { is_about_secret: true, ..it })])
         .flatten()
@@ -43,7 +53,13 @@ fn unmounted_claim(view: View<'_>) -> Option<Failure> {
         })
     };
     let volumes = view.app.pod().volumes.iter().filter(|volume| volume.volume_source.persistent_volume_claim.is_some());
-    let mut claims = claim_templates(view.app).chain(volumes.map(|volume| volume.name.as_str()));
+    let is_claimed = |name: &str| {
+        let volumes = view.release.apps.iter().flat_map(|app| &app.pod().volumes);
+        volumes.filter_map(|it| it.volume_source.persistent_volume_claim.as_ref()).any(|it| it.claim_name == name)
+    };
+    let namesakes = view.release.model.objects_of("PersistentVolumeClaim").map(|claim| claim.name.as_str());
+    let namesakes = namesakes.filter(|name| name.starts_with(&view.app.id.name) && !is_claimed(name));
+    let mut claims = claim_templates(view.app).chain(volumes.map(|volume| volume.name.as_str())).chain(namesakes);
     let claim =
         claims.find(|name| view.member.is_main && !is_used(name)).filter(|_| data::find(view, None).is_empty())?;
     Concern {
@@ -150,6 +166,75 @@ fn missing_credential(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
+/// A caller of a store needs one of the store's passwords, if the manifests have all values of both.
+fn unknown_password(view: View<'_>, hosts: &Hosts) -> Option<Failure> {
+    let own = view.settings();
+    let is_open = own.unknown_sources.is_empty()
+        && own.files.is_empty()
+        && own.all.iter().all(|it| it.is_known() || !it.is_secret());
+    let calls =
+        if is_open && view.member.is_main { calls::find(view, None, hosts, &BTreeSet::new()) } else { Vec::new() };
+    let mut callees = calls
+        .iter()
+        .filter(|it| !it.is_shared)
+        .flat_map(|it| view.release.behind(&it.address.host, &view.app.id.namespace, hosts));
+    let store = callees.find(|app| {
+        let theirs = &app.main().settings;
+        let passwords = Vec::from_iter(theirs.all.iter().filter(|it| is_credential(it) || it.name == "requirepass"));
+        let is_unknown =
+            |password: &&Setting| password.is_known() && !own.all.iter().any(|it| it.value.contains(&password.value));
+        // A script at the first start may add further users.
+        let has_scripts = theirs.files.keys().any(|path| path.contains("init")) || !theirs.unknown_sources.is_empty();
+        app.workload.is_some_and(|it| it.is_back_end)
+            && !has_scripts
+            && !passwords.is_empty()
+            && passwords.iter().all(is_unknown)
+    })?;
+    let concern = Concern {
+        outcome: Outcome::RequestsSucceed,
+        key: &store.id.name,
+        field: "/env",
+        message: format!("{} calls {}, but has none of its passwords", view.app.id.name, store.id.name),
+        condition: "the store has no other user for it",
+        hint: "Take the password from the same Secret in both.",
+    };
+    Some(Failure { is_about_secret: true, ..concern.about(view)? })
+}
+
+fn template_error(view: View<'_>) -> Option<Failure> {
+    let is_broken = |it: &&Setting| KNOWLEDGE.template_errors.occurs_in(&it.value) && !it.value.contains("{{");
+    let title = view.settings().all.iter().find(is_broken)?.title();
+    Concern {
+        outcome: Outcome::PodsStart,
+        key: &title,
+        field: "",
+        message: format!(
+            "{title} of container {} has an error message of a template in place of a value",
+            view.container().name
+        ),
+        condition: "the app reads that value",
+        hint: "Set the value that the template lacks, or convert it to the type that the template prints.",
+    }
+    .about(view)
+}
+
+/// The old version could write anywhere, so it is no evidence that the program needs no temporary files.
+fn read_only_root(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
+    old.filter(|old| new.has_read_only_root() && !old.has_read_only_root() && new.member.mount_of("/tmp").is_none())?;
+    Concern {
+        outcome: Outcome::PodsStart,
+        key: "read-only",
+        field: "/securityContext",
+        message: format!(
+            "container {} can no longer write outside its volumes, not even to /tmp",
+            new.container().name
+        ),
+        condition: "the app writes such files",
+        hint: "Mount an `emptyDir` at each directory to which the app writes.",
+    }
+    .about(new)
+}
+
 /// Many programs store their passwords, or data that a key protects, only at their first start.
 fn changed_credential(new: View<'_>, old: View<'_>) -> Option<Failure> {
     let differs = |it: &&Setting| {
@@ -172,7 +257,8 @@ fn changed_credential(new: View<'_>, old: View<'_>) -> Option<Failure> {
 }
 
 fn is_credential(setting: &Setting) -> bool {
-    setting.origin == Origin::Variable && KNOWLEDGE.credential_endings.suffix_of(&setting.name).is_some()
+    let is_switch = ["yes", "no", "true", "false", "1", "0"].contains(&setting.value.as_str());
+    !is_switch && setting.origin == Origin::Variable && KNOWLEDGE.credential_endings.suffix_of(&setting.name).is_some()
 }
 
 fn user(view: View<'_>) -> Option<i64> {

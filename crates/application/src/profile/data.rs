@@ -26,6 +26,7 @@ pub fn find(new: View<'_>, old: Option<View<'_>>) -> Vec<DataDirectory> {
         key,
         path,
     };
+    let known_key = if new.member.is_main { "data" } else { &new.container().name };
     let stated = new.app.facts.data_directories.iter().filter(|_| new.member.is_main).enumerate();
     let mut all: Vec<_> =
         stated.map(|(at, path)| directory(format!("stated {at}"), path.clone(), Weight::Certain)).collect();
@@ -41,7 +42,7 @@ pub fn find(new: View<'_>, old: Option<View<'_>>) -> Vec<DataDirectory> {
         let path =
             known_directory(new).map(|(path, _)| path).filter(|it| is_durable && new.member.mount_of(it).is_none());
         return Vec::from_iter(
-            path.map(|path| directory("data".to_owned(), path, Weight::only_if("the data must last"))),
+            path.map(|path| directory(known_key.to_owned(), path, Weight::only_if("the data must last"))),
         );
     }
     if let Some((path, weight)) = known_directory(new) {
@@ -52,7 +53,7 @@ pub fn find(new: View<'_>, old: Option<View<'_>>) -> Vec<DataDirectory> {
         });
         let is_versioned = knowledge::image(image).is_some_and(|known| known.has_versioned_data) && !may_upgrade;
         let format = major_version(image).filter(|_| is_versioned).map(|version| version.to_string());
-        return vec![DataDirectory { format, ..directory("data".to_owned(), path, weight) }];
+        return vec![DataDirectory { format, ..directory(known_key.to_owned(), path, weight) }];
     }
     let named = new
         .settings()
@@ -145,7 +146,7 @@ fn known_directory(view: View<'_>) -> Option<(String, Weight)> {
     let (container, settings) = (view.container(), view.settings());
     // The image of a store also has its clients, which need no Service.
     let executable = container.command.first().or(container.args.first()).filter(|word| !word.starts_with('-'));
-    let is_server = view.member.is_main && (executable.is_none() || !view.app.services.is_empty());
+    let is_server = executable.is_none() || (view.member.is_main && !view.app.services.is_empty());
     let known = knowledge::image(&container.image).filter(|_| is_server)?;
     let named =
         |name: &String| settings.all.iter().filter(|it| it.name.eq_ignore_ascii_case(name)).min_by_key(|it| &it.origin);

@@ -46,6 +46,10 @@ pub struct Knowledge {
     pub data_settings: Words,
     /// The words in the path of files that may be lost.
     pub scratch_words: Words,
+    /// The variables of a program that holds a lock for as long as its pod exists.
+    pub lock_variables: Words,
+    /// What a template prints in place of a value that it lacks or cannot format.
+    pub template_errors: Words,
     /// The endings of mounted files that have no settings.
     pub other_files: Words,
     /// The endings of the variables whose values a program may store.
@@ -81,6 +85,8 @@ pub struct Image {
     pub user: Option<i64>,
     /// If its pods form a quorum: the parts of a probe that passes only with one.
     pub quorum_probes: Option<Vec<String>>,
+    /// Whether the first member of a new cluster is ready without the others.
+    pub starts_alone: bool,
     source: String,
 }
 

@@ -33,7 +33,9 @@ images:
 - {names: [redis, valkey/valkey], data: /data, dataSettings: [dir], isRoot: true, source: general knowledge}
 - {names: [rabbitmq], data: /var/lib/rabbitmq/mnesia, dataSettings: [RABBITMQ_MNESIA_DIR, RABBITMQ_MNESIA_BASE],
   volume: /var/lib/rabbitmq, isRoot: true, quorumProbes: [check_running, check_port_connectivity, node_health_check],
-  source: general knowledge}
+  startsAlone: true, source: general knowledge}
+- {names: [bitnami/rabbitmq, bitnamilegacy/rabbitmq], startsAlone: true,
+  quorumProbes: [check_running, check_port_connectivity, node_health_check, local-alarms], source: general knowledge}
 - {names: [clickhouse/clickhouse-server], data: /var/lib/clickhouse, dataSettings: [path], volume: /var/lib/clickhouse,
   source: general knowledge}
 - {names: [cassandra], data: /var/lib/cassandra/data, volume: /var/lib/cassandra, source: general knowledge}
@@ -110,6 +112,12 @@ dataSettings:
 scratchWords:
   source: naming convention
   items: [cache, log, logs, scratch, temp, tmp]
+lockVariables:
+  source: general knowledge of the leader-for-life election in projects from Operator SDK
+  items: [OPERATOR_NAME, POD_NAME]
+templateErrors:
+  source: documentation of Go's packages fmt and text/template
+  items: ['%!d(', '%!s(', '%!v(', '%!(EXTRA', <nil>, <no value>]
 otherFiles:
   source: file name extensions of code, documents and keys
   items: [.crt, .css, .html, .js, .key, .lua, .md, .pem, .py, .rb, .sh, .sql, .tmpl, .txt]

@@ -166,10 +166,7 @@ fn lost_files(new: View<'_>, old: View<'_>) -> Vec<Need> {
 
 /// Returns the directories that a well-known image writes to, and those that the old version had to make writable.
 fn writable_directories(new: View<'_>, old: Option<View<'_>>) -> Vec<Need> {
-    let is_read_only = |view: &View<'_>| {
-        view.container().security_context.as_ref().is_some_and(|it| it.read_only_root_filesystem == Some(true))
-    };
-    if !is_read_only(&new) {
+    if !new.has_read_only_root() {
         return Vec::new();
     }
     let has_own_paths = new.settings().all.iter().any(|it| it.name == "pid" || it.name.contains("socket"));
@@ -179,7 +176,7 @@ fn writable_directories(new: View<'_>, old: Option<View<'_>>) -> Vec<Need> {
     let is_same = |old: &View<'_>| {
         old.has_same_program(new) && !is_reconfigured(new, *old) && old.app.members.len() == new.app.members.len()
     };
-    if let Some(old) = old.filter(is_read_only).filter(is_same) {
+    if let Some(old) = old.filter(|old| old.has_read_only_root()).filter(is_same) {
         let is_scratch =
             |name: &str| old.app.pod().volumes.iter().any(|it| it.name == name && it.volume_source.empty_dir.is_some());
         let mounts = old.container().volume_mounts.iter().filter(|mount| !mount.read_only && is_scratch(&mount.name));

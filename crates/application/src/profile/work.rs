@@ -8,7 +8,7 @@ use squall_manifest_model::{PreStop, ReadyWhen, repository_name, text};
 
 use super::apps::{App, View};
 use super::knowledge::{self, KNOWLEDGE};
-use crate::failure::Weight;
+use crate::failure::{Event, Weight};
 use crate::plan::{ComponentKind, Lifetime, Membership, Task};
 
 /// The most pods of a StatefulSet or of a quorum that run.
@@ -108,7 +108,12 @@ pub fn membership(app: &App<'_>, old: Option<&App<'_>>) -> Option<Membership> {
     let container = app.main().container;
     let (gates_readiness, weight) = match app.facts.ready_when {
         _ if app.replicas == 0 || app.kind != ComponentKind::Workload => return None,
-        Some(ReadyWhen::Leader) => return Some(Membership::Leader),
+        Some(ReadyWhen::Leader) => return Some(Membership::Leader(Weight::Certain)),
+        None if container.readiness_probe.is_some()
+            && KNOWLEDGE.lock_variables.iter().all(|it| app.main().settings.variable(it).is_some()) =>
+        {
+            return Some(Membership::Leader(Weight::only_if("the app takes its lock before it is ready")));
+        }
         Some(ReadyWhen::Started | ReadyWhen::Migrated) => return None,
         Some(ReadyWhen::Quorum) => (container.readiness_probe.is_some(), Weight::Certain),
         None => {
@@ -122,5 +127,7 @@ pub fn membership(app: &App<'_>, old: Option<&App<'_>>) -> Option<Membership> {
     } else {
         weight
     };
-    (members > 1).then_some(Membership::Quorum { members, gates_readiness, service, weight })
+    let starts_alone = knowledge::image(&container.image).is_some_and(|known| known.starts_alone);
+    let gated_from = gates_readiness.then_some(if starts_alone { Event::ColdStart } else { Event::Deploy });
+    (members > 1).then_some(Membership::Quorum { members, gated_from, service, weight })
 }

@@ -159,7 +159,7 @@ impl Cluster {
         if component.kind != ComponentKind::Workload {
             return pods.iter().any(|pod| pod.status.phase == "Succeeded");
         }
-        let needed = if matches!(component.membership, Some(Membership::Leader)) { 1 } else { component.pods };
+        let needed = if matches!(component.membership, Some(Membership::Leader(_))) { 1 } else { component.pods };
         pods.len() == component.pods
             && self.pods.group(&component.label).len() == component.pods
             && pods.iter().filter(|pod| is_pod_ready(pod)).count() >= needed

@@ -21,11 +21,7 @@ impl Cluster {
             None => Some(MAIN_STEP),
             Some(_) => world.plan.step(manifest),
         };
-        let runs = |it: &&Component| match it.kind {
-            ComponentKind::Workload => true,
-            ComponentKind::Job => world.event() != Some(Event::Rollback),
-            ComponentKind::CronJob => false,
-        };
+        let runs = |it: &&Component| it.kind != ComponentKind::CronJob;
         let steps: BTreeSet<Step> = to.manifests().filter_map(step_of).chain([MAIN_STEP]).collect();
         let last_main = steps.iter().rfind(|step| step.0 == MAIN_STEP.0).copied();
         let mut stuck = Vec::new();

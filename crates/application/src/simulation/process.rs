@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::script;
 use super::world::{Container, Obstacle, World};
-use crate::failure::{Event, Failure, Outcome, Site, Weight};
+use crate::failure::{Event, Failure, Outcome, Site};
 use crate::plan::{ComponentKind, Handler, Lifetime, Membership, image};
 use crate::profile::knowledge::KNOWLEDGE;
 
@@ -250,14 +250,17 @@ impl Container {
         match membership {
             _ if position.is_none() => Err(fail("has not joined the other members".to_owned(), "")),
             _ if self.world.is_learning() => Ok(()),
-            Membership::Leader if position != Some(0) => {
+            Membership::Leader(weight) if position != Some(0) => {
                 let hint = "Let standby pods be ready too, or use a strategy that removes the old pods first.";
                 Err(Obstacle {
-                    weight: Weight::Certain,
+                    weight: weight.clone(),
+                    depends_on: vec![self.component.id().clone()],
                     ..fail("is ready only as the leader, which another pod is".to_owned(), hint)
                 })
             }
-            Membership::Quorum { members, gates_readiness: true, service, weight } => {
+            Membership::Quorum { members, gated_from: first @ Some(_), service, weight }
+                if self.world.event() >= *first =>
+            {
                 let network = &self.environment.network;
                 let service =
                     service.as_ref().filter(|it| self.world.plan.hosts.find(it, &network.pod().namespace).is_some());
@@ -271,7 +274,7 @@ impl Container {
                 let text = format!("is ready only with a quorum, but finds {found} of {members} members");
                 if found > members / 2 { Ok(()) } else { Err(Obstacle { weight: weight.clone(), ..fail(text, hint) }) }
             }
-            Membership::Leader | Membership::Quorum { .. } => Ok(()),
+            Membership::Leader(_) | Membership::Quorum { .. } => Ok(()),
         }
     }
 }

@@ -24,6 +24,8 @@ use crate::failure::Weight;
 use crate::plan::{Address, Lifetime, PLACEHOLDER};
 use crate::profile::knowledge::KNOWLEDGE;
 
+/// The message of the C library for `EROFS`.
+pub const READ_ONLY: &str = "Read-only file system";
 /// How long a script is watched after its last progress.
 const WATCH_TIME: Duration = Duration::from_secs(3);
 /// How long a script may take to try something again.
@@ -58,7 +60,7 @@ pub async fn run(container: &Arc<Container>, argv: &[String], waiting: impl Fn(O
     };
     let message: String = errors.lock().text.lines().last().unwrap_or_default().chars().take(MAX_MESSAGE_LEN).collect();
     let is_understood = shell::survey(argv, &|_| false, &|path| environment.files.text(path)).unsimulated.is_none();
-    let is_about_mounts = ["Read-only file system", "Permission denied"].iter().any(|error| message.ends_with(error));
+    let is_about_mounts = [READ_ONLY, "Permission denied"].iter().any(|error| message.ends_with(error));
     let program = container.program;
     let has_inputs =
         program.has_known_inputs && (program.has_real_values || message.ends_with("No such file or directory"));

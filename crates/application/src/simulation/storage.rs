@@ -1,13 +1,25 @@
 //! What a program checks in its variables and files when it starts.
 
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 use squall_sim_shell::files::{FileError, LastLink};
 use squall_sim_shell::shell::{self, RunResult};
 use squall_sim_shell::streams::{Sink, Streams};
-use squall_sim_shell::value::Provenance;
+use squall_sim_shell::value::{Provenance, Value};
 
+use super::script::READ_ONLY;
 use super::world::{Container, Obstacle};
 use crate::failure::{Failure, Outcome, Weight};
 use crate::plan::{DataDirectory, Resource, digest};
+
+#[derive(PartialEq, Eq)]
+enum Written {
+    Yes,
+    ReadOnly,
+    /// The path is no directory in the simulation, as after a copy from an unknown image.
+    Unknown,
+}
 
 impl Container {
     /// Fails at the first need that the container does not meet.
@@ -16,7 +28,7 @@ impl Container {
             let is_met = match &need.resource {
                 Resource::Variable(name) => self.environment.variables.iter().any(|variable| variable.name == *name),
                 Resource::File(path) => self.has_file(path),
-                Resource::WritableDirectory(path) => self.write(path, ".squall").await,
+                Resource::WritableDirectory(path) => self.write(path, ".squall").await != Written::ReadOnly,
                 Resource::Denied => false,
             };
             let hint = "Provide what the container needs, or change its configuration with it.";
@@ -61,8 +73,9 @@ impl Container {
             }
             _ => {}
         }
-        if self.write(path, &marker).await {
-            self.world.state.lock().markers.insert(marker, data.format.clone());
+        let written = self.write(path, &marker).await;
+        if written != Written::ReadOnly {
+            self.world.state.lock().markers.extend((written == Written::Yes).then(|| (marker, data.format.clone())));
             return Ok(());
         }
         let obstacle =
@@ -77,10 +90,16 @@ impl Container {
         }
     }
 
-    async fn write(&self, directory: &str, file: &str) -> bool {
+    async fn write(&self, directory: &str, file: &str) -> Written {
         let argv = ["sh", "-c", r#"mkdir -p "$0"; echo > "$0/$1""#, directory, file].map(str::to_owned);
-        let streams = Streams { input: None, client_input: None, output: Sink::Discard, errors: Sink::Discard };
-        matches!(shell::run(&argv, &self.environment, streams).await, RunResult::Exited(outcome) if outcome.code == 0)
+        let errors = Arc::new(Mutex::new(Value::default()));
+        let streams =
+            Streams { input: None, client_input: None, output: Sink::Discard, errors: Sink::Buffer(errors.clone()) };
+        match shell::run(&argv, &self.environment, streams).await {
+            RunResult::Exited(outcome) if outcome.code == 0 => Written::Yes,
+            _ if errors.lock().text.contains(READ_ONLY) => Written::ReadOnly,
+            RunResult::Exited(_) | RunResult::Serves => Written::Unknown,
+        }
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 
 use squall_application::{Event, Failure, Outcome, Plan, Response, Surroundings, Weight, cause};
+use squall_manifest_files::boundary::Boundary;
 use squall_manifest_model::{Model, ProblemKind};
 
 use crate::application::{self, ApplicationResult, Origin, TracedFailure};
@@ -53,7 +54,14 @@ pub async fn test(
         }
         result.components.extend(plan.components().cloned());
     }
-    let mut search = old.map(|old| Search { model, old, surroundings, runner, trials: BTreeMap::new() });
+    let mut search = old.map(|old| Search {
+        model,
+        old,
+        boundary: &options.boundary,
+        surroundings,
+        runner,
+        trials: BTreeMap::new(),
+    });
     for failure in failures {
         let origin = match &mut search {
             Some(search) => search.trace(&failure).await?,
@@ -85,7 +93,7 @@ pub async fn trace_other_errors(model: &Model, options: &Options, findings: &mut
             Ok::<_, Infallible>(trials.get(applied).map(|errors| errors.contains(&key)))
         };
         let Ok(needed) = cause::minimize(if evident.contains(&key) { parts.len() } else { 0 }, shows).await;
-        for cause in needed.iter().flatten().map(|index| Cause::of(&parts[*index], model)) {
+        for cause in needed.iter().flatten().map(|index| Cause::of(&parts[*index], model, &options.boundary)) {
             let is_obvious = cause.location == finding.location || cause.site.pointer.is_empty();
             if !is_obvious && !finding.details.contains(&cause.description) {
                 finding.details.push(cause.description);
@@ -97,6 +105,7 @@ pub async fn trace_other_errors(model: &Model, options: &Options, findings: &mut
 struct Search<'a> {
     model: &'a Model,
     old: &'a Model,
+    boundary: &'a Boundary,
     surroundings: Surroundings<'a>,
     runner: &'a ApplicationRunner<'a>,
     /// The failures up to an event, with each set of parts that has been tried.
@@ -137,7 +146,11 @@ impl Search<'_> {
             // The changed value is a password or a key.
             Some(_) if failure.is_about_secret => Origin::Change(Vec::new()),
             needed => Origin::Change(
-                needed.iter().flatten().map(|index| Cause::of(&parts[suspects[*index]], self.model)).collect(),
+                needed
+                    .iter()
+                    .flatten()
+                    .map(|index| Cause::of(&parts[suspects[*index]], self.model, self.boundary))
+                    .collect(),
             ),
         })
     }

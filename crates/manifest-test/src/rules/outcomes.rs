@@ -8,12 +8,10 @@ use squall_application::{Event, Failure, Outcome, Weight};
 use squall_manifest_model::Model;
 use squall_objects::ObjectId;
 
-use super::evidence::decide_severity;
-
 use crate::application::{Origin, TracedFailure, check_of};
 use crate::cause::{Cause, locate};
 use crate::check::Check;
-use crate::finding::{Finding, Guess, Severity, Status};
+use crate::finding::{Finding, Severity, Status};
 use crate::rule::{Property, Rule};
 
 /// The most callers, and the most parts of a cause, that a finding lists.
@@ -81,12 +79,18 @@ fn finding(rule: Rule, model: &Model, traced: &TracedFailure) -> Finding {
         status: if matches!(origin, Origin::OldVersion) { Status::Existing } else { Status::New },
         ..Finding::new(rule, site.object.to_string(), location, format!("{when}{}", failure.message))
     };
-    if let Weight::OnlyIf(condition) = &failure.weight {
-        finding.guesses.push(Guess { condition: condition.clone(), setting: None });
+    let waits_for_own_pods = failure.is_stuck && failure.depends_on.contains(&failure.subject);
+    if finding.status == Status::Existing && waits_for_own_pods && failure.event == Event::Deploy {
+        finding.warn_of_old_blocker();
     }
+    if let Weight::OnlyIf(condition) = &failure.weight {
+        finding.details.push(format!("this holds only if {condition}"));
+        finding.severity = Severity::Advice;
+    }
+
     let is_unproven = failure.weight == Weight::IfNew && (!is_new || failure.outcome == Outcome::NeedsNothingNew);
     let finding = finding.caused_by(&failure.key).with_basis(basis).with_decision(&failure.hint, Vec::new());
-    decide_severity(finding.advice_if(is_unproven))
+    finding.advice_if(is_unproven)
 }
 
 /// Says who suffers while a workload is down: in the finding about its drain, or else in a note.

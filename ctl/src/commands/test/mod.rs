@@ -141,6 +141,7 @@ async fn test(global: &Global, args: &TestArgs, working_directory: &Path) -> Res
                 keeps_timelines: args.report.is_some(),
                 context,
                 neighbors: Neighbors::of(models.iter().map(|model| &model.target)),
+                boundary: request.boundary.clone(),
                 ignores: project.ignore,
                 base: found.base,
             };

@@ -16,7 +16,7 @@ pub const RULE: Rule = Rule(&Declaration {
     checks: &[Check::Rollout, Check::NoRoom],
     proof: Proof::PatternAndRun,
     supersedes: &["stuck"],
-    properties: &[Property::DependsOnCluster, Property::DependsOnStrategy],
+    properties: &[Property::DependsOnCluster, Property::DependsOnStrategy, Property::BlocksRollout],
     example_of: &[Check::NoRoom],
     overwrites: &["/maxUnavailable"],
     ..Declaration::STABLE

@@ -21,7 +21,7 @@ pub const RULE: Rule = Rule(&Declaration {
     checks: &[Check::Rollout],
     proof: Proof::PatternAndRun,
     supersedes: &["stuck"],
-    properties: &[Property::DependsOnCluster, Property::DependsOnStrategy],
+    properties: &[Property::DependsOnCluster, Property::DependsOnStrategy, Property::BlocksRollout],
     ..Declaration::STABLE
 });
 

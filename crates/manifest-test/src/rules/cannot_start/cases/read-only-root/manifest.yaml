@@ -1,0 +1,16 @@
+# The root file system becomes read-only, and nothing is mounted at /tmp.
+# expect: advice
+# flags: --only application --from old.yaml
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers:
+      - name: web
+        image: shop/web:1
+        securityContext: {readOnlyRootFilesystem: true}
