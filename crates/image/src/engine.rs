@@ -33,6 +33,8 @@ pub struct Build {
     pub id: String,
     /// When the image was built or last tagged, in milliseconds since 1970.
     pub changed_millis: Option<i64>,
+    /// The name with a digest under which the registry may have this same image.
+    pub pinned: Option<Name>,
 }
 
 /// An element of the output of `image inspect`.
@@ -44,6 +46,8 @@ struct Inspection {
     os: String,
     #[serde(default)]
     architecture: String,
+    repo_tags: Option<Vec<String>>,
+    repo_digests: Option<Vec<String>>,
     created: Option<String>,
     metadata: Option<InspectionMetadata>,
 }
@@ -62,13 +66,20 @@ impl Engine<'_> {
         let Some(output) = self.run("inspect", name, self.update.settings.timeout)? else { return Ok(None) };
         let [image]: [Inspection; 1] = serde_json::from_slice(&read_output(output)?)
             .map_err(|error| self.failure("inspect", &format!("unexpected output: {error}")))?;
+        // Podman also matches a short name with the end of other names, so `redis:7` can find `bitnami/redis:7`.
+        let tags = image.repo_tags.unwrap_or_default();
+        if name.digest.is_none() && !tags.is_empty() && !tags.iter().any(|tag| is_tag_of(name, tag)) {
+            return Err(self.failure("inspect", &format!("found only {}", tags.join(", "))));
+        }
+        let mut digests = image.repo_digests.iter().flatten().filter_map(|text| Name::parse(text).ok());
+        let pinned = digests.find(|other| other.digest.is_some() && other.spellings() == name.spellings());
         check_platform(&image.os, &image.architecture).map_err(|error| error.context(self.program))?;
         // Podman omits the algorithm.
         let id = format!("sha256:{}", image.id.trim_start_matches("sha256:"));
         // A cached or reproducible build keeps an old creation time, but Docker also reports the time of the tag.
         let times = image.created.into_iter().chain(image.metadata.and_then(|metadata| metadata.last_tag_time));
         let changed = times.filter_map(|time| time.parse::<Timestamp>().ok()).max();
-        Ok(Some(Build { id, changed_millis: changed.map(|time| time.as_millisecond()) }))
+        Ok(Some(Build { id, pinned, changed_millis: changed.map(|time| time.as_millisecond()) }))
     }
 
     /// Adds the image with this name and engine ID to the cache.
@@ -109,6 +120,12 @@ impl Engine<'_> {
     fn failure(&self, verb: &str, cause: &str) -> Error {
         Error::new(ErrorKind::Unavailable, format!("{} image {verb}: {}", self.program, excerpt(cause)))
     }
+}
+
+/// Whether an engine's tag stands for `name`. Podman stores an image that was built as `app` under `localhost/app`.
+fn is_tag_of(name: &Name, tag: &str) -> bool {
+    let mut spellings = [tag].into_iter().chain(tag.strip_prefix("localhost/"));
+    spellings.any(|spelling| Name::parse(spelling).is_ok_and(|other| other == *name))
 }
 
 /// Waits for a process. After the timeout, kills the process and returns `None`.

@@ -1,8 +1,8 @@
 //! Everything that the store takes from the environment, and its limits and timeouts.
 
-use std::env;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
+use std::{env, fmt};
 
 use crate::error::{Error, ErrorKind, FileResult, Result};
 use crate::progress::format_bytes;
@@ -16,8 +16,8 @@ pub struct Settings {
     pub is_offline: bool,
     /// The hosts, with their ports, that may be contacted without TLS.
     pub http_registries: Vec<String>,
-    /// The files with the logins of Docker and Podman, in order.
-    pub login_files: Vec<PathBuf>,
+    /// Where Docker and Podman keep their logins, in order.
+    pub login_sources: Vec<LoginSource>,
     /// The directories that contain `REGISTRY/*.crt`.
     pub certificate_dirs: Vec<PathBuf>,
     /// How long a registry, an engine or a credential helper may be silent.
@@ -27,6 +27,14 @@ pub struct Settings {
     pub limits: Limits,
     /// Whether data is flushed to disk before it appears in the cache.
     pub is_durable: bool,
+}
+
+/// A place with logins in the format of Docker's `config.json`.
+#[derive(Debug, Clone)]
+pub enum LoginSource {
+    /// The environment variable with this name.
+    Variable(&'static str),
+    File(PathBuf),
 }
 
 /// Bounds on one image, summed over its layers.
@@ -42,7 +50,7 @@ impl Default for Settings {
             engines: Vec::new(),
             is_offline: false,
             http_registries: Vec::new(),
-            login_files: Vec::new(),
+            login_sources: Vec::new(),
             certificate_dirs: Vec::new(),
             timeout: Duration::from_secs(30),
             retry_delay: Duration::from_millis(500),
@@ -56,11 +64,14 @@ impl Settings {
     pub fn from_env() -> Result<Self> {
         let docker = path("DOCKER_CONFIG").or_else(|| below("HOME", ".docker"));
         let podman = below("XDG_CONFIG_HOME", "containers").or_else(|| below("HOME", ".config/containers"));
-        let login_files = [
-            path("REGISTRY_AUTH_FILE"),
-            docker.as_ref().map(|dir| dir.join("config.json")),
-            below("XDG_RUNTIME_DIR", "containers/auth.json"),
-            podman.as_ref().map(|dir| dir.join("auth.json")),
+        let login_sources = [
+            path("REGISTRY_AUTH_FILE").map(LoginSource::File),
+            Some(LoginSource::Variable("DOCKER_AUTH_CONFIG")),
+            docker.as_ref().map(|dir| LoginSource::File(dir.join("config.json"))),
+            below("XDG_RUNTIME_DIR", "containers/auth.json")
+                .or_else(|| login_file_of_user(Path::new("/run/containers")))
+                .map(LoginSource::File),
+            podman.as_ref().map(|dir| LoginSource::File(dir.join("auth.json"))),
         ];
         let config_dirs = [docker, podman, Some("/etc/docker".into()), Some("/etc/containers".into())];
         let offline = env::var("SQUALL_OFFLINE").unwrap_or_default().to_lowercase();
@@ -69,7 +80,7 @@ impl Settings {
             // The same values count as false as for `squall test --offline`.
             is_offline: !["", "0", "f", "false", "n", "no", "off"].contains(&offline.as_str()),
             http_registries: list(&env::var("SQUALL_HTTP_REGISTRIES").unwrap_or_default().to_lowercase()),
-            login_files: login_files.into_iter().flatten().collect(),
+            login_sources: login_sources.into_iter().flatten().collect(),
             certificate_dirs: config_dirs.into_iter().flatten().map(|dir| dir.join("certs.d")).collect(),
             is_durable: true,
             ..Self::default()
@@ -79,6 +90,15 @@ impl Settings {
             settings.limits.bytes = text.parse::<u64>().map_err(invalid)?.saturating_mul(1 << 30);
         }
         Ok(settings)
+    }
+}
+
+impl fmt::Display for LoginSource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Variable(name) => f.write_str(name),
+            Self::File(path) => write!(f, "{}", path.display()),
+        }
     }
 }
 
@@ -101,6 +121,11 @@ pub fn cache_dir() -> Result<PathBuf> {
     std::path::absolute(&dir).at("resolving", &dir)
 }
 
+/// Returns the file that `podman login` writes without `XDG_RUNTIME_DIR`, unless `dir` is closed to this user.
+fn login_file_of_user(dir: &Path) -> Option<PathBuf> {
+    Some(dir.join(format!("{}/auth.json", rustix::process::getuid().as_raw()))).filter(|file| file.try_exists().is_ok())
+}
+
 fn path(variable: &str) -> Option<PathBuf> {
     env::var_os(variable).filter(|value| !value.is_empty()).map(PathBuf::from)
 }
@@ -111,4 +136,18 @@ fn below(variable: &str, relative: &str) -> Option<PathBuf> {
 
 fn list(text: &str) -> Vec<String> {
     text.split(',').map(str::trim).filter(|item| !item.is_empty()).map(str::to_owned).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::MetadataExt;
+
+    use super::*;
+
+    #[test]
+    fn login_file_without_a_runtime_directory_is_named_after_the_user() {
+        let dir = tempfile::tempdir().unwrap();
+        let user = dir.path().metadata().unwrap().uid();
+        assert_eq!(login_file_of_user(dir.path()), Some(dir.path().join(format!("{user}/auth.json"))));
+    }
 }

@@ -196,8 +196,8 @@ impl Store {
             return Ok(Pulled { image, source: record.source, was_cached: true });
         }
         let (source, revision, image) = match local {
-            Some((engine, Build { id, .. })) => {
-                (Source::Engine, id.clone(), engine.export(name, &id).map_err(context)?)
+            Some((engine, build)) => {
+                (Source::Engine, build.id.clone(), self.export(&engine, name, &build, policy).map_err(context)?)
             }
             None => {
                 let known =
@@ -219,6 +219,22 @@ impl Store {
             loaded_millis: None,
         })?;
         Ok(Pulled { image, source, was_cached })
+    }
+
+    /// Adds an engine's image to the cache. Some versions of Docker save an image without its layers, so a failed export
+    /// is followed by a pull. That pull uses the digest, because the tag may be another image in the registry.
+    fn export(&self, engine: &Engine<'_>, name: &Name, build: &Build, policy: PullPolicy) -> Result<Image> {
+        let mut error = match engine.export(name, &build.id) {
+            Ok(image) => return Ok(image),
+            Err(error) => error,
+        };
+        if let Some(pinned) = build.pinned.as_ref().filter(|_| self.check_may_pull(policy).is_ok()) {
+            match registry::pull(pinned, None, engine.update) {
+                Ok(version) => return Ok(version.image),
+                Err(cause) => error = error.hint(format!("also tried {pinned}: {cause}")),
+            }
+        }
+        Err(error.hint(format!("to do without {}, set SQUALL_IMAGE_ENGINES to an empty value", engine.program)))
     }
 
     /// Returns the first engine that has the image. The errors matter only if the registry fails too.

@@ -17,6 +17,7 @@ use crate::unprivileged_user::unprivileged_ctl;
 
 /// The user `me` with the password `secret`.
 const HTPASSWD: &str = "me:$2b$04$QZANvFxCiNh8.PVHKVvraO5nZj7Uc8VubpLkPRIhOZca0w6/UKtua\n";
+const CERTIFY: &str = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";
 const COPY: &str = "skopeo --insecure-policy copy --dest-tls-verify=false oci-archive:app.tar";
 
 /// Runs shell commands that must succeed.
@@ -39,7 +40,7 @@ fn set_up() -> (Scratch, Ctl) {
     for name in ["HOME", "PATH", "DOCKER_CONFIG", "XDG_CONFIG_HOME", "XDG_RUNTIME_DIR"] {
         ctl = ctl.with_env(name, scratch.path().to_str().unwrap());
     }
-    for name in ["REGISTRY_AUTH_FILE", "SQUALL_IMAGE_ENGINES", "SQUALL_OFFLINE"] {
+    for name in ["DOCKER_AUTH_CONFIG", "REGISTRY_AUTH_FILE", "SQUALL_IMAGE_ENGINES", "SQUALL_OFFLINE"] {
         ctl = ctl.with_env(name, "");
     }
     (scratch, ctl)
@@ -109,10 +110,9 @@ async fn private_registry_needs_its_ca_and_a_login() {
     }
     let (scratch, ctl) = set_up();
     let path = |name: &str| scratch.path().join(name).display().to_string();
-    let certify = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";
     let leaf = "-CA ca.crt -CAkey ca.key -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE";
-    shell(scratch.path(), &format!("{certify} -subj /CN=ca -keyout ca.key -out ca.crt"));
-    shell(scratch.path(), &format!("{certify} -subj /CN=registry -keyout tls.key -out tls.crt {leaf}"));
+    shell(scratch.path(), &format!("{CERTIFY} -subj /CN=ca -keyout ca.key -out ca.crt"));
+    shell(scratch.path(), &format!("{CERTIFY} -subj /CN=registry -keyout tls.key -out tls.crt {leaf}"));
     fs::write(path("htpasswd"), HTPASSWD).unwrap();
     let settings = [
         ("REGISTRY_AUTH_HTPASSWD_REALM", "test"),
@@ -139,6 +139,8 @@ async fn private_registry_needs_its_ca_and_a_login() {
         ("config.json", auths("me"), None),
         ("config.json", json!({"auths": {host: {}}, "credsStore": "good"}), None),
         ("config.json", json!({"credHelpers": {host: "good"}, "credsStore": "bad"}), None),
+        ("config.json", json!({"auths": auths("other")["auths"], "credsStore": "good"}), None),
+        ("config.json", json!({"auths": auths("me")["auths"], "credsStore": "absent"}), None),
         ("containers/auth.json", auths("me"), None),
     ] {
         fs::write(path(file), config.to_string()).unwrap();
@@ -148,6 +150,26 @@ async fn private_registry_needs_its_ca_and_a_login() {
         }
         fs::remove_file(path(file)).unwrap();
     }
+    fs::write(path("config.json"), auths("other").to_string()).unwrap();
+    ctl.with_env("DOCKER_AUTH_CONFIG", &auths("me").to_string()).succeed(&pull).await.unwrap();
+}
+
+#[tokio::test]
+async fn registry_may_present_a_trusted_ca_certificate() {
+    if !require_tools() {
+        return;
+    }
+    let (scratch, ctl) = set_up();
+    let extensions = "-addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:TRUE";
+    shell(scratch.path(), &format!("{CERTIFY} -subj /CN=registry -keyout tls.key -out tls.crt {extensions}"));
+    let [certificate, key] = ["tls.crt", "tls.key"].map(|name| scratch.path().join(name).display().to_string());
+    let settings = [("REGISTRY_HTTP_TLS_CERTIFICATE", certificate.as_str()), ("REGISTRY_HTTP_TLS_KEY", &key)];
+    let registry = Registry::start_with(&settings).await.unwrap();
+    let host = registry.host.as_str();
+    let pull = format!("image pull {host}/app:1");
+    assert_fails(&ctl, &pull, &format!("certs.d/{host}/ca.crt")).await;
+    shell(scratch.path(), &format!("{COPY} docker://{host}/app:1; mkdir -p certs.d/{host}; cp tls.crt certs.d/{host}"));
+    ctl.succeed(&pull).await.unwrap();
 }
 
 #[tokio::test]

@@ -1,16 +1,16 @@
 //! Finds the user's login for a repository in the files and credential helpers of Docker and Podman.
 
-use std::path::{Path, PathBuf};
+use std::ffi::OsString;
 use std::sync::mpsc;
 use std::time::Duration;
 
 use docker_credential::{CredentialRetrievalError, DockerCredential, get_credential_from_reader};
-use serde_json::Value;
+use serde_json::{Value, json};
 use squall_names::image::DOCKER_HUB;
 
 use crate::error::{Error, FileResult, Result};
 use crate::name::Name;
-use crate::settings::Settings;
+use crate::settings::{LoginSource, Settings};
 
 /// The key under which Docker stores the login for Docker Hub.
 const DOCKER_HUB_KEY: &str = "https://index.docker.io/v1/";
@@ -21,7 +21,7 @@ const HELPER_NOT_FOUND: &str = "credentials not found in native keychain";
 pub enum Login {
     Found {
         credential: DockerCredential,
-        file: PathBuf,
+        source: LoginSource,
     },
     Missing,
     /// A file or a helper failed. Public images can still be pulled, so this is reported only if access is denied.
@@ -31,9 +31,9 @@ pub enum Login {
 impl Login {
     pub fn find(name: &Name, settings: &Settings) -> Self {
         let mut login = Self::Missing;
-        for file in &settings.login_files {
-            match read(file, name, settings.timeout) {
-                Ok(Some(credential)) => return Self::Found { credential, file: file.clone() },
+        for source in &settings.login_sources {
+            match read(source, name, settings.timeout) {
+                Ok(Some(credential)) => return Self::Found { credential, source: source.clone() },
                 Ok(None) => {}
                 Err(error) => login = Self::Unreadable(error),
             }
@@ -52,7 +52,10 @@ impl Login {
     pub fn hint(&self, registry: &str) -> String {
         let command = format!("\"docker login {registry}\"");
         match self {
-            Self::Found { file, .. } => {
+            Self::Found { source: LoginSource::Variable(name), .. } => {
+                format!("check the name, or renew the login in {name}")
+            }
+            Self::Found { source: LoginSource::File(file), .. } => {
                 format!("check the name, or renew the login in {} with {command}", file.display())
             }
             Self::Missing => format!("check the name, run {command}, or add a local image with \"squall image load\""),
@@ -61,12 +64,31 @@ impl Login {
     }
 }
 
-fn read(file: &Path, name: &Name, timeout: Duration) -> Result<Option<DockerCredential>> {
-    let failed = |cause: &str| Error::invalid(format!("reading the login from {}: {cause}", file.display()));
-    let Some(bytes) = std::fs::read(file).optional_at("reading", file)? else { return Ok(None) };
-    let mut config: Value = serde_json::from_slice(&bytes).map_err(|_| failed("the file is not valid JSON"))?;
+fn read(source: &LoginSource, name: &Name, timeout: Duration) -> Result<Option<DockerCredential>> {
+    let context = |error: Error| error.context(format!("reading the login from {source}"));
+    let bytes = match source {
+        LoginSource::Variable(variable) => {
+            std::env::var_os(variable).filter(|value| !value.is_empty()).map(OsString::into_encoded_bytes)
+        }
+        LoginSource::File(file) => std::fs::read(file).optional_at("reading", file)?,
+    };
+    let Some(bytes) = bytes else { return Ok(None) };
+    let mut config: Value =
+        serde_json::from_slice(&bytes).map_err(|_| context(Error::invalid("it is not valid JSON")))?;
     remove_empty_strings(&mut config);
     let key = key_for(&config, name);
+    // With a `credsStore`, Docker ignores `auths`, which may be outdated. Podman still writes its logins there.
+    let helpers = json!({"credHelpers": config["credHelpers"], "credsStore": config["credsStore"]});
+    let of_helper = look_up(helpers, key.clone(), timeout).map_err(context);
+    if matches!(of_helper, Ok(Some(_))) {
+        return of_helper;
+    }
+    let stored = look_up(json!({"auths": config["auths"]}), key, timeout).map_err(context)?;
+    if stored.is_some() { Ok(stored) } else { of_helper }
+}
+
+fn look_up(config: Value, key: String, timeout: Duration) -> Result<Option<DockerCredential>> {
+    let failed = |cause: &str| Error::invalid(cause);
     // The library waits for a helper without a timeout.
     let (sender, receiver) = mpsc::channel();
     std::thread::spawn(move || drop(sender.send(get_credential_from_reader(config.to_string().as_bytes(), &key))));
@@ -104,8 +126,6 @@ fn remove_empty_strings(value: &mut Value) {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]
@@ -123,7 +143,8 @@ mod tests {
         ] {
             let config = json!({"auths": {key: {"auth": "bWU6cHc=", "identitytoken": ""}}, "credsStore": ""});
             std::fs::write(&file, config.to_string()).unwrap();
-            let found = read(file.path(), &Name::parse(image).unwrap(), Settings::default().timeout).unwrap();
+            let source = LoginSource::File(file.path().to_owned());
+            let found = read(&source, &Name::parse(image).unwrap(), Settings::default().timeout).unwrap();
             let expected = DockerCredential::UsernamePassword("me".into(), "pw".into());
             assert_eq!(found, is_found.then_some(expected), "{key} {image}");
         }

@@ -66,7 +66,7 @@ impl<'a> Session<'a> {
         self.retry(|| self.send(self.request(endpoint, reference)?)?.document())
     }
 
-    /// Sends a request, and returns a successful response. Only requests to the registry itself are authenticated. A token
+    /// Sends a request, and returns a successful response. Only requests to the registry itself use the login. A token
     /// is renewed when the registry rejects it.
     pub fn send(&self, mut request: Request) -> Attempt<Response<'_>> {
         if request.url.origin() != self.base.origin() {
@@ -74,7 +74,6 @@ impl<'a> Session<'a> {
         }
         request.headers.extend(self.authorization.lock().clone().map(|value| (AUTHORIZATION, value)));
         let mut response = self.transport.send(request.clone())?;
-        // A challenge says where to send the password, so a challenge from the target of a redirect must be ignored.
         if response.status() == StatusCode::UNAUTHORIZED && response.url().origin() == self.base.origin() {
             let login = self.login.get_or_init(|| Login::find(self.name, self.settings));
             if let Some(value) =
@@ -82,8 +81,11 @@ impl<'a> Session<'a> {
             {
                 *self.authorization.lock() = Some(value.clone());
                 request.headers.insert(AUTHORIZATION, value);
-                response = self.transport.send(request)?;
+                response = self.transport.send(request.clone())?;
             }
+        }
+        if response.status() == StatusCode::UNAUTHORIZED && response.url().origin() != self.base.origin() {
+            return self.send_anonymously(request, &response);
         }
         // A server that has seen a credential could repeat it in its message.
         if response.status().is_success() || self.is_logged_in() {
@@ -92,6 +94,23 @@ impl<'a> Session<'a> {
         // The status is enough of an explanation if the body is unusable.
         let body: Value = serde_json::from_slice(&response.document().unwrap_or_default()).unwrap_or_default();
         Err(response.failure(body["errors"][0]["message"].as_str()))
+    }
+
+    /// Answers the challenge of a host to which the registry has redirected. A challenge says where to send the password,
+    /// so this one gets only an anonymous token.
+    fn send_anonymously(&self, mut request: Request, denial: &Response<'_>) -> Attempt<Response<'_>> {
+        let send = || {
+            let token = token::authorize(&self.transport, denial, &self.name.repository, None)?;
+            request.headers.insert(AUTHORIZATION, token.ok_or_else(|| denial.failure(None))?);
+            request.url = denial.url().clone();
+            self.transport.send(request)?.successful()
+        };
+        send().map_err(|failure| match failure.error.kind() == ErrorKind::Unauthorized {
+            true => {
+                failure.error.hint("no login follows a redirect, so name a private image by its own registry").into()
+            }
+            false => failure,
+        })
     }
 
     /// Repeats `attempt` after transient failures, with exponential backoff.

@@ -12,8 +12,8 @@ use tempfile::TempDir;
 
 use crate::digest::sha256;
 use crate::error::assert_fails;
-use crate::settings::Settings;
-use crate::testing::{Blobs, ImageBuilder, Layer, MockServer, Reply, Request, gzip};
+use crate::settings::{LoginSource, Settings};
+use crate::testing::{Blobs, ImageBuilder, Layer, MockServer, Reply, Request, gzip, write_script};
 use crate::{ErrorKind, Image, Progress, PullPolicy, Result, Selection, Store};
 
 /// The header for the user `me` with the password `secret`.
@@ -33,14 +33,14 @@ impl Fixture {
         let blobs = blobs();
         let server = MockServer::start(move |request| handler(request, blobs.reply(request)));
         let dir = tempfile::tempdir().unwrap();
-        let login_files = vec![dir.path().join("config.json")];
-        let settings = Settings { login_files, retry_delay: Duration::from_millis(1), ..Settings::default() };
+        let login_sources = vec![LoginSource::File(dir.path().join("config.json"))];
+        let settings = Settings { login_sources, retry_delay: Duration::from_millis(1), ..Settings::default() };
         Self { server, settings, events: Mutex::default(), dir }
     }
 
     fn with_login(self, login: &Value) -> Self {
         let config = json!({"auths": {self.server.address.to_string(): login}});
-        fs::write(&self.settings.login_files[0], config.to_string()).unwrap();
+        fs::write(self.dir.path().join("config.json"), config.to_string()).unwrap();
         self
     }
 
@@ -176,8 +176,46 @@ fn redirects_and_foreign_layers_get_no_credentials() {
         });
         assert_eq!(fixture.with_password().pull().is_ok(), !asks_for_login);
         let requests = storage.server.requests("");
-        assert!(matches!(&requests[..], [only] if only.header("authorization").is_empty()), "{requests:?}");
+        let is_anonymous = |request: &Request| request.header("authorization").is_empty() && request.body.is_empty();
+        assert!(!requests.is_empty() && requests.iter().all(is_anonymous), "{requests:?}");
     }
+}
+
+#[test]
+fn target_of_a_redirect_gets_an_anonymous_token() {
+    let hub = Fixture::new(|request, reply| match request.header("authorization") {
+        "" if request.path.starts_with("/token") => Reply::new(200, r#"{"token": "public"}"#),
+        "Bearer public" if !request.path.ends_with("/private") => reply,
+        _ => challenge(request),
+    });
+    let address = hub.server.address;
+    let fixture = Fixture::new(move |request, _| {
+        require_password(request, Reply::new(307, "").header("location", &format!("http://{address}{}", request.path)))
+    });
+    let fixture = fixture.with_password();
+    fixture.pull().unwrap();
+    assert_fails(fixture.get(":private", PullPolicy::Always), ErrorKind::Unauthorized, "no login follows a redirect");
+    assert!(hub.server.requests("").iter().all(|request| request.header("authorization") != BASIC));
+}
+
+#[test]
+fn image_that_an_engine_cannot_export_is_pulled_by_its_digest() {
+    let mut blobs = blobs();
+    let digest = sha256(&blobs.0["2"]);
+    blobs.0.insert(digest.clone(), blobs.0["2"].clone());
+    let mut fixture = Fixture::new(move |request, _| blobs.reply(request));
+    let engine = fixture.dir.path().join("docker");
+    fixture.settings.engines = vec![engine.display().to_string()];
+    write_script(&engine, r#"cat "${0%/*}/$2""#);
+    let get = |digest: &str, policy| {
+        let pinned = format!("{}/team/app@{digest}", fixture.server.address);
+        let inspection = json!([{"Id": digest, "RepoDigests": [pinned]}]);
+        fs::write(engine.with_file_name("inspect"), inspection.to_string()).unwrap();
+        fixture.get(":1", policy)
+    };
+    assert_fails(get(&sha256(b"a local build"), PullPolicy::Always), ErrorKind::Unavailable, "SQUALL_IMAGE_ENGINES");
+    assert_fails(get(&digest, PullPolicy::Never), ErrorKind::Unavailable, "SQUALL_IMAGE_ENGINES");
+    assert!(get(&digest, PullPolicy::Always).unwrap().read_file("more", 1).unwrap().is_some());
 }
 
 #[test]

@@ -7,8 +7,10 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use reqwest::header::{AUTHORIZATION, AsHeaderName, HeaderMap, LOCATION, RETRY_AFTER};
 use reqwest::{Client, Method, StatusCode, Url, redirect};
+use squall_server::tls::CertificateListVerifier;
 use tokio::runtime::{self, Runtime};
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
@@ -189,11 +191,10 @@ fn is_loopback(url: &Url) -> bool {
     host == "localhost" || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
-/// Trusts the system's CAs, and those that Docker or Podman trust for this host.
+/// Trusts the system's CAs, and those that Docker or Podman trust for this host. As in Go, a server may present a
+/// trusted certificate itself, although that is marked as a CA. `openssl req -x509` creates such certificates.
 fn tls_config(host: &str, settings: &Settings) -> Result<ClientConfig> {
-    let mut roots = RootCertStore::empty();
-    // A system without a trust store can still use private CAs and plain HTTP.
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    let mut trusted = rustls_native_certs::load_native_certs().certs;
     for dir in settings.certificate_dirs.iter().map(|dir| dir.join(host)).filter(|dir| dir.is_dir()) {
         for name in paths::children(&dir)? {
             let path = dir.join(name?);
@@ -201,13 +202,23 @@ fn tls_config(host: &str, settings: &Settings) -> Result<ClientConfig> {
                 let invalid = |error| Error::invalid(format!("reading {}: {error}", path.display()));
                 let certificates =
                     CertificateDer::pem_file_iter(&path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-                roots.add_parsable_certificates(certificates.map_err(invalid)?);
+                trusted.extend(certificates.map_err(invalid)?);
             }
         }
     }
     let builder = ClientConfig::builder_with_provider(Arc::new(crypto::ring::default_provider()));
     let builder = builder.with_safe_default_protocol_versions().map_err(setup_error)?;
-    Ok(builder.with_root_certificates(roots).with_no_client_auth())
+    // A system without a trust store can still use plain HTTP.
+    if trusted.is_empty() {
+        return Ok(builder.with_root_certificates(RootCertStore::empty()).with_no_client_auth());
+    }
+    let bundle: String = trusted.iter().map(to_pem).collect();
+    let verifier = CertificateListVerifier::of(bundle.as_bytes()).map_err(setup_error)?;
+    Ok(builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier)).with_no_client_auth())
+}
+
+fn to_pem(certificate: &CertificateDer<'_>) -> String {
+    format!("-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n", BASE64_STANDARD.encode(certificate))
 }
 
 fn setup_error(error: impl std::fmt::Display) -> Error {

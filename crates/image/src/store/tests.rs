@@ -61,6 +61,24 @@ fn loaded_name_yields_only_to_a_later_build() {
 }
 
 #[test]
+fn image_of_an_engine_must_have_the_requested_name() {
+    for (tag, is_used) in [
+        ("redis:7", true),
+        ("docker.io/library/redis:7", true),
+        ("localhost/redis:7", true),
+        ("docker.io/bitnami/redis:7", false),
+        ("a.test/redis:7", false),
+    ] {
+        let dir = tempdir().unwrap();
+        let store = store_with_engine(dir.path(), r#"cat "${0%/*}/$2""#, Settings::default().timeout);
+        let inspection = json!([{"Id": sha256_hex(b""), "RepoTags": ["other:1", tag]}]);
+        fs::write(dir.path().join("inspect"), inspection.to_string()).unwrap();
+        fs::write(dir.path().join("save"), image("1").archive(tag)).unwrap();
+        assert_eq!(store.get("redis:7", PullPolicy::Never, &|_| {}).is_ok(), is_used, "{tag}");
+    }
+}
+
+#[test]
 fn engine_failure_is_reported_if_no_source_has_the_image() {
     let patient = Settings::default().timeout;
     for (script, timeout, expected) in [
