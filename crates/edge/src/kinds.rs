@@ -24,7 +24,7 @@ pub(crate) fn is_read(group: &str, kind: &str) -> bool {
             | (GATEWAY_API, "HTTPRoute" | "GRPCRoute" | "Gateway" | "GatewayClass" | "ReferenceGrant")
             | ("cloud.google.com", "BackendConfig")
             | ("networking.gke.io", "GCPBackendPolicy")
-            | ("elbv2.k8s.aws", "TargetGroupBinding")
+            | ("elbv2.k8s.aws", "TargetGroupBinding" | "IngressClassParams")
             | ("gateway.envoyproxy.io", "BackendTrafficPolicy")
             | ("traefik.io", "Middleware")
     )

@@ -71,6 +71,8 @@ pub struct Profile {
     pub request_timeout: Option<Duration>,
     /// How often a request is tried, including the first time.
     pub tries: u32,
+    /// Whether the tries also cover a request whose connection ends after the request was sent.
+    pub retries_sent_requests: bool,
     /// Whether connections to pods are reused.
     pub keep_alive: bool,
     /// Whether a new pod becomes ready only after the edge has registered it.
@@ -124,6 +126,7 @@ impl Profile {
             drain_timeout: None,
             request_timeout: None,
             tries: 1,
+            retries_sent_requests: !matches!(name, ProfileName::Envoy | ProfileName::Traefik),
             keep_alive: true,
             readiness_gates: false,
             peer: None,

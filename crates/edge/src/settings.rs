@@ -38,6 +38,9 @@ pub struct Settings {
     /// How often a request is tried, including the first time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tries: Option<u32>,
+    /// Whether the tries also cover a request whose connection ends after the request was sent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retries_sent_requests: Option<bool>,
     /// Whether connections to pods are reused.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keep_alive: Option<bool>,
@@ -72,6 +75,7 @@ impl Settings {
             drain_timeout: self.drain_timeout.or(fallback.drain_timeout),
             request_timeout: self.request_timeout.or(fallback.request_timeout),
             tries: self.tries.or(fallback.tries),
+            retries_sent_requests: self.retries_sent_requests.or(fallback.retries_sent_requests),
             keep_alive: self.keep_alive.or(fallback.keep_alive),
             targets: self.targets.or(fallback.targets),
             readiness_gates: self.readiness_gates.or(fallback.readiness_gates),
@@ -94,6 +98,7 @@ impl Settings {
             drain_timeout: self.drain_timeout.or(defaults.drain_timeout),
             request_timeout: self.request_timeout.or(defaults.request_timeout).filter(|timeout| !timeout.is_zero()),
             tries: self.tries.unwrap_or(defaults.tries).clamp(1, MAX_TRIES),
+            retries_sent_requests: self.retries_sent_requests.unwrap_or(defaults.retries_sent_requests),
             keep_alive: self.keep_alive.unwrap_or(defaults.keep_alive),
             readiness_gates: self.readiness_gates.unwrap_or(defaults.readiness_gates),
             peer: self.namespace.clone().zip(self.labels.clone()),

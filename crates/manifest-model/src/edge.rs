@@ -18,6 +18,8 @@ pub struct Edge {
     pub basis: String,
     /// Whether the profile is a neutral stand-in, because the class of the route is unknown.
     pub is_assumed: bool,
+    /// Whether GKE is taken to send to the pods, as by default, although it could also use the Service's node port.
+    pub assumes_endpoint_groups: bool,
     /// The health checks of a load balancer that sends only to nodes with pods.
     pub node_checks: Option<NodeChecks>,
     /// The host name of the requests; empty if any will do.
@@ -50,9 +52,14 @@ impl Edge {
         }
     }
 
-    /// Returns what the test assumes about the edge, if its profile is unknown.
+    /// Returns what the test assumes about the edge.
     #[must_use]
     pub fn assumption(&self) -> Option<String> {
+        if self.assumes_endpoint_groups && !self.is_broken {
+            let text = "GKE sends requests to the pods, as it does by default; if your cluster uses instance groups, set \
+                        `edge: {targets: service}` in squall.yaml";
+            return Some(text.to_owned());
+        }
         (self.is_assumed && !self.is_broken).then(|| {
             format!(
                 "{}, so it is tested behind a proxy that does not retry; set `edge` in squall.yaml to choose a profile",

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use squall_edge::{Layer, Profile, ProfileName, Settings, Targets};
+use squall_edge::{Layer, Profile, ProfileName, Refusal, Settings, Targets};
 
 use super::edge::{Edge, PolicyBlock};
 use super::edge_policies::Policies;
@@ -81,6 +81,9 @@ impl Finder<'_> {
             path: entry.path.clone(),
             headers: BTreeMap::new(),
             faults: self.faults(workload),
+            assumes_endpoint_groups: profile.name == ProfileName::Gce
+                && settings.targets.is_none()
+                && reference.is_some_and(|reference| self.may_use_instance_groups(reference)),
             block: None,
             is_broken: false,
             has_readiness_gates: false,
@@ -105,6 +108,9 @@ impl Finder<'_> {
             FaultKind::Timeout { timeout, .. } => timeout < answers_in,
             // The test cluster has no such Service, even if the user's cluster may.
             FaultKind::Name { .. } => true,
+            // The route works once it is admitted, so the rest of the test still holds.
+            FaultKind::Refused(Refusal::PathType(_)) => false,
+            FaultKind::Refused(Refusal::ClassField(_) | Refusal::NoNodePort) => Some(fault.document) == route_document,
             FaultKind::Port { .. } | FaultKind::Grant { .. } => fault.is_certain,
         };
         edge.is_broken = entry.container_port.is_none()
@@ -166,7 +172,7 @@ impl Finder<'_> {
         // A route with a mistake needs an edge to be reported with, even if it leads to another Service. No requests
         // go through that edge.
         let mut others = workload.services.iter().filter_map(|index| self.references.get(index)).flatten();
-        if candidates.is_empty() && others.any(|reference| reference.fault.is_some()) {
+        if candidates.is_empty() && others.any(|reference| self.fault_kind(workload, reference).is_some()) {
             let basis = "no route leads to its entry".to_owned();
             candidates.push(Candidate {
                 reference: None,
@@ -212,13 +218,13 @@ impl Finder<'_> {
         let references = workload.services.iter().filter_map(|index| self.references.get(index)).flatten();
         let mut seen = BTreeSet::new();
         let fault = |reference: &Reference| {
-            let kind = reference.fault.clone()?;
+            let kind = self.fault_kind(workload, reference)?;
             let is_certain = match kind {
                 // ingress-nginx also looks a port up by the Service's `targetPort`.
                 FaultKind::Port { is_target_port, .. } => !(is_target_port && self.is_nginx(workload, reference)),
                 FaultKind::Grant { has_all_grants } => has_all_grants,
                 FaultKind::Name { is_typo, .. } => is_typo,
-                FaultKind::Timeout { .. } => true,
+                FaultKind::Refused(_) | FaultKind::Timeout { .. } => true,
             };
             let may_be_nginx = matches!(kind, FaultKind::Port { is_target_port: true, .. })
                 && self.manifests.document(reference.document).kind() == "Ingress"
@@ -229,6 +235,27 @@ impl Finder<'_> {
         };
         // A backend appears once for each host name and match of its rule.
         references.filter(|one| seen.insert((one.document, &one.backend.pointer))).filter_map(fault).collect()
+    }
+
+    /// Returns what is wrong with a backend. The rules of a controller do not apply if the user states another one.
+    fn fault_kind(&self, workload: &App, reference: &Reference) -> Option<FaultKind> {
+        reference.fault.clone().or_else(|| {
+            let service = &self.services[reference.service].object;
+            let refusal = self.objects.refusal(reference.document, &reference.backend.pointer, service)?;
+            let detected = self.objects.detect(Some(reference.document), service)?.profile?;
+            let stated = self.stated(workload);
+            let is_overruled = stated.profile.is_some_and(|profile| profile != detected)
+                || (refusal == Refusal::NoNodePort && stated.targets == Some(Targets::Pods));
+            (!is_overruled).then_some(FaultKind::Refused(refusal))
+        })
+    }
+
+    /// Whether the settings of a GKE cluster, and not the manifests, decide how an Ingress reaches its Service.
+    fn may_use_instance_groups(&self, reference: &Reference) -> bool {
+        let service = &self.services[reference.service];
+        self.manifests.document(reference.document).kind() == "Ingress"
+            && ["NodePort", "LoadBalancer"].contains(&service.spec.r#type.as_str())
+            && !service.object.content.metadata.annotations.contains_key("cloud.google.com/neg")
     }
 
     fn is_nginx(&self, workload: &App, reference: &Reference) -> bool {

@@ -6,8 +6,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use squall_api::core::v1::ServicePort;
-use squall_edge::Settings;
 use squall_edge::routes::{Backend, BackendPort, RouteKind, Rule};
+use squall_edge::{Refusal, Settings};
 use squall_manifest_files::target::Document;
 
 use super::links::{Links, Service};
@@ -90,6 +90,8 @@ pub enum FaultKind {
         /// Whether the target defines that namespace or some of its grants, and so presumably all of them.
         has_all_grants: bool,
     },
+    /// The controller of the Ingress does not serve the backend.
+    Refused(Refusal),
     /// The edge gives up before the app responds.
     Timeout {
         /// The timeout of the edge.

@@ -89,18 +89,29 @@ pub fn hinted_by(route: &Value) -> Option<Product> {
     })
 }
 
-fn of_ingress(ingress: &Value, related: &[&Value]) -> Class {
-    let name = stated(ingress, "/spec/ingressClassName")
-        .or_else(|| annotation(ingress, "kubernetes.io/ingress.class").filter(|name| !name.is_empty()));
-    let class = match name {
+/// Returns the IngressClass that an Ingress names, or else the default one.
+pub fn ingress_class<'a>(ingress: &Value, related: &[&'a Value]) -> Option<&'a Value> {
+    match ingress_class_name(ingress) {
         Some(name) => find(related, "IngressClass", "", name),
         None => of_kind(related, "IngressClass", "")
             .into_iter()
             .find(|class| annotation(class, "ingressclass.kubernetes.io/is-default-class") == Some("true")),
-    };
-    match class {
+    }
+}
+
+/// Returns the class in the annotation that preceded `ingressClassName`.
+pub fn annotated_class(ingress: &Value) -> Option<&str> {
+    annotation(ingress, "kubernetes.io/ingress.class").filter(|name| !name.is_empty())
+}
+
+fn ingress_class_name(ingress: &Value) -> Option<&str> {
+    stated(ingress, "/spec/ingressClassName").or_else(|| annotated_class(ingress))
+}
+
+fn of_ingress(ingress: &Value, related: &[&Value]) -> Class {
+    match ingress_class(ingress, related) {
         Some(class) => of_controller(text(class, "/spec/controller")),
-        None => name.map_or(Class::Unset, of_name),
+        None => ingress_class_name(ingress).map_or(Class::Unset, of_name),
     }
 }
 

@@ -4,17 +4,24 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::json::{annotation, find, kind, name, namespace, number, of_kind, text};
+use super::class::ingress_class;
+use crate::json::{annotation, find, kind, name, namespace, number, of_kind, stated, text};
 use crate::profile::{AWS_REGISTRATION, ProfileName, Targets};
 use crate::settings::Settings;
 
 const DEREGISTRATION_DELAY: &str = "deregistration_delay.timeout_seconds";
 const NEG: &str = "cloud.google.com/neg";
+/// The options of a Service that show that the AWS Load Balancer Controller is installed.
+const CONTROLLER_OPTIONS: [&str; 4] = ["nlb-target-type", "scheme", "attributes", "target-group-attributes"];
 
 /// Returns the load balancer that reaches a Service without a route.
 pub fn of_service(service: &Value, related: &[&Value]) -> Option<Settings> {
-    let is_nlb = matches!(nlb_option(service, "type"), Some("nlb" | "nlb-ip" | "external"))
-        || ["service.k8s.aws/nlb", "eks.amazonaws.com/nlb"].contains(&text(service, "/spec/loadBalancerClass"));
+    let class = text(service, "/spec/loadBalancerClass");
+    // The controller's webhook gives its class to each new Service that has none.
+    let gets_class = class.is_empty() && CONTROLLER_OPTIONS.iter().any(|name| nlb_option(service, name).is_some());
+    let is_nlb = gets_class
+        || matches!(nlb_option(service, "type"), Some("nlb" | "nlb-ip" | "external"))
+        || ["service.k8s.aws/nlb", "eks.amazonaws.com/nlb"].contains(&class);
     if is_nlb && text(service, "/spec/type") == "LoadBalancer" {
         return Some(nlb(service, related));
     }
@@ -34,10 +41,7 @@ pub fn of_target_group_binding(service: &Value, related: &[&Value]) -> Option<Se
 }
 
 pub fn alb(route: &Value, service: &Value, related: &[&Value]) -> Settings {
-    let option = |name: &str| {
-        let key = format!("alb.ingress.kubernetes.io/{name}");
-        annotation(service, &key).or_else(|| annotation(route, &key))
-    };
+    let option = |name| alb_option(route, service, name);
     let interval = option("healthcheck-interval-seconds").and_then(seconds);
     let settings = Settings {
         registration_delay: interval.map(|interval| AWS_REGISTRATION.saturating_add(interval)),
@@ -46,7 +50,16 @@ pub fn alb(route: &Value, service: &Value, related: &[&Value]) -> Settings {
             .and_then(seconds),
         ..Settings::of(ProfileName::AwsAlb)
     };
-    aws(settings, option("target-type").unwrap_or_default(), service, related)
+    aws(settings, alb_target_type(route, service, related).unwrap_or_default(), service, related)
+}
+
+/// Returns the stated target type. That of the class's IngressClassParams overrides the annotations.
+pub fn alb_target_type<'a>(route: &'a Value, service: &'a Value, related: &[&'a Value]) -> Option<&'a str> {
+    let of_class = || {
+        let class = ingress_class(route, related).filter(|_| kind(route) == "Ingress")?;
+        stated(find(related, "IngressClassParams", "", text(class, "/spec/parameters/name"))?, "/spec/targetType")
+    };
+    of_class().or_else(|| alb_option(route, service, "target-type"))
 }
 
 pub fn nlb(service: &Value, related: &[&Value]) -> Settings {
@@ -97,7 +110,9 @@ pub fn gce(route: Option<&Value>, service: &Value, related: &[&Value]) -> Settin
     };
     // Only an Ingress can use instance groups instead of network endpoint groups.
     let is_ingress = route.is_some_and(|route| kind(route) == "Ingress");
-    if is_ingress && has_node_port(service) && !has_ingress_neg(service) { through_service(settings) } else { settings }
+    // By default, GKE adds `{"ingress": true}` to a Service without the annotation.
+    let declines_neg = annotation(service, NEG).is_some() && !has_ingress_neg(service);
+    if is_ingress && has_node_port(service) && declines_neg { through_service(settings) } else { settings }
 }
 
 /// The load balancer registers nodes instead of pods, so its delays do not apply to a rollout.
@@ -117,8 +132,13 @@ fn backend_config_name(service: &Value) -> Option<String> {
     })
 }
 
-fn has_node_port(service: &Value) -> bool {
+pub fn has_node_port(service: &Value) -> bool {
     ["NodePort", "LoadBalancer"].contains(&text(service, "/spec/type"))
+}
+
+fn alb_option<'a>(route: &'a Value, service: &'a Value, name: &str) -> Option<&'a str> {
+    let key = format!("alb.ingress.kubernetes.io/{name}");
+    annotation(service, &key).or_else(|| annotation(route, &key))
 }
 
 fn nlb_option<'a>(service: &'a Value, name: &str) -> Option<&'a str> {

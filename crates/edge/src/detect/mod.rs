@@ -3,11 +3,13 @@
 mod class;
 mod cloud;
 mod proxies;
+mod refusal;
 
 use serde_json::Value;
 
 use class::Product;
 pub(crate) use class::{Class, class_of};
+pub use refusal::{Refusal, refusal};
 
 use crate::settings::Settings;
 

@@ -9,6 +9,9 @@ use crate::json::{annotation, kind, list, name, namespace, number, of_kind, text
 use crate::profile::{ProfileName, Targets};
 use crate::settings::Settings;
 
+/// Envoy's retry conditions that cover a connection which ends after the request was sent.
+const RESET_CONDITIONS: [&str; 3] = ["5xx", "gateway-error", "reset"];
+
 pub fn nginx(route: &Value) -> Settings {
     let option = |name: &str| annotation(route, &format!("nginx.ingress.kubernetes.io/{name}"));
     // Zero tries means no limit.
@@ -44,7 +47,10 @@ pub fn envoy(route: &Value, related: &[&Value]) -> Settings {
         Some("infinity" | "infinite") => Some(Duration::ZERO),
         timeout => duration::parse(timeout.unwrap_or(text(policy, "/spec/timeout/http/requestTimeout"))).ok(),
     };
+    let triggers = list(policy, "/spec/retry/retryOn/triggers").iter().filter_map(Value::as_str);
+    let mut conditions = triggers.chain(contour("retry-on").unwrap_or_default().split(','));
     Settings {
+        retries_sent_requests: conditions.any(|condition| RESET_CONDITIONS.contains(&condition.trim())).then_some(true),
         tries: retries.map(|retries| retries.saturating_add(1)),
         request_timeout,
         ..Settings::of(ProfileName::Envoy)

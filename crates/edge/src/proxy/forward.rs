@@ -53,11 +53,20 @@ impl Delivery<'_> {
             match self.try_once().await {
                 Ok(response) if self.retry_statuses.contains(&response.status().as_u16()) && self.can_repeat() => {}
                 Ok(response) => return Ok(response),
-                Err(failed) if failed.failure != Failure::NoTarget && (!failed.was_sent || self.can_repeat()) => {}
+                Err(failed) if self.retries(failed) => {}
                 Err(failed) => return Err(failed.failure),
             }
         }
         self.try_once().await.map_err(|failed| failed.failure)
+    }
+
+    /// Returns whether a failure leads to another try, if one is left.
+    fn retries(&self, failed: Failed) -> bool {
+        if !failed.was_sent {
+            return failed.failure != Failure::NoTarget;
+        }
+        let is_covered = failed.failure == Failure::Refused || self.upstream.destination.profile.retries_sent_requests;
+        is_covered && self.can_repeat()
     }
 
     /// Returns whether the request may be sent again after a pod has received it.

@@ -155,6 +155,26 @@ async fn received_request_is_repeated_only_if_idempotent() {
 }
 
 #[tokio::test]
+async fn envoy_repeats_a_sent_request_only_if_configured() {
+    for (retries_sent_requests, expected) in [(None, "HTTP/1.1 502"), (Some(true), "HTTP/1.1 200")] {
+        let (pod, address) = pod();
+        let settings = Settings { tries: Some(3), retries_sent_requests, ..Settings::of(ProfileName::Envoy) };
+        let edge = Fixture::start(settings, vec![], &[address]);
+        // The pod drops the second request of a connection. Dropping the first at once would count as a refusal.
+        task::spawn(async move {
+            let (mut connection, _) = accept(&pod).await;
+            connection.write_all(OK).await.unwrap();
+            read_head(&mut connection).await;
+            drop(connection);
+            accept(&pod).await.0.write_all(OK).await.unwrap();
+        });
+        edge.send("GET /first").await.unwrap();
+        let response = edge.send("GET /second").await.unwrap();
+        assert!(response.starts_with(expected), "{response}");
+    }
+}
+
+#[tokio::test]
 async fn kept_connection_is_reused_and_cut_after_drain_timeout() {
     let (pod, address) = pod();
     let zero = Some(Duration::ZERO);

@@ -1,19 +1,20 @@
 //! Reads what the objects around a Service say about its ingress controller or load balancer.
 
 use serde_json::Value;
-use squall_edge::Settings;
+use squall_edge::{Refusal, Settings};
 
 use crate::manifests::Manifests;
 use crate::object::Object;
 
 /// The kinds that describe the controller of a route or configure a load balancer.
-const RELATED_KINDS: [&str; 8] = [
+const RELATED_KINDS: [&str; 9] = [
     "BackendConfig",
     "BackendTrafficPolicy",
     "GCPBackendPolicy",
     "Gateway",
     "GatewayClass",
     "IngressClass",
+    "IngressClassParams",
     "Middleware",
     "TargetGroupBinding",
 ];
@@ -34,5 +35,10 @@ impl<'a> EdgeObjects<'a> {
     /// Returns the settings of the controller of the route in a document, or else of the Service's load balancer.
     pub fn detect(&self, route: Option<usize>, service: &Object) -> Option<Settings> {
         squall_edge::detect(route.map(|index| &self.manifests.document(index).json), &service.json, &self.related)
+    }
+
+    /// Returns why the controller of the route in a document does not serve the backend at a JSON pointer.
+    pub fn refusal(&self, route: usize, backend: &str, service: &Object) -> Option<Refusal> {
+        squall_edge::refusal(&self.manifests.document(route).json, backend, &service.json, &self.related)
     }
 }

@@ -26,6 +26,7 @@ const ROUTE: [&str; 2] = [
     "{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: shop}, spec: {parentRefs: \
      [{name: public}], rules: [{backendRefs: [{name: web, port: 80}]}]}}",
 ];
+const NODE_PORT: [&str; 2] = ["spec: {selector: {app", "spec: {type: NodePort, selector: {app"];
 const INGRESS_PORT: [&str; 2] = ["{number: 80}", "{number: 8080}"];
 const ROUTE_PORT: [&str; 2] = ["{name: web, port: 80}", "{name: web, port: 8080}"];
 
@@ -60,12 +61,11 @@ fn edge_has_the_stated_profile_or_the_most_demanding_one_of_its_routes() {
         model.workloads[0].edge.as_ref().map(|edge| (edge.profile.name, edge.is_assumed))
     };
     let own = ["metadata: {labels", &annotated("edge: gce")];
-    let node_port = ["spec: {selector: {app", "spec: {type: NodePort, selector: {app"];
     let nlb = Some(ProfileName::AwsNlb);
     assert_eq!(profile(&[], None), None);
     assert_eq!(profile(&[], nlb), None, "the project's edge is in front of exposed workloads only");
-    assert_eq!(profile(&[node_port], None), None);
-    assert_eq!(profile(&[node_port], nlb), Some((ProfileName::AwsNlb, false)));
+    assert_eq!(profile(&[NODE_PORT], None), None);
+    assert_eq!(profile(&[NODE_PORT], nlb), Some((ProfileName::AwsNlb, false)));
     assert_eq!(profile(&[own], nlb), Some((ProfileName::Gce, false)));
     assert_eq!(profile(&[INGRESS], None), Some((ProfileName::Traefik, false)));
     assert_eq!(profile(&[ROUTE], None), Some((ProfileName::Envoy, true)));
@@ -73,6 +73,22 @@ fn edge_has_the_stated_profile_or_the_most_demanding_one_of_its_routes() {
     assert_eq!(profile(&[ROUTE, ["{name: public}", "{kind: Service, name: web}"]], None), None);
     assert_eq!(model(&edited(&[])).workloads[0].needed_hook(), Duration::from_secs(5));
     assert!(model(&edited(&[INGRESS, ALB])).workloads[0].needed_hook() > Duration::from_secs(5));
+}
+
+#[test]
+fn default_targets_of_gke_are_an_assumption_only_with_a_node_port() {
+    let assumes =
+        |edits: &[[&str; 2]]| model(&edited(edits)).workloads[0].edge.as_ref().unwrap().assumption().is_some();
+    let gke = ["}, spec: {ingressClassName: traefik,", ", annotations: {kubernetes.io/ingress.class: gce}}, spec: {"];
+    assert!(assumes(&[INGRESS, gke, NODE_PORT]));
+    assert!(!assumes(&[INGRESS, gke]));
+}
+
+#[test]
+fn refusal_does_not_apply_to_another_stated_controller() {
+    let gke = ["traefik", "gce"];
+    assert_eq!(summary(&[INGRESS, gke]), "class error decision");
+    assert_eq!(summary(&[INGRESS, gke, ["metadata: {labels", &annotated("edge: envoy")]]), "");
 }
 
 #[test]
@@ -160,7 +176,7 @@ fn readiness_gate_is_not_reported_if_it_exists_or_is_not_needed() {
         (&[INGRESS, ["+", NAMESPACE]], ""),
         (&[INGRESS, ALB, declared], ""),
         (&[INGRESS, ALB, ["metadata: {labels", &stated]], ""),
-        (&[INGRESS, ALB, ["target-type: ip", "target-type: instance"]], ""),
+        (&[INGRESS, ALB, ["target-type: ip", "target-type: instance"], NODE_PORT], ""),
     ];
     for (edits, expected) in cases {
         assert_eq!(summary(edits), *expected, "{edits:?}");

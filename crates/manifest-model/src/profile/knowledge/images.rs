@@ -49,6 +49,11 @@ pub struct Known {
     pub no_shell_since: Option<[u32; 2]>,
     /// What the server does on `signal`.
     pub behavior: Option<Shutdown>,
+    /// What it does instead if its configuration has `mode tcp`.
+    pub behavior_in_tcp_mode: Option<Shutdown>,
+    /// Whether `behavior` holds only if the image's `sh` is Debian's dash. Otherwise the app decides.
+    #[serde(default)]
+    pub needs_dash: bool,
     /// How long it keeps serving, in seconds.
     #[serde(default)]
     pub delay_seconds: u64,
@@ -78,8 +83,10 @@ pub enum Shell {
     /// Every variant has `sh` and `bash`.
     #[default]
     Present,
-    /// The variant that is based on Alpine has `sh` but not `bash`.
+    /// The variant that is based on Alpine has `sh` but not `bash`. The others are based on Debian.
     Lean,
+    /// The usual variant has the `sh` of BusyBox, but not `bash`.
+    BusyBox,
     /// The usual variant has no shell.
     None,
 }

@@ -27,11 +27,12 @@ images:
   shell: lean
   source: docker-library/httpd, 2.4/Dockerfile; the behavior is general knowledge
 - names: [haproxy]
-  behavior: linger
+  behavior: finish
+  behaviorInTcpMode: linger
   signal: SIGUSR1
   role: proxy
   shell: lean
-  source: docker-library/haproxy, Dockerfile and docker-entrypoint.sh; HAProxy Management Guide
+  source: docker-library/haproxy, Dockerfile and docker-entrypoint.sh; haproxy/haproxy, doc/configuration.txt
 - names: [traefik/whoami]
   behavior: immediate
   ports: [80]
@@ -42,6 +43,7 @@ images:
   timeoutSeconds: 10
   ports: [80]
   role: proxy
+  shell: busyBox
   source: traefik/traefik-library-image, tmpl/alpine; traefik/traefik, pkg/server/server.go
 - names: [envoyproxy/envoy, envoyproxy/envoy-distroless]
   programs: [envoy]
@@ -53,7 +55,7 @@ images:
   behavior: finish
   ports: [80, 443]
   role: proxy
-  shell: lean
+  shell: busyBox
   source: caddyserver/caddy-docker, 2.11/alpine; caddyserver/caddy, sigtrap_posix.go
 - names: [oauth2-proxy/oauth2-proxy]
   ports: [4180]
@@ -148,6 +150,7 @@ images:
   source: grafana/grafana, Dockerfile and packaging/docker/run.sh; the behavior is general knowledge
 - names: [prom/prometheus, prometheus/prometheus]
   ports: [9090]
+  shell: busyBox
   source: prometheus/prometheus, Dockerfile
 - names: [coredns/coredns]
   behavior: finish
@@ -160,6 +163,7 @@ images:
   delaySeconds: 3
   noDelayWith: --level=debug
   ports: [9898]
+  shell: busyBox
   source: stefanprodan/podinfo, Dockerfile and pkg/signals/shutdown.go
 # What these do on a signal depends on the code that they run.
 - names: [node, python]
@@ -181,8 +185,13 @@ servers:
   timeoutSeconds: 30
   ports: [9292]
   source: puma/puma, lib/puma/launcher.rb and docs/kubernetes.md
-# The package manager exits with the shell that runs the script, which ends the container and the app in it.
-- names: [npm, yarn]
+# npm passes the signal to the shell that runs the script. dash then exits, which ends the container and the app in it.
+# Other shells have replaced themselves with the app.
+- names: [npm]
+  behavior: immediate
+  needsDash: true
+  source: npm/run-script, lib/signal-manager.js
+- names: [yarn]
   behavior: immediate
   source: general knowledge
 

@@ -103,8 +103,11 @@ fn hidden_by_edge(case: &Case<'_>) -> Option<Vec<String>> {
     let edge = case.workload.edge.as_ref().filter(|edge| edge.profile.tries > 1)?;
     let rollout = case.behavior.observations.get(&Check::Rollout).filter(|rollout| EARLY_END.measure(rollout) > 0)?;
     let is_hidden = Symptom::EdgeUnreachable.measure(rollout) == 0 && EARLY_END_AT_EDGE.measure(rollout) == 0;
-    is_hidden
-        .then(|| vec![format!("{} hides the loss by retrying, but clients inside the cluster see it", edge.title())])
+    let effect = match edge.profile.retries_sent_requests {
+        true => "hides the loss by retrying, but clients inside the cluster see it",
+        false => "retries refused connections, but not requests that are cut; clients inside the cluster see both",
+    };
+    is_hidden.then(|| vec![format!("{} {effect}", edge.title())])
 }
 
 /// Returns the grace period that goes with a hook of `hook` seconds; `None` if the default is enough. The hook counts

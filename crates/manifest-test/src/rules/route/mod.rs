@@ -2,6 +2,7 @@
 
 mod dangling;
 mod declaration;
+mod refused;
 mod rollout;
 
 pub use declaration::RULE;
@@ -57,6 +58,7 @@ fn route(case: &Case<'_>) -> Option<Finding> {
             let finding = Finding { assumption, ..finding("namespace", "grant", message) };
             return Some(finding.with_decision(text, vec![Change::Add(reference_grant(case, fault))]));
         }
+        FaultKind::Refused(refusal) => return Some(refused::finding(case, fault, refusal)),
         FaultKind::Timeout { timeout, needed } => {
             let (timeout, needed) = (duration::format(*timeout), duration::format(*needed));
             let message = format!("the edge gives up after {timeout}, but a request can take {needed}");
