@@ -134,9 +134,12 @@ impl Mesh {
     }
 }
 
-/// Returns the proxy that is injected into the pods of a workload. `namespace` is the metadata of its Namespace, which
-/// is empty if the target does not define it.
-pub fn find(workload: &App, namespace: &ObjectMeta, kubernetes_minor: Option<u32>) -> Option<Mesh> {
+/// Returns the proxy that is injected into the pods of a workload. `namespace` is the metadata of its Namespace, if the
+/// target defines it.
+pub fn find(workload: &App, namespace: Option<&ObjectMeta>, kubernetes_minor: Option<u32>) -> Option<Mesh> {
+    let has_istio = is_istio_injected(workload, namespace);
+    let undefined = ObjectMeta::default();
+    let namespace = namespace.unwrap_or(&undefined);
     let metadata = &workload.template.metadata;
     let annotation =
         |key: &str| metadata.annotations.get(key).or_else(|| namespace.annotations.get(key)).map(String::as_str);
@@ -147,7 +150,7 @@ pub fn find(workload: &App, namespace: &ObjectMeta, kubernetes_minor: Option<u32
         _ if workload.pod().host_network => return None,
         Some("enabled" | "ingress") => MeshKind::Linkerd,
         _ if declared(MeshKind::Linkerd).is_some() => MeshKind::Linkerd,
-        _ if declared(MeshKind::Istio).is_some() || is_istio_injected(workload, namespace) => MeshKind::Istio,
+        _ if declared(MeshKind::Istio).is_some() || has_istio => MeshKind::Istio,
         _ if of_pod("consul.hashicorp.com/connect-inject") == Some("true") => MeshKind::Consul,
         // The proxy of a delegated gateway gets no incoming requests.
         _ if matches!(kuma, Some("enabled" | "true")) && of_pod("kuma.io/gateway").is_none() => MeshKind::Kuma,
@@ -194,15 +197,17 @@ pub fn find(workload: &App, namespace: &ObjectMeta, kubernetes_minor: Option<u32
     Some(Mesh { kind, serves_for, holds_app, is_certain, is_simulated: false })
 }
 
-fn is_istio_injected(workload: &App, namespace: &ObjectMeta) -> bool {
+fn is_istio_injected(workload: &App, namespace: Option<&ObjectMeta>) -> bool {
     let metadata = &workload.template.metadata;
     let of_pod = metadata.labels.get(ISTIO_INJECT).or_else(|| metadata.annotations.get(ISTIO_INJECT));
-    let labels = &namespace.labels;
-    match (labels.get("istio-injection").map(String::as_str), of_pod) {
-        (Some("disabled"), _) => false,
-        (_, Some(value)) => value == "true",
-        (Some(value), None) => value == "enabled",
-        (None, None) => labels.contains_key("istio.io/rev") || metadata.labels.contains_key("istio.io/rev"),
+    let of_namespace = |key: &str| namespace?.labels.get(key);
+    let has_revision = of_namespace("istio.io/rev").is_some() || metadata.labels.contains_key("istio.io/rev");
+    // Only labels call the injector, which then reads the annotation. An undefined Namespace may have such a label.
+    let may_call_injector = has_revision || metadata.labels.contains_key(ISTIO_INJECT) || namespace.is_none();
+    match (of_namespace("istio-injection"), of_pod) {
+        (Some(value), _) => value == "enabled" && of_pod.is_none_or(|value| value == "true"),
+        (None, Some(value)) => value == "true" && may_call_injector,
+        (None, None) => has_revision,
     }
 }
 

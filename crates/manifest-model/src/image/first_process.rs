@@ -159,7 +159,7 @@ fn unquote(word: &str) -> &str {
 }
 
 /// Whether a statement may run `exec` with a command. `exec 2>&1` only redirects, and `bundle exec` is not the builtin.
-fn replaces_shell(statement: &str) -> bool {
+pub fn replaces_shell(statement: &str) -> bool {
     let words: Vec<&str> = words(statement).collect();
     let Some(position) = words.iter().position(|word| *word == "exec") else { return false };
     let is_subcommand = words[..position].last().is_some_and(|word| COMMANDS.package_managers.contains(word));

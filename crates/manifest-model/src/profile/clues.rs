@@ -56,10 +56,12 @@ pub struct Clues {
     pub has_delay: bool,
     /// The shutdown delay.
     pub delay: Option<Duration>,
-    /// Like `has_delay`, for the options that only a database proxy has.
-    has_pool_delay: bool,
-    /// Like `delay`, for the options that only a database proxy has.
-    pool_delay: Option<Duration>,
+    /// Whether a database proxy waits for the open connections of its app. It does not wait for new ones.
+    pub has_pool_delay: bool,
+    /// The limit of that wait.
+    pub pool_delay: Option<Duration>,
+    /// Whether HAProxy's `mode tcp` appears.
+    pub has_tcp_mode: bool,
     /// How long the server waits for open requests.
     pub timeout: Option<Duration>,
     /// The behavior that Spring Boot's `server.shutdown` selects.
@@ -102,10 +104,7 @@ impl<'a> Configurations<'a> {
                 clues.merge(self.clues.entry(key).or_insert_with(|| Clues::of_object(object)));
             }
         }
-        if is_database_proxy(container) {
-            clues.has_delay |= clues.has_pool_delay;
-            clues.delay = clues.delay.max(clues.pool_delay);
-        }
+        clues.has_pool_delay &= is_database_proxy(container);
         clues
     }
 }
@@ -141,6 +140,7 @@ impl Clues {
         self.add_wildcard_hosts(&text);
         self.has_socket |= text.contains("unix:");
         self.has_server_block |= text.contains("server {");
+        self.has_tcp_mode |= text.lines().any(|line| line.split_whitespace().take(2).eq(["mode", "tcp"]));
         let compact = without_separators(&text);
         self.has_upstream |= COMMANDS.upstream_options.occurs_in(&compact);
         let upstreams = COMMANDS.upstream_options.iter().flat_map(|option| compact.split(option).skip(1));
@@ -200,6 +200,7 @@ impl Clues {
         self.has_pool_delay |= other.has_pool_delay;
         self.pool_delay = self.pool_delay.or(other.pool_delay);
         self.has_upstream |= other.has_upstream;
+        self.has_tcp_mode |= other.has_tcp_mode;
         self.has_socket |= other.has_socket;
         self.has_server_block |= other.has_server_block;
         self.has_delay |= other.has_delay;

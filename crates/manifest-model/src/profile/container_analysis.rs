@@ -53,8 +53,7 @@ impl<'a> Analyzer<'a> {
     /// Returns the chain of an app, and the profile of each of its members.
     pub fn analyze(&mut self, app: &'a App) -> (Chain, Vec<ContainerProfile>) {
         let namespace = app.object.namespace.as_str();
-        let undefined = ObjectMeta::default();
-        let metadata = self.namespaces.get(namespace).copied().unwrap_or(&undefined);
+        let metadata = self.namespaces.get(namespace).copied();
         // The resources of an injected proxy are unknown, and invented ones could violate a quota or a limit.
         let is_simulated = can_forward(app) && !self.limited.contains(namespace);
         let mesh = mesh::find(app, metadata, self.kubernetes_minor).map(|mesh| Mesh { is_simulated, ..mesh });

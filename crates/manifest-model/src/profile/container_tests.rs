@@ -20,7 +20,7 @@ fn path(workload: &Workload) -> String {
 
 #[test]
 fn shutdown_follows_from_image_command_and_settings() {
-    use Shutdown::{Delay, Drain, Finish, Ignore, Immediate};
+    use Shutdown::{Delay, Drain, Finish, Ignore, Immediate, Linger};
     for (fields, expected) in [
         (IMAGE, None),
         ("image: nginx", Some((Finish, 0, None))),
@@ -34,7 +34,20 @@ fn shutdown_follows_from_image_command_and_settings() {
         ("image: a\ncommand: [sh, -c, './web | tee log']", Some((Ignore, 0, None))),
         ("image: node:22\ncommand: [sh, -c, './migrate && ./web']", Some((Ignore, 0, None))),
         ("image: a\nenv: [{name: SIGTERM_TIMEOUT, value: '10'}]", None),
-        ("image: a/cloudsql\nargs: [-term_timeout=10s]", Some((Delay, 10, None))),
+        ("image: a/cloudsql\nargs: [-term_timeout=10s]", Some((Linger, 0, Some(10)))),
+        ("image: a/cloudsql\nargs: [--max-sigterm-delay=30s]", Some((Linger, 0, Some(30)))),
+        ("image: a/cloudsql\nargs: [--max-sigterm-delay=30s, --min-sigterm-delay=9s]", Some((Delay, 9, None))),
+        ("image: python:3.12-slim\ncommand: [sh, -c, gunicorn app]", Some((Ignore, 0, None))),
+        ("image: python:3.12-slim\ncommand: [sh, -c, exec gunicorn app]", Some((Finish, 0, Some(30)))),
+        ("image: python:3.12-slim\ncommand: [bash, -c, gunicorn app]", Some((Finish, 0, Some(30)))),
+        ("image: python:3.12-alpine\ncommand: [sh, -c, gunicorn app]", Some((Finish, 0, Some(30)))),
+        ("image: a\ncommand: [sh, -c, gunicorn app]", None),
+        ("image: a\ncommand: [sh, -c, bundle exec puma]", None),
+        ("image: caddy:2\ncommand: [sh, -c, cd /srv && caddy run]", Some((Finish, 0, None))),
+        ("image: node:22-alpine\nargs: [npm, start]", None),
+        ("image: a\ncommand: [npm, start]", None),
+        ("image: haproxy:3", Some((Finish, 0, None))),
+        ("image: haproxy:3\nenv: [{name: CONFIG, value: \"defaults\\n  mode  tcp\"}]", Some((Linger, 0, None))),
         ("image: a\ncommand: [sh, -c, './migrate && exec bundle exec puma']", Some((Finish, 0, Some(30)))),
         ("image: a\ncommand: [bash, -c, './migrate; ./web']", None),
         ("image: a\ncommand: [sh, -c, 'trap ./stop TERM; ./web & wait']", None),
@@ -131,6 +144,8 @@ fn mesh_follows_from_the_pod_and_its_namespace() {
     for (of_namespace, of_pod, expected) in [
         ("labels: {}", "", None),
         (istio, "", Some(Some(5))),
+        ("labels: {}", "sidecar.istio.io/inject: 'true'", None),
+        ("labels: {istio.io/rev: stable}", "sidecar.istio.io/inject: 'true'", Some(Some(5))),
         (istio, "sidecar.istio.io/inject: 'false'", None),
         (istio, "sidecar.istio.io/nativeSidecar: 'true'", None),
         (istio, "proxy.istio.io/config: 'terminationDrainDuration: 40s'", Some(Some(40))),

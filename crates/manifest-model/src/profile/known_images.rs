@@ -84,6 +84,9 @@ pub fn tools(image: &str) -> Option<Fact<Tools>> {
             (None, Shell::Lean) if tag.contains("alpine") => {
                 return Some(Fact::of_image(Tools::WithoutBash, format!("this variant of {name} is based on Alpine")));
             }
+            (None, Shell::BusyBox) => {
+                return Some(Fact::of_image(Tools::WithoutBash, format!("the image {name} has the shell of BusyBox")));
+            }
             (None, Shell::Lean | Shell::Present) => false,
         }
     };
@@ -174,6 +177,8 @@ mod tests {
             ("quay.io/oauth2-proxy/oauth2-proxy:v7.12.0", Some(Tools::None)),
             ("quay.io/oauth2-proxy/oauth2-proxy:custom", None),
             ("nginx:1.27-alpine3.20", Some(Tools::WithoutBash)),
+            ("caddy:2", Some(Tools::WithoutBash)),
+            ("traefik:v3.1", Some(Tools::WithoutBash)),
             ("acme/scratch-cards:1", None),
         ] {
             assert_eq!(tools(image).map(|fact| fact.value), expected, "{image}");

@@ -6,11 +6,11 @@ use squall_api::core::v1::Container;
 
 use super::clues::Clues;
 use super::fact::Evidence;
-use super::knowledge::{COMMANDS, DEFAULT_SIGNAL, Known};
+use super::knowledge::{COMMANDS, DEFAULT_SIGNAL, Known, Shell};
 use super::known_images;
 use crate::facts::Shutdown;
 use crate::hooks::{base_name, repository_name};
-use crate::image::first_process::FirstProcess;
+use crate::image::first_process::{self, FirstProcess};
 use crate::image_inspection::Inspection;
 
 /// The delay of an app with `onSigterm: delay` and no `shutdownDelay`.
@@ -47,6 +47,17 @@ enum Launch<'a> {
     UnknownShell,
     /// A script that handles the signal in an unknown way.
     Script,
+}
+
+/// What a shell does with the last simple command of `-c`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LastCommand {
+    /// bash and BusyBox replace themselves with the command.
+    ReplacesShell,
+    /// Debian's dash stays the parent, even of a single command.
+    RunsAsChild,
+    /// The image may have either kind of shell.
+    Unknown,
 }
 
 impl KnownShutdown {
@@ -106,7 +117,7 @@ pub fn infer(
         let basis = "its command runs in a shell without `exec`, whose exit on the signal ends the container";
         return Some(of_shell(Shutdown::Immediate, basis));
     }
-    let usual = of_server(image.map_or(container, |image| &image.effective), &launch);
+    let usual = of_server(image.map_or(container, |image| &image.effective), &launch, clues);
     let timeout = clues.timeout.or(usual.as_ref().and_then(|usual| usual.timeout));
     let configured = |behavior, basis: String| Some(KnownShutdown { timeout, ..KnownShutdown::new(behavior, basis) });
     if let Some(delay) = clues.delay {
@@ -115,6 +126,10 @@ pub fn infer(
     }
     if clues.has_delay {
         return Some(KnownShutdown::new(Shutdown::Drain, "its settings name a shutdown delay".to_owned()));
+    }
+    if clues.has_pool_delay {
+        let basis = "its settings make it wait only for the connections that are open".to_owned();
+        return Some(KnownShutdown { timeout: clues.pool_delay, ..KnownShutdown::new(Shutdown::Linger, basis) });
     }
     match (clues.behavior, usual) {
         (Some(behavior), _) => configured(behavior, format!("its `server.shutdown` setting {}", describe(behavior))),
@@ -133,7 +148,7 @@ pub fn stop_signal(container: &Container) -> Option<&str> {
 
 /// Returns the well-known server that a container's command starts, whatever its image.
 pub fn commanded_server(container: &Container) -> Option<&'static Known> {
-    match launch(container) {
+    match launch(container, LastCommand::ReplacesShell) {
         Launch::Program(program) | Launch::InspectedProgram(program) => known_images::server(program),
         Launch::EntryPoint | Launch::DeafShell | Launch::UnknownShell | Launch::Script => None,
     }
@@ -149,7 +164,7 @@ fn declared_signal(container: &Container) -> Option<&str> {
 }
 
 /// Returns the shutdown of a well-known server with its default settings.
-fn of_server(container: &Container, launch: &Launch<'_>) -> Option<KnownShutdown> {
+fn of_server(container: &Container, launch: &Launch<'_>, clues: &Clues) -> Option<KnownShutdown> {
     let image = known_images::find(&container.image);
     let of_image = |known: &'static Known| {
         (known, Evidence::KnownImage, format!("the image {}", repository_name(&container.image)))
@@ -170,10 +185,13 @@ fn of_server(container: &Container, launch: &Launch<'_>) -> Option<KnownShutdown
         }
         Launch::DeafShell | Launch::UnknownShell | Launch::Script => return None,
     };
+    if known.needs_dash && last_command_in(&container.image) != LastCommand::RunsAsChild {
+        return None;
+    }
     let signal = stop_signal(container).unwrap_or(DEFAULT_SIGNAL);
     let skips_delay =
         container.command.iter().chain(&container.args).any(|word| Some(word) == known.no_delay_with.as_ref());
-    let behavior = match known.behavior? {
+    let behavior = match known.behavior_in_tcp_mode.filter(|_| clues.has_tcp_mode).or(known.behavior)? {
         Shutdown::Delay if skips_delay => Shutdown::Finish,
         behavior if signal == known.signal => behavior,
         // The images that choose another signal do so because SIGTERM is a fast stop for their server.
@@ -215,7 +233,7 @@ const fn describe(behavior: Shutdown) -> &'static str {
 
 /// Like [`launch`], but lets the real image decide what it can.
 fn inspected_launch<'a>(container: &'a Container, image: Option<&'a Inspection>) -> Launch<'a> {
-    match (image.map(|image| &image.first_process), launch(container)) {
+    match (image.map(|image| &image.first_process), launch(container, last_command_in(&container.image))) {
         (Some(FirstProcess::Shell { .. }), _) => Launch::DeafShell,
         (Some(FirstProcess::ShellBelowInit), _) => Launch::Script,
         (_, Launch::EntryPoint) if known_images::find(&container.image).is_some() => Launch::EntryPoint,
@@ -228,7 +246,17 @@ fn inspected_launch<'a>(container: &'a Container, image: Option<&'a Inspection>)
     }
 }
 
-fn launch(container: &Container) -> Launch<'_> {
+/// Returns how the `sh` of an image runs its last command.
+fn last_command_in(image: &str) -> LastCommand {
+    match known_images::find(image).map(|known| known.shell) {
+        _ if image.contains("alpine") => LastCommand::ReplacesShell,
+        Some(Shell::BusyBox) => LastCommand::ReplacesShell,
+        Some(Shell::Lean) => LastCommand::RunsAsChild,
+        Some(Shell::Present | Shell::None) | None => LastCommand::Unknown,
+    }
+}
+
+fn launch(container: &Container, in_sh: LastCommand) -> Launch<'_> {
     let line: Vec<&str> = container.command.iter().chain(&container.args).map(String::as_str).collect();
     let runs_arguments = known_images::find(&container.image).map(Known::runs_arguments);
     let has_command = !container.command.is_empty();
@@ -239,9 +267,9 @@ fn launch(container: &Container) -> Launch<'_> {
             if COMMANDS.shells.contains(base_name(shell))
                 && flags.last().is_some_and(|flag| flag.starts_with('-') && flag.contains('c')) =>
         {
-            // The shells of Alpine and bash replace themselves with the last command of a script.
-            let runs_last_directly = base_name(shell) == "bash" || container.image.contains("alpine");
-            match script_launch(script, runs_last_directly) {
+            let last_command =
+                if ["ash", "bash"].contains(&base_name(shell)) { LastCommand::ReplacesShell } else { in_sh };
+            match script_launch(script, last_command) {
                 // An unknown entry point may be an init process, under which the shell does exit.
                 Launch::DeafShell | Launch::UnknownShell if !has_command && runs_arguments.is_none() => Launch::Script,
                 // The tag of a well-known image would name Alpine.
@@ -253,7 +281,7 @@ fn launch(container: &Container) -> Launch<'_> {
     }
 }
 
-fn script_launch(script: &str, runs_last_directly: bool) -> Launch<'_> {
+fn script_launch(script: &str, last_command: LastCommand) -> Launch<'_> {
     let mut statements: Vec<&str> = Vec::new();
     let mut is_continued = false;
     for line in script.lines().map(str::trim).filter(|line| !line.starts_with('#')) {
@@ -264,14 +292,17 @@ fn script_launch(script: &str, runs_last_directly: bool) -> Launch<'_> {
     let has_word = |word: &str| script.split(|c: char| c.is_whitespace() || c == ';').any(|other| other == word);
     let Some(last) = statements.last() else { return Launch::Script };
     let is_compound = last.contains(" | ") || last.contains(" & ") || ["done", "wait"].contains(last);
-    if has_word("trap") {
-        Launch::Script
-    } else if !has_word("exec") && is_compound {
-        Launch::DeafShell
-    } else if !has_word("exec") && statements.len() > 1 && !runs_last_directly {
-        Launch::UnknownShell
-    } else {
-        program(last.split_whitespace())
+    // `bundle exec` is not the builtin.
+    let replaces_shell = script.split(['\n', ';', '&']).any(first_process::replaces_shell);
+    match last_command {
+        _ if has_word("trap") => Launch::Script,
+        _ if replaces_shell => program(last.split_whitespace()),
+        _ if is_compound => Launch::DeafShell,
+        LastCommand::ReplacesShell => program(last.split_whitespace()),
+        LastCommand::RunsAsChild => Launch::DeafShell,
+        LastCommand::Unknown if statements.len() > 1 => Launch::UnknownShell,
+        // Most shells replace themselves with a single command, so the shell is not suspected.
+        LastCommand::Unknown => Launch::Script,
     }
 }
 

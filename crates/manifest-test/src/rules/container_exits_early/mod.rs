@@ -7,7 +7,7 @@ use squall_api::manifest;
 use squall_referee::evidence::CauseKind;
 
 use crate::check::Check;
-use crate::finding::{Finding, Symptom};
+use crate::finding::{Finding, Guess, Symptom};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::{Case, POD};
 use crate::rules::container_edits::{self, Deadline, Evidence, NATIVE_SIDECARS_SINCE};
@@ -78,7 +78,7 @@ fn exits_early(case: &Case<'_>) -> Option<Finding> {
     let is_mesh_early = mesh.is_some_and(|mesh| mesh.is_certain);
     let finding = finding(case, &early, mesh, &evidence).advice_if(early.is_empty() && !is_mesh_early);
     // One container that requests certainly need is enough for an error.
-    let on_path = early.iter().map(|deadline| container_edits::resting_on_path(case, deadline.member, finding.clone()));
+    let on_path = early.iter().map(|deadline| resting_on_use(case, deadline.member, finding.clone()));
     let finding = on_path.filter(|_| !is_mesh_early).min_by_key(|finding| finding.guesses.len()).unwrap_or(finding);
     let is_front = |member: &Member| case.workload.chain.path.first().is_some_and(|front| front.name == member.name);
     let finding = match early.as_slice() {
@@ -88,6 +88,17 @@ fn exits_early(case: &Case<'_>) -> Option<Finding> {
         _ => finding,
     };
     Some(repair.propose(case, finding, evidence.symptom))
+}
+
+/// Adds the guesses about how requests use a container. A database proxy that waits for its open connections is enough
+/// for an app whose pool needs no new one.
+fn resting_on_use(case: &Case<'_>, member: &Member, finding: Finding) -> Finding {
+    let mut finding = container_edits::resting_on_path(case, member, finding);
+    if member.is_database_proxy && member.behavior() == Some(Shutdown::Linger) {
+        let condition = "the app opens a database connection while its pod stops, as it does without a pool".to_owned();
+        finding.guesses.push(Guess { condition, setting: None });
+    }
+    finding
 }
 
 /// Turns the finding about a main container behind an injected proxy into one of `pre-stop`. The mistake is the same as
