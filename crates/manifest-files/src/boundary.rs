@@ -26,6 +26,8 @@ pub struct Boundary {
     typed: Arc<Vec<PathBuf>>,
     /// Whether no input may cause a connection.
     pub is_offline: bool,
+    /// Whether helmfile and the commands of the project file may run. No boundary holds them.
+    pub allows_commands: bool,
 }
 
 /// The paths on a command line.

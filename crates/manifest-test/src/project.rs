@@ -14,7 +14,7 @@ use squall_manifest_files::boundary::{Boundary, PROJECT_FILE};
 use squall_manifest_files::deploy_tool::DeployTool;
 use squall_manifest_files::inline_yaml::to_inline_yaml;
 use squall_manifest_files::repository::Repository;
-use squall_manifest_files::sources::{self, HelmOptions, OldTree, Request};
+use squall_manifest_files::sources::{self, Command, HelmOptions, OldTree, Request};
 use squall_manifest_files::target::{Input, Target};
 use squall_manifest_model::{ClusterShape, Facts, Model, replace_cluster_block};
 
@@ -79,6 +79,8 @@ pub struct Project {
 struct TargetEntry {
     /// A manifest file, a chart, a kustomization, or a directory to search.
     path: PathBuf,
+    /// A shell command that prints the manifests. It runs in the directory `path`, and only with `--allow-commands`.
+    command: Option<String>,
     /// Distinguishes several entries for one path.
     name: Option<String>,
     /// The namespace for Helm releases and for objects without a namespace.
@@ -97,7 +99,7 @@ struct TargetEntry {
     #[serde(default, deserialize_with = "or_default")]
     #[schemars(with = "Option<Vec<String>>")]
     api_versions: Vec<String>,
-    /// The values of `${NAME}` placeholders in plain manifests.
+    /// The values of `${NAME}` placeholders in plain manifests, and the environment of a command or a helmfile.
     #[serde(default, deserialize_with = "or_default")]
     #[schemars(with = "Option<BTreeMap<String, String>>")]
     #[schemars(extend("additionalProperties" = {"type": ["string", "number", "boolean"]}))]
@@ -297,6 +299,7 @@ impl Project {
             },
             variables: entry.variables.clone().into_iter().chain(flags.variables.clone()).collect(),
             exclude: [self.exclude.clone(), flags.exclude.clone()].concat(),
+            command: entry.command.clone().map(|script| Command { script, file: self.resolve(FILE_NAME.as_ref()) }),
             label: entry.name.clone(),
             is_new: entry.is_new,
             tool: flags.tool.or(entry.deploy_tool),

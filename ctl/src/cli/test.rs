@@ -153,6 +153,11 @@ pub struct TestArgs {
     /// Allow links, charts, kustomizations, squall.yaml and real programs to use this path outside the project
     #[arg(long, value_name = "PATH", help_heading = INPUT)]
     pub allow_path: Vec<PathBuf>,
+    /// Run helmfile and the commands in squall.yaml
+    ///
+    /// They run with all of your privileges, so pass this flag only for a repository and a change that you trust.
+    #[arg(long, help_heading = INPUT)]
+    pub allow_commands: bool,
 
     /// How to run real programs in pods
     ///

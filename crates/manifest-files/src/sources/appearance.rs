@@ -73,7 +73,6 @@ pub fn describes_objects(path: &Path, text: &str) -> bool {
 /// any file with a whole workload inside another structure.
 pub fn generates_workloads(path: &Path, text: &str) -> bool {
     let is_generator = path.extension().is_some_and(|it| GENERATOR_EXTENSIONS.iter().any(|known| it == *known));
-    let is_helmfile = text.lines().any(|line| line.starts_with("releases:")) && text.contains("chart:");
     let is_workload_line = |line: &str| {
         let mut words = line.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
         words.next() == Some("kind") && words.next().is_some_and(workload::is_workload_kind)
@@ -81,9 +80,15 @@ pub fn generates_workloads(path: &Path, text: &str) -> bool {
     let calls_constructor = || {
         ["deployment", "statefulset", "daemonset"].iter().any(|kind| text.to_lowercase().contains(&format!("{kind}.")))
     };
-    is_helmfile
+    is_helmfile_text(text)
         || (text.contains("apiVersion") && text.contains("containers") && text.lines().any(is_workload_line))
         || (is_generator && (text.contains("apiVersion") || calls_constructor()))
+}
+
+/// Returns whether a text lists the releases of helmfile, or other such files.
+pub fn is_helmfile_text(text: &str) -> bool {
+    let has = |key: &str| text.lines().any(|line| line.starts_with(key));
+    has("helmfiles:") || (has("releases:") && (text.contains("chart:") || has("bases:")))
 }
 
 /// Returns whether a text that cannot be parsed has the top-level lines of an object.

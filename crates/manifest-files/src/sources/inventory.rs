@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use anyhow::ensure;
 
+use super::generator::Generator;
 use super::job::{Job, Source};
 use super::request::Request;
 use super::{helm, kustomize, paths, plain, walk, workload};
@@ -16,6 +17,7 @@ use crate::target::{Skipped, Target};
 pub const MAX_RENDERED: usize = 1_000;
 
 /// The charts, overlays and plain manifests that were found.
+#[derive(Default)]
 pub struct Inventory {
     /// The charts and overlays.
     pub jobs: Vec<Job>,
@@ -34,7 +36,13 @@ impl Inventory {
             !request.paths.is_empty(),
             "name the manifests to test: a file, a directory, a chart, or - for standard input"
         );
+        let job =
+            |generator: Generator| Job::new(paths::display(generator.path()), Source::Generator(generator), request);
+        if let Some(command) = Generator::of(request) {
+            return Ok(Self { jobs: vec![job(command)], ..Self::default() });
+        }
         let mut found = walk::walk(request, tracked)?;
+        let helmfiles = request.boundary.allows_commands.then(|| Generator::take_helmfiles(&mut found.files));
         let selection = kustomize::select(&found.kustomizations, &request.boundary);
         let count = found.charts.len() + selection.overlays.len();
         ensure!(
@@ -53,7 +61,7 @@ impl Inventory {
         files.merge(found.left_out);
         files.merge(selection.files);
 
-        let mut inventory = Self { jobs: Vec::new(), targets, skipped, files };
+        let mut inventory = Self { jobs: helmfiles.into_iter().flatten().map(job).collect(), targets, skipped, files };
         for chart in found.charts {
             inventory.jobs.push(Job::new(paths::display(&chart.path), Source::Chart(chart), request));
         }

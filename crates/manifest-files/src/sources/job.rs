@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::entry::Entry;
+use super::generator::Generator;
 use super::rendered::Rendered;
 use super::request::{Request, Role};
 use super::workspace::Workspace;
@@ -33,6 +34,10 @@ pub enum Source {
     Overlay(kustomize::Overlay),
     /// A Flux `HelmRelease` or an Argo CD `Application`.
     Release(Box<gitops::Release>),
+    /// A directory with the settings of a Flux `Kustomization` or an Argo CD `Application`.
+    Build(Box<gitops::Build>),
+    /// A helmfile or a command.
+    Generator(Generator),
 }
 
 impl Job {
@@ -46,8 +51,16 @@ impl Job {
         match &self.source {
             Source::Chart(chart) => chart.is_named,
             Source::Overlay(overlay) => overlay.is_named,
-            Source::Release(_) => false,
+            Source::Release(_) | Source::Build(_) | Source::Generator(_) => false,
         }
+    }
+
+    /// Returns whether the job is an overlay that Flux may build with settings, and that holds no such settings itself.
+    pub fn can_wait(&self) -> bool {
+        let Source::Overlay(overlay) = &self.source else { return false };
+        let has_settings =
+            |kind| ["Application", "ConfigMap", "GitRepository", "Kustomization", "Secret"].contains(&kind);
+        !overlay.is_named && overlay.kinds().any(|kind| kind == "HelmRelease") && !overlay.kinds().any(has_settings)
     }
 
     /// Returns the chart that the job renders, if it is in this repository.
@@ -55,7 +68,7 @@ impl Job {
         match &self.source {
             Source::Chart(chart) => Some(&chart.path),
             Source::Release(release) => release.local_chart(),
-            Source::Overlay(_) => None,
+            Source::Overlay(_) | Source::Build(_) | Source::Generator(_) => None,
         }
     }
 
@@ -65,7 +78,15 @@ impl Job {
             Source::Chart(chart) if chart.path.is_dir() => vec![chart.path.join(helm::CHART_FILE)],
             Source::Chart(chart) => vec![chart.path.clone()],
             Source::Overlay(overlay) => overlay.listed_files().cloned().collect(),
-            Source::Release(release) => vec![PathBuf::from(&release.object.file)],
+            Source::Release(release) => {
+                let files = release.installation.iter().flat_map(|it| &it.files);
+                files.cloned().chain([PathBuf::from(&release.object.file)]).collect()
+            }
+            Source::Build(build) => {
+                let listed = build.overlay.iter().flat_map(kustomize::Overlay::listed_files).filter(|it| it.exists());
+                listed.chain(&build.synced.files).cloned().chain([PathBuf::from(&build.synced.object.file)]).collect()
+            }
+            Source::Generator(generator) => vec![generator.file.clone()],
         };
         files.extend(self.supplement.iter().flat_map(|it| &it.documents).map(|it| PathBuf::from(&it.file)));
         files
@@ -77,6 +98,8 @@ impl Job {
             Source::Chart(chart) => helm::render(chart, &self.request, role, workspace).await?,
             Source::Overlay(overlay) => kustomize::build(overlay, &self.request).await?,
             Source::Release(release) => gitops::render(*release, &self.request, role, workspace).await,
+            Source::Build(build) => build.run(&self.request).await?,
+            Source::Generator(generator) => generator.run(&self.request, workspace).await,
         };
         match &mut rendered {
             Rendered::Target(target) => {

@@ -2,9 +2,9 @@
 //! deployed together.
 //!
 //! The `walk` module lists charts, kustomizations and other files. `helm` renders the charts, `kustomize` builds the
-//! kustomizations, and `plain` reads and groups the other files. `gitops` finds the charts that Flux and Argo CD
-//! install, `surroundings` the objects that apply to other targets, and `old` the version that a change replaces. `tool`
-//! starts every program. Nothing here validates an object or changes a user's file.
+//! kustomizations, `generator` runs helmfile and commands, and `plain` reads and groups the other files. `gitops` finds
+//! what Flux and Argo CD deploy, `surroundings` the objects that apply to other targets, and `old` the version that a
+//! change replaces. `tool` starts every program. Nothing here validates an object or changes a user's file.
 
 mod request;
 
@@ -12,9 +12,12 @@ mod discovery;
 mod inventory;
 mod job;
 mod old;
+mod rounds;
 mod surroundings;
+mod version;
 mod walk;
 
+mod generator;
 mod gitops;
 mod helm;
 mod kustomize;
@@ -29,6 +32,7 @@ pub(crate) mod git;
 mod identity;
 mod ignores;
 mod paths;
+mod patterns;
 mod placeholders;
 mod references;
 mod rendered;
@@ -47,6 +51,6 @@ pub use kustomize::OverlayFiles;
 pub use old::{OldTree, OldVersion, compare, running};
 pub use paths::shorten;
 pub use placeholders::parse_with_placeholders;
-pub use request::{Discovery, HelmOptions, Request, Role};
+pub use request::{Command, Discovery, HelmOptions, Request, Role};
 pub use walk::check_source;
 pub use workspace::Workspace;

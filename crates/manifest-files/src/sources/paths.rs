@@ -49,6 +49,11 @@ pub fn shorten(path: &Path) -> PathBuf {
     normalize(relative.as_deref().unwrap_or(path))
 }
 
+/// Returns whether a path in a repository, as Flux and Argo CD write it, means the root.
+pub fn is_root(path: &str) -> bool {
+    path.trim_matches(['.', '/']).is_empty()
+}
+
 /// Returns a path as reports show it.
 pub fn display(path: &Path) -> String {
     normalize(path).display().to_string()

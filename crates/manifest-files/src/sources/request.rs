@@ -20,6 +20,8 @@ pub struct Request {
     pub paths: Vec<PathBuf>,
     /// The namespace for Helm releases, and for objects that do not specify one.
     pub namespace: Option<String>,
+    /// The command that prints the manifests. It runs in the first path, which is then not searched.
+    pub command: Option<Command>,
     /// The options for every chart.
     pub helm: HelmOptions,
     /// The values of `${VAR}` placeholders.
@@ -42,6 +44,15 @@ pub struct Request {
     pub is_tracked: bool,
     /// Whether the targets are tested even if a change leaves their objects the same, because the request is new.
     pub is_new: bool,
+}
+
+/// A shell command of the project file.
+#[derive(Debug, Clone)]
+pub struct Command {
+    /// The text for `sh`.
+    pub script: String,
+    /// The path of the project file.
+    pub file: PathBuf,
 }
 
 /// The part that a version of the manifests has in a test. It decides how often a chart is rendered.

@@ -122,7 +122,8 @@ impl FixEdits {
             }
         };
         // For a plain manifest, an edit without a diff would only repeat the patch of the fix.
-        let is_redundant = obstacle.is_some() && matches!(selection.model.target.input, Input::Files);
+        let is_redundant =
+            obstacle.is_some() && matches!(selection.model.target.input, Input::Files | Input::Generated);
         let steps = if is_redundant { Vec::new() } else { selection.translator.steps(fix) };
         Self {
             target: visible(&selection.model.target.name),

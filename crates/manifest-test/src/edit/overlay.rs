@@ -44,13 +44,7 @@ struct Additions {
 
 impl<'a> Overlay<'a> {
     pub fn new(target: &'a Target, directory: &Path, fixes: &'a [VerifiedFix<'a>]) -> Self {
-        Self {
-            target,
-            fixes,
-            sources: OverlayFiles::new(directory, &target.boundary),
-            merges: true,
-            failures: BTreeMap::new(),
-        }
+        Self { target, fixes, sources: OverlayFiles::new(directory, target), merges: true, failures: BTreeMap::new() }
     }
 
     fn object_changes(&self, fixes: &[usize]) -> Vec<Change> {
@@ -202,10 +196,13 @@ impl Translator for Overlay<'_> {
     /// An overlay that includes this one would get the fix twice, so it makes no difference whether it has the same fix.
     fn conflicts(&self, _: &FileChanges, other: &Target, _: &[&FileChanges]) -> bool {
         let Input::Overlay(directory) = &other.input else { return false };
+        if other.customization.is_some() && matches!(&self.target.input, Input::Overlay(own) if own == directory) {
+            return true;
+        }
         // Reading the other overlay is slow, and only needed if the two have an object from the same file.
         let first = self.target.documents.first().map(|document| &document.file);
         other.documents.iter().any(|document| Some(&document.file) == first)
-            && OverlayFiles::new(directory, &other.boundary).includes(&real_path(&self.sources.file))
+            && OverlayFiles::new(directory, other).includes(&real_path(&self.sources.file))
     }
 }
 

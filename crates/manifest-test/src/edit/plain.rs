@@ -51,6 +51,9 @@ impl Translator for Plain<'_> {
     }
 
     fn changes(&self, fixes: &[usize], files: &mut Files) -> Result<Vec<FileChanges>> {
+        let target = &self.model.target;
+        ensure!(!matches!(target.input, Input::Generated), "a program generates the manifests; change its input");
+        ensure!(target.customization.is_none(), "Flux changes the manifests; edit them, or add a kustomization.yaml");
         let mut all = Vec::new();
         for fix in fixes.iter().map(|index| &self.fixes[*index]) {
             for change in &fix.symbolic {

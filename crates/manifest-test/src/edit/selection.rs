@@ -31,7 +31,7 @@ impl<'a> Selection<'a> {
     /// Translates each fix on its own.
     pub async fn new(model: &'a Model, fixes: &'a [VerifiedFix<'a>], files: &mut Files) -> Self {
         let translator: Box<dyn Translator> = match &model.target.input {
-            Input::Files => Box::new(Plain::new(model, fixes)),
+            Input::Files | Input::Generated => Box::new(Plain::new(model, fixes)),
             Input::Overlay(directory) => Box::new(Overlay::new(&model.target, directory, fixes)),
             Input::Chart(input) => Box::new(Chart::search(model, input, fixes, files).await),
         };

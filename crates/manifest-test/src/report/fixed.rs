@@ -35,6 +35,6 @@ fn fixed_documents(outcome: &TargetOutcome) -> Vec<Document> {
         changes.extend(fix.changes.iter().map(|change| expressions.restore(change)));
     }
     change::apply_all(&changes, &mut documents);
-    documents.retain(|document| document.lender.is_none());
+    documents.retain(|document| document.lender.is_none() && !document.is_from_application_set());
     documents
 }

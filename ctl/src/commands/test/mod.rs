@@ -262,6 +262,7 @@ fn request(args: &TestArgs, working_directory: &Path) -> Request {
     };
     let mut boundary = sources::boundary(working_directory, &named);
     boundary.is_offline = args.offline;
+    boundary.allows_commands = args.allow_commands;
     Request { boundary, ..request }
 }
 

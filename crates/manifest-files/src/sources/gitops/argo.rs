@@ -1,13 +1,23 @@
 //! Reads an Argo CD `Application`.
 
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
+
 use serde_json::Value;
 
 use super::release::{ChartSource, Installation, Values, assignment, scalar};
 use super::scope::Scope;
+use super::templating::parse_optional;
 use crate::deploy_tool::DeployTool;
 use crate::sources::helm::RemoteChart;
+use crate::sources::patterns::is_pattern;
 use crate::sources::workload::items;
 use crate::target::{Document, HelmOptions};
+
+/// The finalizer with which deleting an `Application` deletes its objects.
+pub const FINALIZER: &str = "resources-finalizer.argocd.argoproj.io";
+/// The start of the names of the files that override the settings of a source.
+const OVERRIDE_FILE: &str = ".argocd-source";
 
 /// Returns whether an object is an `Application`.
 pub fn is_application(document: &Document) -> bool {
@@ -22,18 +32,82 @@ pub fn sources(application: &Document) -> &[Value] {
     }
 }
 
-/// Returns how an `Application` is synced.
-pub fn tool(application: &Document) -> DeployTool {
-    let prunes = application.json["spec"]["syncPolicy"]["automated"]["prune"] == true;
-    if prunes { DeployTool::Argocd } else { DeployTool::ArgocdNoPrune }
-}
-
 /// Returns what each source with a chart installs, or the reason why it cannot be tested.
 pub fn read(application: &Document, scope: &Scope<'_>) -> Vec<Result<Installation, String>> {
-    let read_source = |source: &Value| {
-        Some(chart_source(source, scope)?.and_then(|chart| installation(application, source, chart, scope)))
+    let read_source = |source: &Value| -> Result<Option<Installation>, String> {
+        let (source, files) = with_overrides(application, source, scope)?;
+        let chart = chart_source(&source, scope).transpose()?;
+        chart.map(|chart| installation(application, &source, chart, files, scope)).transpose()
     };
-    sources(application).iter().filter_map(read_source).collect()
+    sources(application).iter().map(read_source).filter_map(Result::transpose).collect()
+}
+
+/// Returns whether a file overrides the settings of the sources that name its directory.
+pub fn is_override_file(file: &Path) -> bool {
+    file.file_name().is_some_and(|name| name.to_string_lossy().starts_with(OVERRIDE_FILE))
+}
+
+/// Returns a source with the overrides in its directory, and the paths of their files.
+pub fn with_overrides(
+    application: &Document,
+    source: &Value,
+    scope: &Scope<'_>,
+) -> Result<(Value, Vec<PathBuf>), String> {
+    let mut merged = source.clone();
+    let directory = source["path"].as_str().filter(|_| source.get("chart").is_none());
+    let Some(directory) = directory.and_then(|path| scope.roots.directory(path)) else {
+        return Ok((merged, Vec::new()));
+    };
+    let name = application.name();
+    // The last form is for an Application outside the namespace of Argo CD.
+    let endings = [String::new(), format!("-{name}"), format!("-{}_{name}", application.namespace_or(""))];
+    let files = endings.iter().map(|ending| directory.join(format!("{OVERRIDE_FILE}{ending}.yaml")));
+    let files: Vec<PathBuf> = files.filter(|file| file.is_file()).collect();
+    for file in &files {
+        let patch = scope.roots.boundary.text(file).map_err(anyhow::Error::from).and_then(|text| parse_optional(&text));
+        let mut patch = patch.map_err(|error| format!("reading {}: {error}", file.display()))?;
+        let fields = patch.as_object_mut().ok_or_else(|| format!("{} is not a YAML mapping", file.display()))?;
+        fields.retain(|field, _| !["chart", "path", "repoURL", "targetRevision"].contains(&field.as_str()));
+        merge(&mut merged, &patch);
+    }
+    Ok((merged, files))
+}
+
+/// Applies a JSON merge patch, in which a list replaces a list. A null in place of the whole patch changes nothing.
+pub fn merge(value: &mut Value, patch: &Value) {
+    match (value, patch) {
+        (_, Value::Null) => {}
+        (Value::Object(fields), Value::Object(changes)) => {
+            for (key, change) in changes {
+                match change {
+                    Value::Null => drop(fields.remove(key)),
+                    _ => merge(fields.entry(key).or_insert(Value::Null), change),
+                }
+            }
+        }
+        (value, _) => value.clone_from(patch),
+    }
+}
+
+/// Replaces the variables of Argo CD's build environment.
+pub fn expand_variables(text: &str, application: &Document, source: &Value) -> String {
+    let field = |name: &str| source[name].as_str().unwrap_or_default();
+    // Longer names come first, because one name may be the start of another.
+    let variables = [
+        ("NAMESPACE", application.text("/spec/destination/namespace")),
+        ("NAME", application.name()),
+        ("PROJECT_NAME", application.text("/spec/project")),
+        ("REVISION_SHORT_8", "abcdef01"),
+        ("REVISION_SHORT", "abcdef0"),
+        ("REVISION", "abcdef0"),
+        ("SOURCE_PATH", field("path")),
+        ("SOURCE_REPO_URL", field("repoURL")),
+        ("SOURCE_TARGET_REVISION", field("targetRevision")),
+    ];
+    variables.iter().fold(text.to_owned(), |text, (name, value)| {
+        let value = format!("{value:.253}").replace('$', "");
+        text.replace(&format!("${{ARGOCD_APP_{name}}}"), &value).replace(&format!("$ARGOCD_APP_{name}"), &value)
+    })
 }
 
 /// Returns `None` for a directory that is not a chart, and for a source that only provides files.
@@ -72,16 +146,13 @@ fn installation(
     application: &Document,
     source: &Value,
     chart: ChartSource,
+    mut files: Vec<PathBuf>,
     scope: &Scope<'_>,
 ) -> Result<Installation, String> {
     let helm = &source["helm"];
-    if !items(helm, "/fileParameters").is_empty() {
-        return Err("Squall does not read its fileParameters; pass the final manifests to `squall test -`".to_owned());
-    }
-    let mut values = Vec::new();
-    for path in items(helm, "/valueFiles").iter().filter_map(Value::as_str) {
-        values.extend(values_file(path, source, &chart, scope)?);
-    }
+    let expand = |text: &Value| expand_variables(&scalar(text).unwrap_or_default(), application, source);
+    let listed: Vec<String> = items(helm, "/valueFiles").iter().map(expand).collect();
+    let mut values = values_files(&listed, source, &chart, scope)?;
     let object = helm.get("valuesObject").filter(|values| values.is_object()).map(Value::to_string);
     values.extend(object.or_else(|| scalar(&helm["values"])).map(Values::Inline));
 
@@ -92,38 +163,64 @@ fn installation(
         release: scalar(&helm["releaseName"]).or_else(|| Some(application.name().to_owned())),
         kube_version: scalar(&helm["kubeVersion"]),
         api_versions: items(helm, "/apiVersions").iter().filter_map(scalar).collect(),
+        skips_schema: helm["skipSchemaValidation"] == true,
         ..HelmOptions::default()
     };
     for parameter in items(helm, "/parameters") {
-        let [name, mut value] = ["name", "value"].map(|field| scalar(&parameter[field]).unwrap_or_default());
-        // Longer names come first, because one name may be the start of another.
-        for (variable, replacement) in [
-            ("ARGOCD_APP_NAMESPACE", namespace.as_str()),
-            ("ARGOCD_APP_NAME", application.name()),
-            ("ARGOCD_APP_REVISION_SHORT", "abcdef0"),
-            ("ARGOCD_APP_REVISION", "abcdef0"),
-        ] {
-            value =
-                value.replace(&format!("${{{variable}}}"), replacement).replace(&format!("${variable}"), replacement);
-        }
-        let list = if parameter["forceString"] == true { &mut options.set_string } else { &mut options.set };
-        list.push(assignment(&name, &value));
+        // Go ignores the case of a key, and Argo CD Image Updater relies on that.
+        let is_string = parameter["forceString"] == true || parameter["forcestring"] == true;
+        let list = if is_string { &mut options.set_string } else { &mut options.set };
+        list.push(assignment(&scalar(&parameter["name"]).unwrap_or_default(), &expand(&parameter["value"])));
     }
-    Ok(Installation { chart, namespace, values, options, tool: tool(application), assumptions: Vec::new() })
+    for parameter in items(helm, "/fileParameters") {
+        let path = expand(&parameter["path"]);
+        let file = from_root(&path, source, &chart).and_then(|path| scope.roots.values_file(&path));
+        let file = file.ok_or_else(|| format!("the file {path} of its fileParameters is not in this repository"))?;
+        let text = scope.roots.boundary.text(&file).map_err(|error| format!("reading {path}: {error}"))?;
+        let escaped = text.replace('\\', "\\\\").replace(',', "\\,").replace('{', "\\{");
+        options.set_string.push(format!("{}={escaped}", scalar(&parameter["name"]).unwrap_or_default()));
+        files.push(file);
+    }
+    let tool = DeployTool::of_application(application);
+    Ok(Installation { chart, namespace, values, options, tool, files, assumptions: Vec::new() })
 }
 
-fn values_file(path: &str, source: &Value, chart: &ChartSource, scope: &Scope<'_>) -> Result<Option<Values>, String> {
+fn values_files(
+    listed: &[String],
+    source: &Value,
+    chart: &ChartSource,
+    scope: &Scope<'_>,
+) -> Result<Vec<Values>, String> {
     let is_optional = source["helm"]["ignoreMissingValueFiles"] == true;
+    // A pattern leaves out the files that the list names, and those of earlier patterns.
+    let named = listed.iter().filter_map(|path| scope.roots.values_file(&from_root(path, source, chart)?));
+    let mut taken: HashSet<PathBuf> = named.collect();
+    let mut values = Vec::new();
+    for path in listed {
+        let mut files = match from_root(path, source, chart) {
+            Some(pattern) if is_pattern(path) => scope.roots.values_files(&pattern)?,
+            Some(file) => Vec::from_iter(scope.roots.values_file(&file)),
+            None => {
+                values.push(Values::Packaged { path: path.into(), is_optional });
+                continue;
+            }
+        };
+        if files.is_empty() && !is_optional {
+            return Err(format!("its values file {path} is not in this repository"));
+        }
+        files.retain(|file| taken.insert(file.clone()) || !is_pattern(path));
+        values.extend(files.into_iter().map(Values::File));
+    }
+    Ok(values)
+}
+
+/// Returns a path of a source relative to the root of the repository; `None` for a path in a downloaded chart.
+fn from_root(path: &str, source: &Value, chart: &ChartSource) -> Option<String> {
     // `$values/a.yaml` is relative to the root of the source whose `ref` is `values`.
-    let in_other_source = path.strip_prefix('$').and_then(|rest| rest.split_once('/'));
-    let from_root = match (in_other_source, chart) {
-        (Some((_, path)), _) => path.to_owned(),
-        (None, ChartSource::Remote(_)) => return Ok(Some(Values::Packaged { path: path.into(), is_optional })),
-        (None, ChartSource::Local(_)) if path.starts_with('/') => path.to_owned(),
-        (None, ChartSource::Local(_)) => format!("{}/{path}", source["path"].as_str().unwrap_or_default()),
-    };
-    match scope.roots.values_file(&from_root) {
-        None if !is_optional => Err(format!("its values file {path} is not in this repository")),
-        file => Ok(file.map(Values::File)),
+    match (path.strip_prefix('$').and_then(|rest| rest.split_once('/')), chart) {
+        (Some((_, path)), _) => Some(path.to_owned()),
+        (None, ChartSource::Remote(_)) => None,
+        (None, ChartSource::Local(_)) if path.starts_with('/') => Some(path.to_owned()),
+        (None, ChartSource::Local(_)) => Some(format!("{}/{path}", source["path"].as_str().unwrap_or_default())),
     }
 }

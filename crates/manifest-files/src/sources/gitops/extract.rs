@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::release::Release;
 use super::scope::{Catalog, Roots, Scope};
+use super::synced::is_sync;
 use super::{argo, flux};
 use crate::sources::request::Request;
 use crate::sources::workload::items;
@@ -18,23 +19,33 @@ const NEIGHBOR_KINDS: [&str; 3] = ["PodDisruptionBudget", "HorizontalPodAutoscal
 /// Removes the objects that install a chart from the targets, and returns them. `requests` has the request of each
 /// target by name.
 pub fn take_releases(targets: &mut [Target], requests: &HashMap<String, Arc<Request>>) -> Vec<Release> {
+    let releases = read_releases(targets, requests);
+    for target in targets {
+        let own: HashSet<_> = releases.iter().filter(|it| it.parent == target.name).map(|it| &it.object.json).collect();
+        let taken = target.documents.iter().enumerate().filter(|(_, document)| own.contains(&document.json));
+        let taken = taken.map(|(index, _)| index).collect();
+        target.delegate(&taken);
+    }
+    releases
+}
+
+/// Like [`take_releases`], but leaves the objects where they are.
+pub fn read_releases(targets: &[Target], requests: &HashMap<String, Arc<Request>>) -> Vec<Release> {
     let is_candidate = |document: &Document| flux::is_release(document) || argo::is_application(document);
     if !targets.iter().flat_map(|target| &target.documents).any(is_candidate) {
         return Vec::new();
     }
     let catalog = Catalog::new(targets);
     let mut releases = Vec::new();
-    let mut taken = vec![HashSet::new(); targets.len()];
-    for (target, taken) in targets.iter().zip(&mut taken) {
+    for target in targets {
         let Some(request) = requests.get(&target.name) else { continue };
         let scope = Scope { catalog: &catalog, target, roots: Roots::of(request) };
         let neighbors = target.documents.iter().filter(|document| NEIGHBOR_KINDS.contains(&document.kind()));
         let neighbors = Arc::new(neighbors.cloned().collect());
-        for (index, object) in target.documents.iter().enumerate().filter(|(_, object)| is_candidate(object)) {
+        for object in target.documents.iter().filter(|object| is_candidate(object)) {
             let installations =
                 if flux::is_release(object) { vec![flux::read(object, &scope)] } else { argo::read(object, &scope) };
             for installation in installations {
-                taken.insert(index);
                 releases.push(Release {
                     object: object.clone(),
                     parent: target.name.clone(),
@@ -44,18 +55,17 @@ pub fn take_releases(targets: &mut [Target], requests: &HashMap<String, Arc<Requ
             }
         }
     }
-    for (target, taken) in targets.iter_mut().zip(taken) {
-        target.delegate(&taken);
-    }
     releases
 }
 
-/// Returns whether a `HelmRelease` takes values from an object that none of the targets has.
+/// Returns whether a `HelmRelease` takes values, or a `Kustomization` variables, from an object that none of the targets has.
 pub fn lacks_values(targets: &[Target]) -> bool {
     let catalog = Catalog::new(targets);
     targets.iter().any(|target| {
-        target.documents.iter().filter(|document| flux::is_release(document)).any(|release| {
-            let mut references = items(&release.json, "/spec/valuesFrom").iter();
+        target.documents.iter().filter(|document| flux::is_release(document) || is_sync(document)).any(|release| {
+            let variables = items(&release.json, "/spec/postBuild/substituteFrom").iter();
+            let variables = variables.filter(|it| it["kind"] == "ConfigMap");
+            let mut references = items(&release.json, "/spec/valuesFrom").iter().chain(variables);
             references.any(|it| catalog.find(target, &flux::title(it), release.namespace_or("")).is_none())
         })
     })

@@ -38,12 +38,19 @@ pub fn read(release: &Document, scope: &Scope<'_>) -> Result<Installation, Strin
         owner => chart_source(chart_spec, owner.unwrap_or(release), scope)?,
     };
     let own_namespace = release.namespace_or(&scope.target.namespace);
+    let files = items(chart_spec, "/valuesFiles");
     let mut installation = Installation {
         values: values_files(chart_spec, &chart, scope)?,
         chart,
         namespace: scalar(&spec["targetNamespace"]).unwrap_or_else(|| own_namespace.to_owned()),
-        options: HelmOptions { release: Some(release_name(release)), ..HelmOptions::default() },
-        tool: DeployTool::Helm,
+        options: HelmOptions {
+            release: Some(release_name(release)),
+            skips_schema: spec["upgrade"]["disableSchemaValidation"] == true,
+            replaces_defaults: !files.is_empty() && files != ["values.yaml"],
+            ..HelmOptions::default()
+        },
+        tool: DeployTool::of_helm_release(release),
+        files: Vec::new(),
         assumptions: Vec::new(),
     };
     for reference in items(spec, "/valuesFrom") {
@@ -53,7 +60,8 @@ pub fn read(release: &Document, scope: &Scope<'_>) -> Result<Installation, Strin
     Ok(installation)
 }
 
-fn find<'a>(reference: &Value, owner: &Document, scope: &Scope<'a>) -> Result<&'a Document, String> {
+/// Returns the object that a reference in `owner` names.
+pub fn find<'a>(reference: &Value, owner: &Document, scope: &Scope<'a>) -> Result<&'a Document, String> {
     let namespace = reference["namespace"].as_str().unwrap_or(owner.namespace_or(""));
     let title = title(reference);
     let found = scope.catalog.find(scope.target, &title, namespace);
@@ -81,13 +89,16 @@ fn chart_source(spec: &Value, owner: &Document, scope: &Scope<'_>) -> Result<Cha
             ..chart
         }));
     }
-    let pin =
-        |source: &Document| ["commit", "semver", "tag"].iter().find_map(|it| scalar(&source.json["spec"]["ref"][it]));
-    if let Some(revision) = source.ok().and_then(pin) {
+    if let Some(revision) = source.ok().and_then(pinned_revision) {
         return Err(format!("its chart comes from the git revision {revision}; check that out and test the chart"));
     }
     let chart = scope.roots.chart(&name).map(ChartSource::Local);
     chart.ok_or_else(|| format!("its chart {name} of {} is not in this repository", title(reference)))
+}
+
+/// Returns the revision of a `GitRepository`, unless it follows a branch.
+pub fn pinned_revision(source: &Document) -> Option<String> {
+    ["commit", "semver", "tag"].iter().find_map(|field| scalar(&source.json["spec"]["ref"][field]))
 }
 
 fn values_files(spec: &Value, chart: &ChartSource, scope: &Scope<'_>) -> Result<Vec<Values>, String> {
@@ -134,7 +145,7 @@ fn add_values_from(
 }
 
 /// Returns the value of a key in a ConfigMap or a Secret.
-fn entry(object: &Document, key: &str) -> Option<String> {
+pub fn entry(object: &Document, key: &str) -> Option<String> {
     let data = object.json["data"][key].as_str();
     if object.kind() != "Secret" {
         return data.map(str::to_owned);

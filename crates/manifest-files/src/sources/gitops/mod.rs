@@ -1,22 +1,33 @@
 //! Reads the objects with which Flux and Argo CD deploy other manifests.
 //!
 //! A *release* is a Flux `HelmRelease`, or an Argo CD `Application` with a chart. `flux` and `argo` read what a release
-//! installs, with the help of `scope`, and `rendering` turns it into a target. `tools` reads the objects that sync a
-//! directory.
+//! installs, with the help of `scope`, and `rendering` turns it into a target. `synced` reads the objects that apply a
+//! directory, `build` renders such a directory with their settings, and `tools` covers the directories without settings.
+//! `application_set` generates `Application` objects, and `owner` says what all of these objects delete.
 
 mod release;
 
+mod application_set;
 mod argo;
+mod build;
 mod extract;
 mod flux;
+mod owner;
 mod rendering;
 mod scope;
+mod synced;
+mod templating;
 mod tools;
 
 #[cfg(test)]
 mod tests;
 
-pub use extract::{MARKERS, lacks_values, take_releases};
-pub use release::{ChartSource, Release, Values, release_name};
+pub use application_set::{expand, is_application_set};
+pub use argo::is_override_file;
+pub use build::Build;
+pub use extract::{MARKERS, lacks_values, read_releases, take_releases};
+pub use owner::OwnerKind;
+pub use release::{ChartSource, Release, Values, release_name, skipped};
 pub use rendering::render;
-pub use tools::{UntestedSync, infer_tools, is_sync};
+pub use synced::{Synced, is_sync, synced_directories};
+pub use tools::{UntestedSync, infer_tools};

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::deploy_tool::DeployTool;
 use crate::sources::helm::RemoteChart;
-use crate::target::{Document, HelmOptions};
+use crate::target::{Document, HelmOptions, Skipped};
 
 /// An object that installs a chart.
 #[derive(Debug)]
@@ -35,6 +35,8 @@ pub struct Installation {
     pub options: HelmOptions,
     /// The tool that installs the chart.
     pub tool: DeployTool,
+    /// The files that settings were read from, besides those of the object and the values.
+    pub files: Vec<PathBuf>,
     /// The settings that could not be followed.
     pub assumptions: Vec<String>,
 }
@@ -55,7 +57,7 @@ pub enum Values {
     File(PathBuf),
     /// A file in the archive of the chart.
     Packaged {
-        /// The path in the chart.
+        /// The path in the chart, or a pattern.
         path: PathBuf,
         /// Whether the file may be missing.
         is_optional: bool,
@@ -65,16 +67,6 @@ pub enum Values {
 }
 
 impl Release {
-    /// Returns the name of the release's target, such as `apps/staging (HelmRelease web)`.
-    pub fn target_name(&self) -> String {
-        release_name(&self.parent, &self.object)
-    }
-
-    /// Returns a name that also has the namespace, for releases that have the same name.
-    pub fn qualified_name(&self) -> String {
-        format!("{} ({} in {})", self.parent, self.object.title(), self.object.namespace_or("default"))
-    }
-
     /// Returns the path of the chart, if it is in this repository.
     pub fn local_chart(&self) -> Option<&Path> {
         match &self.installation.as_ref().ok()?.chart {
@@ -87,6 +79,11 @@ impl Release {
 /// Returns the name of the target of a release object in the target `parent`.
 pub fn release_name(parent: &str, object: &Document) -> String {
     format!("{parent} ({})", object.title())
+}
+
+/// Reports that what an object in the target `parent` deploys is not tested.
+pub fn skipped(object: &Document, parent: &str, reason: String) -> Skipped {
+    Skipped { what: format!("{} in {parent}", object.title()), location: object.location(""), reason }
 }
 
 /// Returns a string, a number or a boolean as text. An empty string counts as absent.

@@ -2,27 +2,24 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, anyhow, bail, ensure};
 use squall_api::manifest;
 
-use super::release::{ChartSource, Installation, Release, Values, scalar};
+use super::release::{ChartSource, Installation, Release, Values, scalar, skipped};
 use crate::sources::contents::Contents;
 use crate::sources::entry::Entry;
+use crate::sources::patterns::{Pattern, Wildcard};
 use crate::sources::rendered::Rendered;
 use crate::sources::request::{Request, Role};
 use crate::sources::workspace::Workspace;
 use crate::sources::{helm, paths, template, workload};
-use crate::target::{Document, Input, Skipped, Target};
+use crate::target::{Document, Input, Target};
 
 /// Renders the chart of a release. Of the user's options, only those that describe the cluster apply.
 pub async fn render(release: Release, request: &Request, role: Role, workspace: &Workspace) -> Rendered {
     match render_chart(&release, request, role, workspace).await {
         Ok(target) => Rendered::Target(Box::new(target)),
-        Err(error) => Rendered::Skipped(Skipped {
-            what: format!("{} in {}", release.object.title(), release.parent),
-            location: release.object.location(""),
-            reason: format!("{error:#}"),
-        }),
+        Err(error) => Rendered::Skipped(skipped(&release.object, &release.parent, format!("{error:#}"))),
     }
 }
 
@@ -84,22 +81,29 @@ fn write_values(installation: &Installation, chart: &Path, directory: &Path) -> 
     let needs_archive = installation.values.iter().any(|values| matches!(values, Values::Packaged { .. }));
     let archive = if needs_archive { Contents::read_copy(chart)? } else { Contents::default() };
     let mut files = Vec::new();
-    for (number, values) in (1..).zip(&installation.values) {
-        let bytes = match values {
+    for values in &installation.values {
+        let layers: Vec<&[u8]> = match values {
             Values::File(file) => {
                 files.push(file.clone());
                 continue;
             }
-            Values::Inline(text) => text.as_bytes(),
-            Values::Packaged { path, is_optional } => match archive.files.get(&paths::normalize(path)) {
-                Some(bytes) => bytes,
-                None if *is_optional => continue,
-                None => bail!("its values file {} is not in the chart", path.display()),
-            },
+            Values::Inline(text) => vec![text.as_bytes()],
+            Values::Packaged { path, is_optional } => {
+                let pattern = Pattern::new(&path.to_string_lossy(), Wildcard::Name).map_err(anyhow::Error::msg)?;
+                let matches = || archive.files.iter().filter(|(file, _)| pattern.matches(file));
+                ensure!(
+                    *is_optional || matches().next().is_some(),
+                    "its values file {} is not in the chart",
+                    path.display()
+                );
+                matches().map(|(_, bytes)| bytes.as_slice()).collect()
+            }
         };
-        let file = directory.join(format!("values-{number}.yaml"));
-        std::fs::write(&file, bytes).context("writing its values to a temporary file")?;
-        files.push(file);
+        for bytes in layers {
+            let file = directory.join(format!("values-{}.yaml", files.len() + 1));
+            std::fs::write(&file, bytes).context("writing its values to a temporary file")?;
+            files.push(file);
+        }
     }
     Ok(files)
 }

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
 use crate::boundary::Boundary;
+use crate::sources::patterns::{Pattern, Wildcard};
 use crate::sources::request::Request;
 use crate::sources::{helm, paths};
 use crate::target::{Document, Target};
@@ -28,8 +29,8 @@ pub struct Scope<'a> {
 
 /// The directories that may be the root of the repository, in the order in which they are tried.
 pub struct Roots {
-    directories: Vec<PathBuf>,
-    boundary: Boundary,
+    pub directories: Vec<PathBuf>,
+    pub boundary: Boundary,
 }
 
 impl<'a> Catalog<'a> {
@@ -77,7 +78,27 @@ impl Roots {
 
     /// Returns the directory at a path that is relative to the root.
     pub fn directory(&self, path: &str) -> Option<PathBuf> {
-        self.candidates(path).filter(|path| path.is_dir()).last()
+        let mut found = self.candidates(path).filter(|path| path.is_dir());
+        // Any named directory would pass for the root.
+        if paths::is_root(path) { found.last() } else { found.next() }
+    }
+
+    /// Returns the sorted values files that match a pattern, which is relative to the root.
+    pub fn values_files(&self, pattern: &str) -> Result<Vec<PathBuf>, String> {
+        let pattern = Pattern::new(pattern, Wildcard::Name)?;
+        for root in &self.directories {
+            let mut files = pattern.candidates(root, &self.boundary)?;
+            files.retain(|file| pattern.matches(file));
+            // The files of a directory come before those of its subdirectories.
+            files.sort_by(|left, right| left.parent().cmp(&right.parent()));
+            let checked = |file: &PathBuf| {
+                self.values_file(&file.to_string_lossy()).ok_or_else(|| format!("Helm cannot read the file {file:?}"))
+            };
+            if !files.is_empty() {
+                return files.iter().map(checked).collect();
+            }
+        }
+        Ok(Vec::new())
     }
 
     /// Returns the values file at a path that is relative to the root.

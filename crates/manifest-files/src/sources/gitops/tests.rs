@@ -106,12 +106,12 @@ async fn deploy_tool_is_inferred() {
     let web = &deployment("web");
     let in_wave = &web.replacen("name: web", "name: web, annotations: {argocd.argoproj.io/sync-wave: '1'}", 1);
     for (manifest, header, spec, expected) in [
-        (web, APPLICATION, "source: {path: sync}", DeployTool::Kubectl),
-        (in_wave, APPLICATION, "source: {path: sync}", DeployTool::Argocd),
-        (in_wave, APPLICATION, "source: {path: apps/web}", DeployTool::ArgocdNoPrune),
-        (web, APPLICATION, "source: {path: apps/web}, syncPolicy: {automated: {prune: true}}", DeployTool::Argocd),
-        (web, KUSTOMIZATION, "path: ./apps, prune: true, sourceRef: {kind: GitRepository}", DeployTool::KubectlPrune),
-        (web, KUSTOMIZATION, "path: ./web, prune: true, sourceRef: {kind: OCIRepository}", DeployTool::KubectlPrune),
+        (web, APPLICATION, "source: {path: sync}", DeployTool::KUBECTL),
+        (in_wave, APPLICATION, "source: {path: sync}", DeployTool::ARGOCD),
+        (in_wave, APPLICATION, "source: {path: apps/web}", DeployTool::ARGOCD_NO_PRUNE),
+        (web, APPLICATION, "source: {path: apps/web}, syncPolicy: {automated: {prune: true}}", DeployTool::ARGOCD),
+        (web, KUSTOMIZATION, "path: ./apps, prune: true, sourceRef: {kind: GitRepository}", DeployTool::FLUX),
+        (web, KUSTOMIZATION, "path: ./web, prune: true, sourceRef: {kind: OCIRepository}", DeployTool::FLUX),
     ] {
         let sync = format!("{header}\nspec: {{{spec}}}");
         let tree = Tree::new(&[(".git/HEAD", ""), ("apps/web/web.yaml", manifest), ("sync/web.yaml", &sync)]);

@@ -5,9 +5,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use serde_json::Value;
+use squall_objects::ObjectId;
 
 use super::argo;
 use super::scope::Roots;
+use super::synced::is_sync;
 use crate::deploy_tool::DeployTool;
 use crate::sources::request::Request;
 use crate::sources::{paths, workload};
@@ -40,11 +42,12 @@ pub struct UntestedSync {
 /// Sets the tool of each target that is not a chart. `others` has the absolute paths of further targets.
 ///
 /// Takes each `Application` and Flux `Kustomization` out of its target, and returns those that do more than apply
-/// other targets.
+/// other targets. `built` has those with a target of their own, by the name of the target that contains them.
 pub fn infer_tools(
     targets: &mut [Target],
     requests: &HashMap<String, Arc<Request>>,
     others: &[PathBuf],
+    built: &HashSet<(String, ObjectId)>,
 ) -> Vec<UntestedSync> {
     let mut untested = Vec::new();
     let directories: Vec<PathBuf> = targets.iter().map(directory_of).collect();
@@ -55,6 +58,9 @@ pub fn infer_tools(
         let mut taken = HashSet::new();
         for (index, document) in target.documents.iter().enumerate().filter(|(_, document)| is_sync(document)) {
             taken.insert(index);
+            if built.contains(&(target.name.clone(), document.id(""))) {
+                continue;
+            }
             let synced = synced_directories(document, request);
             if let Some(reason) = reason_to_skip(&synced, &covered) {
                 let skipped =
@@ -66,19 +72,14 @@ pub fn infer_tools(
         target.delegate(&taken);
     }
     for (target, directory) in targets.iter_mut().zip(&directories) {
-        if !matches!(target.kind, TargetKind::Chart { .. }) {
+        if !matches!(target.kind, TargetKind::Chart { .. }) && target.customization.is_none() && !target.tool.is_helm()
+        {
             let synced_by = spellings(directory).find_map(|path| tools.get(path).copied());
-            let annotated = || target.documents.iter().any(has_argo_annotation).then_some(DeployTool::Argocd);
+            let annotated = || target.documents.iter().any(has_argo_annotation).then_some(DeployTool::ARGOCD);
             target.tool = synced_by.or_else(annotated).unwrap_or_default();
         }
     }
     untested
-}
-
-/// Returns whether an object makes Flux or Argo CD apply a directory.
-pub fn is_sync(document: &Document) -> bool {
-    argo::is_application(document)
-        || document.kind() == "Kustomization" && document.group() == "kustomize.toolkit.fluxcd.io"
 }
 
 fn reason_to_skip(synced: &[SyncedDirectory], covered: &HashSet<&Path>) -> Option<&'static str> {
@@ -104,6 +105,7 @@ fn directory_of(target: &Target) -> PathBuf {
     let directory = match &target.input {
         Input::Overlay(directory) => Some(directory.as_path()),
         Input::Chart(chart) => Some(chart.path.as_path()),
+        Input::Generated => None,
         Input::Files => main.and_then(|document| Path::new(&document.file).parent()),
     };
     paths::absolute(directory.unwrap_or(Path::new(&target.name)))
@@ -119,7 +121,11 @@ fn synced_directories(document: &Document, request: &Request) -> Vec<SyncedDirec
         let directories = argo::sources(document).iter().filter_map(|source| {
             let is_pinned = source["targetRevision"].as_str().is_some_and(argo::is_pinned);
             let is_verbatim = !is_pinned && source.get("kustomize").is_none();
-            Some(SyncedDirectory { path: resolve(source["path"].as_str()?)?, tool: argo::tool(document), is_verbatim })
+            Some(SyncedDirectory {
+                path: resolve(source["path"].as_str()?)?,
+                tool: DeployTool::of_application(document),
+                is_verbatim,
+            })
         });
         return directories.collect();
     }
@@ -129,7 +135,7 @@ fn synced_directories(document: &Document, request: &Request) -> Vec<SyncedDirec
         "GitRepository" => resolve(written),
         _ => Some(paths::normalize(Path::new(written.trim_start_matches('/')))),
     };
-    let tool = if spec["prune"] == true { DeployTool::KubectlPrune } else { DeployTool::Kubectl };
+    let tool = DeployTool::of_kustomization(document);
     let is_verbatim = FLUX_MODIFIERS.iter().all(|field| spec.get(field).is_none());
     Vec::from_iter(path.map(|path| SyncedDirectory { path, tool, is_verbatim }))
 }

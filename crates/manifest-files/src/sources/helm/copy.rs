@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use squall_api::{encoding, manifest};
 
-use crate::boundary::Boundary;
 use crate::sources::contents::Contents;
+use crate::sources::request::Request;
 use crate::sources::{appearance, paths};
 
 /// The file that makes a directory a chart.
@@ -25,9 +25,13 @@ pub struct ChartCopy {
 
 impl ChartCopy {
     /// Copies a chart into an empty directory.
-    pub fn make(chart: &Path, boundary: &Boundary, directory: &Path) -> anyhow::Result<Self> {
-        let contents = Contents::read(chart, boundary)?;
-        let path = directory.join(if chart.is_dir() { "chart" } else { "chart.tgz" });
+    pub fn make(chart: &Path, request: &Request, directory: &Path) -> anyhow::Result<Self> {
+        let mut contents = Contents::read(chart, &request.boundary)?;
+        if request.helm.replaces_defaults {
+            contents = contents.unpacked()?;
+            contents.files.insert("values.yaml".into(), Vec::new());
+        }
+        let path = directory.join(if contents.files.contains_key(Path::new("")) { "chart.tgz" } else { "chart" });
         contents.write(&path).context("copying the chart")?;
         let text = contents.files.get(Path::new(CHART_FILE)).and_then(|bytes| encoding::text(bytes.clone()).ok());
         let is_library = text.and_then(|text| manifest::parse(&text).ok()).is_some_and(|it| it["type"] == "library");

@@ -101,7 +101,7 @@ impl Origins {
 }
 
 /// Whether a source such as `web/charts/db/crds/a.yaml` is in the directory `crds` of its chart or subchart.
-fn is_in_crds(source: &str) -> bool {
+pub fn is_in_crds(source: &str) -> bool {
     source.split('/').skip(1).step_by(2).find(|directory| *directory != "charts") == Some("crds")
 }
 

@@ -3,36 +3,43 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, HashSet};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use anyhow::{Result, bail};
 use serde_json::Value;
 use squall_api::manifest;
 
 use super::copy::Inputs;
-use super::file::{Directory, file_in};
+use super::file::file_in;
 use super::select::Graph;
 use crate::boundary::{self, Boundary};
+use crate::customization::Customization;
 use crate::sources::tool::Outcome;
+use crate::target::Target;
 
 /// The files that a kustomization is built from.
 pub struct OverlayFiles {
     /// The kustomization file.
     pub file: PathBuf,
-    /// The content of that file.
+    /// The content of that file, with the settings of Flux or Argo CD.
     pub kustomization: Value,
     directory: PathBuf,
     boundary: Boundary,
+    customization: Option<Arc<Customization>>,
     /// The kustomization and all that it includes.
     graph: OnceCell<Graph>,
 }
 
 impl OverlayFiles {
-    /// Reads the kustomization in a directory. If that fails, so does [`Self::build_with`].
-    pub fn new(directory: &Path, boundary: &Boundary) -> Self {
+    /// Reads the kustomization of a target. If that fails, so does [`Self::build_with`].
+    pub fn new(directory: &Path, target: &Target) -> Self {
+        let (boundary, customization) = (&target.boundary, target.customization.clone());
         let file = file_in(directory).unwrap_or_else(|| directory.join("kustomization.yaml"));
-        let kustomization = boundary.text(&file).ok().and_then(|text| manifest::parse(&text).ok()).unwrap_or_default();
+        let mut kustomization =
+            boundary.text(&file).ok().and_then(|text| manifest::parse(&text).ok()).unwrap_or_default();
+        customization.iter().for_each(|it| it.apply(&mut kustomization));
         let directory = boundary::resolve(directory);
-        Self { file, kustomization, directory, boundary: boundary.clone(), graph: OnceCell::new() }
+        Self { file, kustomization, directory, boundary: boundary.clone(), customization, graph: OnceCell::new() }
     }
 
     /// Whether the kustomization includes another one, which is given by the canonical path of its file.
@@ -42,8 +49,16 @@ impl OverlayFiles {
 
     /// Returns the objects that the kustomization would have if some files, given by canonical paths, had other texts.
     pub async fn build_with(&self, texts: &BTreeMap<PathBuf, String>) -> Result<Vec<Value>> {
+        let mut texts = texts.clone();
+        if let Some((customization, text)) =
+            self.customization.as_ref().zip(texts.get_mut(&boundary::resolve(&self.file)))
+        {
+            let mut edited = manifest::parse(text).map_err(anyhow::Error::msg)?;
+            customization.apply(&mut edited);
+            *text = manifest::to_yaml(&edited);
+        }
         let included = self.graph().visit([self.directory.as_path()], &mut HashSet::new());
-        let output = match Inputs::new(&self.directory, &included, &self.boundary).build(texts.clone()).await? {
+        let output = match Inputs::new(&self.directory, &included, &self.boundary).build(texts).await? {
             Outcome::Succeeded(output) => output,
             Outcome::Failed(message) | Outcome::Aborted(message) => {
                 bail!("kustomize fails: {}", message.lines().last().unwrap_or_default())
@@ -55,7 +70,6 @@ impl OverlayFiles {
     }
 
     fn graph(&self) -> &Graph {
-        let root = || Directory { path: self.directory.clone(), real: self.directory.clone() };
-        self.graph.get_or_init(|| Graph::read(vec![root()], &self.boundary))
+        self.graph.get_or_init(|| Graph::read_with(&self.directory, self.customization.clone(), &self.boundary))
     }
 }

@@ -13,6 +13,11 @@ use crate::sources::tool::Outcome;
 use crate::sources::{background, paths, placeholders};
 use crate::target::{Document, Input, Location, ReadError, Skipped, Target, TargetKind};
 
+/// The label or annotation that exempts an object from the variables of Flux.
+const FLUX_SUBSTITUTE: &str = "kustomize.toolkit.fluxcd.io/substitute";
+/// The maximum size of the objects in which variables were substituted.
+const MAX_SUBSTITUTED_BYTES: usize = 64 << 20;
+
 /// Builds a kustomization.
 pub async fn build(overlay: Overlay, request: &Request) -> anyhow::Result<Rendered> {
     let name = paths::display(&overlay.path);
@@ -24,6 +29,7 @@ pub async fn build(overlay: Overlay, request: &Request) -> anyhow::Result<Render
         kind: TargetKind::Kustomization,
         namespace: request.default_namespace().to_owned(),
         input: Input::Overlay(overlay.path.clone()),
+        customization: overlay.graph.get(&overlay.real).and_then(|root| root.customization.clone()),
         boundary: request.boundary.clone(),
         ..Target::default()
     };
@@ -39,7 +45,7 @@ pub async fn build(overlay: Overlay, request: &Request) -> anyhow::Result<Render
             target.errors.extend(included.iter().flat_map(|it| it.merged_objects.iter().cloned()));
             let request = request.clone();
             let read = move || {
-                read(&output, &overlay, &location, &mut target);
+                read(&output, &overlay, &location, &request, &mut target);
                 let assumed = placeholders::fill(&mut target.documents, &request);
                 target.assumptions.extend(assumed.describe());
                 target
@@ -65,11 +71,15 @@ pub async fn build(overlay: Overlay, request: &Request) -> anyhow::Result<Render
     })
 }
 
-fn read(output: &str, overlay: &Overlay, location: &Location, target: &mut Target) {
+fn read(output: &str, overlay: &Overlay, location: &Location, request: &Request, target: &mut Target) {
+    let mut variables = target.customization.as_ref().and_then(|it| it.variables.clone());
+    variables.iter_mut().for_each(|variables| variables.extend(request.variables.clone()));
+    let mut texts = Vec::new();
     // Parse each document separately, because the whole output may exceed the parser's size limit for one file.
     for section in output.split("\n---\n") {
         let (documents, errors) =
             manifest::located_documents_lenient(&format!("{}\n", section.strip_suffix('\n').unwrap_or(section)));
+        texts.extend(documents.iter().map(|_| section));
         target.documents.extend(documents.into_iter().map(|(json, _)| Document { json, ..Document::default() }));
         target.errors.extend(errors.into_iter().map(|error| ReadError {
             location: location.clone(),
@@ -77,6 +87,22 @@ fn read(output: &str, overlay: &Overlay, location: &Location, target: &mut Targe
         }));
     }
     origin::assign(overlay, &mut target.documents);
+    let Some(variables) = variables else { return };
+    let mut room = MAX_SUBSTITUTED_BYTES;
+    for (document, text) in target.documents.iter_mut().zip(texts).filter(|(_, text)| text.contains("${")) {
+        if ["labels", "annotations"].iter().any(|it| document.json["metadata"][it][FLUX_SUBSTITUTE] == "disabled") {
+            continue;
+        }
+        let text = placeholders::substitute(text.strip_suffix('\n').unwrap_or(text), &variables, room);
+        room = room.saturating_sub(text.as_ref().map_or(room, String::len));
+        match text.and_then(|text| manifest::parse(&(text + "\n")).ok()) {
+            Some(json) => document.symbolic = Some(std::mem::replace(&mut document.json, json)),
+            None => target.errors.push(ReadError {
+                location: document.location(""),
+                message: format!("with the variables of postBuild, {} is invalid YAML or too large", document.title()),
+            }),
+        }
+    }
 }
 
 /// Returns a reason to skip the kustomization, which says what the user has to do. Returns `None` if the kustomization

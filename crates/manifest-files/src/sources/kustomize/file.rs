@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use serde_json::{Value, json};
 use squall_api::manifest;
 use squall_client::files;
 
 use crate::boundary::{self, Boundary, Outside};
+use crate::customization::Customization;
 use crate::sources::workload::items;
 use crate::sources::{paths, separators, template};
 use crate::target::{Document, Location, ReadError};
@@ -29,6 +31,8 @@ pub struct Kustomization {
     pub file: PathBuf,
     /// The content of the file.
     pub json: Value,
+    /// The settings of Flux or Argo CD that were added to the content.
+    pub customization: Option<Arc<Customization>>,
     /// Whether it is a component, which only changes the kustomizations that include it.
     pub is_component: bool,
     /// Whether the file is itself a template.
@@ -111,13 +115,23 @@ struct Reader<'a> {
 impl Kustomization {
     /// Reads the kustomization in a directory. Missing inputs are skipped, because kustomize reports them.
     pub fn read(directory: &Path, boundary: &Boundary) -> Option<Self> {
+        Self::read_with(directory, None, boundary)
+    }
+
+    /// Like [`Self::read`], with settings. They may also stand in for a missing file.
+    pub fn read_with(directory: &Path, customization: Option<Arc<Customization>>, boundary: &Boundary) -> Option<Self> {
         let directory = Directory { path: directory.to_owned(), real: boundary.check(directory).ok()? };
-        let file = file_in(&directory.path)?;
+        let existing = file_in(&directory.path);
+        let file = existing.clone().or_else(|| customization.is_some().then(|| directory.path.join(FILE_NAMES[0])))?;
         let mut reader = Reader { directory, boundary, result: Self { file: file.clone(), ..Self::default() } };
         if reader.locate(&file.file_name()?.to_string_lossy()).is_none() {
             return Some(reader.result);
         }
-        let config = reader.parse(&file).into_iter().next().unwrap_or_default();
+        let mut config = match existing {
+            Some(_) => reader.parse(&file).into_iter().next().unwrap_or_default(),
+            None => Document { json: json!({}), ..Document::default() },
+        };
+        customization.iter().for_each(|it| it.apply(&mut config.json));
         reader.result.is_template =
             !reader.result.errors.is_empty() && boundary.text(&file).is_ok_and(|text| text.contains("{{"));
         reader.add_entries(&config.json);
@@ -130,6 +144,7 @@ impl Kustomization {
             suffix: config.text("/nameSuffix").to_owned(),
             namespace: config.text("/namespace").to_owned(),
             json: config.json,
+            customization,
             ..reader.result
         })
     }

@@ -9,5 +9,5 @@ mod select;
 
 pub use again::OverlayFiles;
 pub use build::build;
-pub use file::{bases_of, file_in, inputs_of};
+pub use file::{FILE_NAMES, bases_of, file_in, inputs_of};
 pub use select::{Overlay, select};

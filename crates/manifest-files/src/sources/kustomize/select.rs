@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use super::copy::Inputs;
 use super::file::{Directory, Kustomization};
-use crate::boundary::Boundary;
+use crate::boundary::{self, Boundary};
+use crate::customization::Customization;
 use crate::files::{FileUse, FileUses};
 use crate::sources::entry::Entry;
 use crate::sources::{paths, workload};
@@ -43,6 +44,17 @@ pub struct Selection {
 }
 
 impl Overlay {
+    /// Reads the kustomization in a directory, with the settings of Flux or Argo CD.
+    pub fn customized(path: &Path, customization: Customization, boundary: &Boundary) -> Self {
+        let graph = Arc::new(Graph::read_with(path, Some(Arc::new(customization)), boundary));
+        Self { path: path.to_owned(), is_named: false, real: boundary::resolve(path), graph }
+    }
+
+    /// Returns the canonical paths of its directory, and of all that it includes.
+    pub fn directories(&self) -> impl Iterator<Item = &PathBuf> {
+        self.included().into_iter().flat_map(|it| &it.directories).map(|it| &it.real).chain([&self.real])
+    }
+
     /// Returns the kustomization and all kustomizations that it includes.
     pub(super) fn included(&self) -> Vec<&Kustomization> {
         self.graph.visit([self.real.as_path()], &mut HashSet::new())
@@ -145,6 +157,14 @@ impl Graph {
                 graph.0.insert(real, kustomization);
             }
         }
+        graph
+    }
+
+    /// Reads one kustomization with settings, and all that it includes.
+    pub fn read_with(directory: &Path, customization: Option<Arc<Customization>>, boundary: &Boundary) -> Self {
+        let Some(root) = Kustomization::read_with(directory, customization, boundary) else { return Self::default() };
+        let mut graph = Self::read(root.directories.clone(), boundary);
+        graph.0.insert(boundary::resolve(directory), root);
         graph
     }
 

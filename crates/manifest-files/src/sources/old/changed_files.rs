@@ -1,6 +1,6 @@
 //! Decides what became of each file that a change touches.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
 use super::dependencies;
@@ -8,7 +8,7 @@ use super::tree::OldTree;
 use crate::boundary::{self, PROJECT_FILE};
 use crate::files::{FileUse, FileUses};
 use crate::sources::request::Request;
-use crate::sources::{appearance, helm, kustomize, paths};
+use crate::sources::{appearance, gitops, helm, kustomize, paths};
 use crate::target::Skipped;
 
 /// What the two versions do with their files.
@@ -22,6 +22,8 @@ pub struct Uses<'a> {
     pub earlier_requests: &'a [Request],
     /// The local charts of the new version.
     pub charts: &'a [PathBuf],
+    /// The directory of each helmfile and command, by the name of its target.
+    pub generators: &'a HashMap<String, PathBuf>,
 }
 
 /// The changed files.
@@ -44,10 +46,15 @@ impl Uses<'_> {
         for file in files {
             let old = self.tree.to_old(&file);
             let known = self.new.of(&file).or_else(|| self.old.of(old.as_ref()?));
+            let generators = || self.generators.iter().filter(|(_, directory)| file.starts_with(directory));
             let usage = match known {
                 Some(usage @ (FileUse::Read(_) | FileUse::Skipped(_) | FileUse::NoEffect(_))) => usage,
                 _ if changed.uses.of(&file).is_some() => continue,
                 _ if file.ends_with(PROJECT_FILE) => FileUse::NoEffect("it only configures the test"),
+                None if generators().next().is_some() => {
+                    FileUse::Read(generators().map(|(name, _)| name.clone()).collect())
+                }
+                _ if gitops::is_override_file(&file) => FileUse::LeftOut("no Application in the tested paths reads it"),
                 _ if !self.may_be_input(&file) && !old.is_some_and(|old| self.may_be_input(&old)) => {
                     unknown_file(&file, &skipped_directories)
                 }

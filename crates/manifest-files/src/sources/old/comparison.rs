@@ -11,19 +11,21 @@ use squall_api::manifest;
 
 use super::changed_files::Uses;
 use super::fingerprint::{Fingerprint, Fingerprints};
+use super::ownership::Consequences;
 use super::pairing::{self, Gaps, Pair, Previous, TargetKey};
 use super::tree::OldTree;
 use super::{dependencies, removals};
 use crate::base::Base;
+use crate::boundary;
 use crate::files::{FileUse, FileUses};
-use crate::sources::contents::Contents;
-use crate::sources::discovery::{MAX_RELEASE_DEPTH, Version};
 use crate::sources::identity::have_same_objects;
 use crate::sources::job::{Job, Source};
 use crate::sources::request::{Discovery, Request, Role};
 use crate::sources::surroundings::{self, Offers};
-use crate::sources::{gitops, helm, kustomize, paths, tool, workload};
-use crate::target::{Input, OtherVersion, ReadError, Skipped, Target};
+use crate::sources::version::Version;
+use crate::sources::workspace::Workspace;
+use crate::sources::{gitops, helm, kustomize, paths, rounds, tool, workload};
+use crate::target::{OtherVersion, ReadError, Skipped, Target};
 
 /// The version that a change replaces.
 pub struct OldVersion {
@@ -53,11 +55,16 @@ pub async fn compare(mut requests: Vec<Request>, old: OldVersion) -> anyhow::Res
     let mut comparison = Comparison { new, old, tree, values, base, identical: Vec::new(), charts: Vec::new() };
     comparison.render().await?;
     comparison.check_named_old_version()?;
-    for _ in 0..MAX_RELEASE_DEPTH {
-        comparison.new.queue_releases()?;
-        comparison.old.queue_releases()?;
+    for round in 0..rounds::MAX_ROUNDS {
+        let Comparison { new, old, tree, .. } = &mut comparison;
+        let canonical = |path: &Path| boundary::resolve(&tree.to_new(path));
+        if !rounds::advance(round, &mut [new, old], &canonical, &tree.workspace).await? {
+            break;
+        }
         comparison.render().await?;
     }
+    comparison.set_unchanged_sets_aside();
+    comparison.render_disowned().await?;
     comparison.render_surroundings().await?;
     comparison.account_for_files(&requests, &earlier_requests);
     Ok(comparison.finish().await)
@@ -99,7 +106,7 @@ impl Comparison {
         self.old.render(Role::Old, &self.tree.workspace).await?;
         self.render_identical(|it| it.print.affects_others).await?;
         if gitops::lacks_values(&self.new.targets) || gitops::lacks_values(&self.old.targets) {
-            self.render_identical(|it| matches!(it.job.source, Source::Overlay(_))).await?;
+            self.render_identical(|it| matches!(it.job.source, Source::Overlay(_) | Source::Build(_))).await?;
         }
         Ok(())
     }
@@ -142,6 +149,34 @@ impl Comparison {
         self.old.jobs.retain(|job| !identical.contains(&job.name));
     }
 
+    /// Leaves out each `ApplicationSet` that cannot be expanded, if the change touches neither it nor its files.
+    fn set_unchanged_sets_aside(&mut self) {
+        let old: HashMap<TargetKey, _> = self.old.sets.iter().map(|it| (TargetKey::of(it.0), it)).collect();
+        for (name, set) in &self.new.sets {
+            let Some((old_name, old_set)) = old.get(&TargetKey::of(name)).copied() else { continue };
+            let is_changed = |(file, usage): (&PathBuf, &FileUse)| {
+                matches!(usage, FileUse::Read(names) if names.contains(name)) && self.tree.has_changed(file)
+            };
+            let fails_in_both = self.new.unrendered.contains_key(name) && self.old.unrendered.contains_key(old_name);
+            if fails_in_both && set == old_set && !self.new.files.iter().any(is_changed) {
+                self.new.unrendered.remove(name);
+                self.old.unrendered.remove(old_name);
+            }
+        }
+    }
+
+    /// Renders the identical jobs whose objects may lose their owner.
+    async fn render_disowned(&mut self) -> anyhow::Result<()> {
+        let affected = Consequences::of(&self.old, &self.new, &gaps(&self.new), &self.tree);
+        let is_affected = |it: &IdenticalJob| match &it.job.source {
+            Source::Overlay(overlay) => {
+                boundary::resolve(&overlay.path).ancestors().any(|it| affected.directories.contains(it))
+            }
+            _ => affected.targets.contains(&it.old_name),
+        };
+        self.render_identical(is_affected).await
+    }
+
     /// Renders the identical jobs that a changed object may apply to, and those whose objects may apply to a changed
     /// target.
     async fn render_surroundings(&mut self) -> anyhow::Result<()> {
@@ -156,7 +191,7 @@ impl Comparison {
                 let installation = release.installation.as_ref();
                 installation.is_ok_and(|it| changed.iter().any(|scope| scope.is_empty() || *scope == it.namespace))
             }
-            Source::Chart(_) | Source::Overlay(_) => !changed.is_empty(),
+            Source::Chart(_) | Source::Overlay(_) | Source::Build(_) | Source::Generator(_) => !changed.is_empty(),
         };
         let old: HashMap<TargetKey, &Target> =
             self.old.targets.iter().map(|it| (TargetKey::of(&it.name), it)).collect();
@@ -169,7 +204,7 @@ impl Comparison {
     async fn render_identical(&mut self, is_needed: impl Fn(&IdenticalJob) -> bool) -> anyhow::Result<()> {
         let mut old_names = HashMap::new();
         let mut shared = Version::default();
-        let is_needed = |it: &mut IdenticalJob| is_needed(it) && !self.new.is_replaced_by_release(&it.job.name);
+        let is_needed = |it: &mut IdenticalJob| is_needed(it) && !self.new.is_replaced(&it.job.name);
         for IdenticalJob { job, old_name, .. } in self.identical.extract_if(.., is_needed) {
             old_names.insert(job.name.clone(), old_name);
             shared.jobs.push(job);
@@ -191,7 +226,11 @@ impl Comparison {
     /// Fails if `--from` names nothing usable. A git revision, in contrast, may be what the change repairs.
     fn check_named_old_version(&self) -> anyhow::Result<()> {
         let has_identical = !self.identical.is_empty() || !self.base.unchanged.is_empty();
-        if self.tree.export.is_some() || has_identical {
+        if self.tree.export.is_some()
+            || has_identical
+            || !self.new.generators.is_empty()
+            || !self.old.postponed.is_empty()
+        {
             return Ok(());
         }
         if self.old.targets.iter().all(|target| !target.errors.is_empty())
@@ -209,7 +248,15 @@ impl Comparison {
         self.new.record_targets();
         self.old.record_targets();
         let Self { new, old, tree, charts, .. } = self;
-        let uses = Uses { tree, new: &new.files, old: &old.files, requests, earlier_requests, charts };
+        let uses = Uses {
+            tree,
+            new: &new.files,
+            old: &old.files,
+            requests,
+            earlier_requests,
+            charts,
+            generators: &new.generators,
+        };
         let changed = uses.of_changed_files();
         let is_changed = |skipped: &Skipped| {
             // The location of a skipped kustomization is its own file, but any file that it lists may have changed.
@@ -226,11 +273,12 @@ impl Comparison {
 
     async fn finish(mut self) -> Discovery {
         self.base.unchanged.extend(self.identical.drain(..).map(|it| it.job.name));
-        self.base.unchanged.retain(|name| !self.new.is_replaced_by_release(name));
-        self.old.targets.retain(|target| !self.new.is_replaced_by_release(&target.name));
+        self.base.unchanged.retain(|name| !self.new.is_replaced(name));
+        self.old.targets.retain(|target| !self.new.is_replaced(&target.name));
         self.assign_tools();
         self.base.tolerated.extend(removals::untested(&self.new, &self.old, &self.tree));
         self.set_unchanged_errors_aside();
+        Consequences::of(&self.old, &self.new, &gaps(&self.new), &self.tree).mark(&mut self.old.targets);
         let new = pairing::Side { gaps: gaps(&self.new), targets: std::mem::take(&mut self.new.targets) };
         let old = pairing::Side { gaps: gaps(&self.old), targets: std::mem::take(&mut self.old.targets) };
         let is_named_pair = self.tree.export.is_none() && self.base.unchanged.is_empty();
@@ -238,7 +286,10 @@ impl Comparison {
             true => new.targets.into_iter().zip(old.targets).map(|(new, old)| Pair::of(new, old)).collect(),
             false => pairing::pair(new, old, |file| self.tree.to_new(Path::new(file))),
         };
-        tool::run_concurrently(pairs.iter_mut().map(|pair| stabilize(pair).boxed()).collect()).await;
+        tool::run_concurrently(
+            pairs.iter_mut().map(|pair| render_upgrade(pair, &self.tree.workspace).boxed()).collect(),
+        )
+        .await;
         pairs.iter_mut().for_each(removals::reject_empty_chart);
         share(&mut pairs);
         for pair in pairs {
@@ -281,8 +332,14 @@ impl Comparison {
 
     fn add_result(&mut self, Pair { mut new, previous }: Pair) {
         let is_requested = self.new.requests.get(&new.name).is_some_and(|request| request.is_new);
+        let is_disowned = |old: &Target| old.documents.iter().any(|document| document.deletion().is_some());
         match previous {
-            Previous::Known(old) if have_same_objects(&new, &old) && !is_requested => {
+            Previous::Known(old)
+                if !is_disowned(&old)
+                    && have_same_objects(&new, &old)
+                    && !is_requested
+                    && !has_upgrade_effect(&new) =>
+            {
                 self.base.unchanged.extend((!new.documents.is_empty()).then_some(new.name));
                 return;
             }
@@ -300,6 +357,11 @@ impl Comparison {
         }
         self.new.targets.push(new);
     }
+}
+
+/// Whether the upgrade to a chart does something that its objects do not show.
+fn has_upgrade_effect(new: &Target) -> bool {
+    new.refusal.as_ref().is_some_and(|it| it.is_caused_by_change) || new.documents.iter().any(|it| it.is_install_only)
 }
 
 /// Returns the namespace to which an object applies; empty if that may be any.
@@ -339,18 +401,16 @@ fn values_files(job: &Job) -> Option<Vec<PathBuf>> {
     Some(job.request.helm.values.iter().cloned().chain([chart.path.join("values.yaml")]).collect())
 }
 
-/// Removes the differences that come only from rendering a chart outside a cluster.
-async fn stabilize(pair: &mut Pair) {
+/// Renders the chart of a new version as an upgrade from the old version.
+async fn render_upgrade(pair: &mut Pair, workspace: &Workspace) {
     let Previous::Known(old) = &mut pair.previous else { return };
-    if let Err(error) = helm::stabilize(&pair.new, old).await {
-        pair.new.assumptions.push(format!("random values of the chart count as changes: {error:#}"));
+    let disposals: HashMap<_, _> = old.ids().zip(old.documents.iter().map(|it| it.disposal.clone())).collect();
+    if let Err(error) = helm::render_pair(&mut pair.new, old, workspace).await {
+        pair.new.assumptions.push(format!("the chart keeps its generated values: {error:#}"));
     }
-    if let Input::Chart(chart) = &old.input
-        && old.documents.iter().any(|document| document.kind() == "Job")
-        && !have_same_objects(&pair.new, old)
-        && Contents::read_copy(&chart.copy).is_ok_and(|contents| contents.mentions(helm::REVISION))
-    {
-        helm::renumber_jobs(old, 0);
+    // Rendering may have replaced the old documents.
+    for document in &mut old.documents {
+        document.disposal = disposals.get(&document.id(&old.namespace)).cloned().flatten();
     }
 }
 

@@ -44,6 +44,15 @@ impl Fingerprints {
             }
             Source::Overlay(overlay) => print.add_overlay(overlay, &request.boundary),
             Source::Release(release) => print.add_release(release).into_iter().map(Path::to_owned).collect(),
+            Source::Build(build) => {
+                let synced = &build.synced;
+                print.add_setting(&(&synced.customization, &synced.namespace));
+                let mut paths = print.add_overlay(build.overlay.as_ref().ok()?, &request.boundary);
+                // Flux generates a missing kustomization file.
+                paths.retain(|path| path.exists());
+                [paths, synced.files.clone()].concat()
+            }
+            Source::Generator(_) => return None,
         };
         for path in paths {
             let files = self.0.entry(path).or_insert_with_key(|path| Fingerprint::of_files(path, &request.boundary));
@@ -67,7 +76,7 @@ impl Fingerprint {
         let may_offer = path.is_dir() && (!is_app || surroundings::CLUSTER_KINDS.iter().any(defines));
         let mut print = Self { affects_others, may_offer, ..Self::default() };
         print.add_setting(&contents.refused);
-        for (relative, bytes) in &contents.files {
+        for (relative, bytes) in contents.files.iter().filter(|(file, _)| !gitops::is_override_file(file)) {
             print.add_setting(relative);
             print.add(bytes);
             print.files.push(boundary::resolve(&path.iter().chain(relative).collect::<PathBuf>()));
@@ -93,7 +102,7 @@ impl Fingerprint {
         self.add_setting(&release.object.json["spec"]);
         self.add_setting(&release.installation.as_ref().map(|it| (&it.namespace, &it.options)));
         let Ok(installation) = &release.installation else { return Vec::new() };
-        let mut paths = Vec::new();
+        let mut paths: Vec<&Path> = installation.files.iter().map(PathBuf::as_path).collect();
         match &installation.chart {
             ChartSource::Local(path) => paths.push(path.as_path()),
             ChartSource::Remote(chart) => self.add_setting(chart),

@@ -3,12 +3,14 @@
 //! `tree` says where the old files are. For a git revision, `dependencies` adds the subcharts that git ignores.
 //! `comparison` renders both versions, except where `fingerprint` shows identical input. `pairing`
 //! then gives each new target its old version, and `changed_files` accounts for each changed file.
+//! `ownership` finds what Flux and Argo CD delete although the manifests keep it.
 //! `running` takes the old version from a cluster instead.
 
 mod changed_files;
 mod comparison;
 mod dependencies;
 mod fingerprint;
+mod ownership;
 mod pairing;
 mod removals;
 pub mod running;

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use squall_objects::ObjectId;
 
 use crate::sources::{paths, workload};
-use crate::target::{Document, Target, TargetKind};
+use crate::target::{Document, Target};
 
 /// The name of a target, regardless of how its path is spelled.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -103,7 +103,7 @@ pub fn pair(new: Side, old: Side, to_new: impl Fn(&str) -> PathBuf) -> Vec<Pair>
 }
 
 /// Returns why the other version lacks a target, or the target that would contain its release object.
-fn gap_around<'a>(target: &Target, gaps: &'a Gaps) -> Option<&'a String> {
+pub fn gap_around<'a>(target: &Target, gaps: &'a Gaps) -> Option<&'a String> {
     let mut key = TargetKey::of(&target.name);
     while !gaps.contains_key(&key) {
         key.labels.pop()?;
@@ -122,7 +122,7 @@ fn without_documents(target: &Target) -> Target {
 /// wrong selector, splits the target. The parts have to be tested together to show the damage.
 fn rejoin(new: Vec<Target>, old: &[Target], to_new: impl Fn(&str) -> PathBuf) -> Vec<Target> {
     let mut owners: HashMap<PathBuf, HashSet<usize>> = HashMap::new();
-    for (index, target) in old.iter().enumerate().filter(|(_, target)| target.kind == TargetKind::Manifests) {
+    for (index, target) in old.iter().enumerate().filter(|(_, target)| target.is_plain()) {
         for document in &target.documents {
             owners.entry(paths::absolute(&to_new(&document.file))).or_default().insert(index);
         }
@@ -135,7 +135,7 @@ fn rejoin(new: Vec<Target>, old: &[Target], to_new: impl Fn(&str) -> PathBuf) ->
     for target in new {
         let broken_files = target.errors.iter().map(|error| &error.location.file);
         let origin = target.documents.iter().map(|document| &document.file).chain(broken_files).find_map(only_owner);
-        let origin = origin.filter(|_| target.kind == TargetKind::Manifests);
+        let origin = origin.filter(|_| target.is_plain());
         let first = origin.map(|origin| *first_part.entry(origin).or_insert(joined.len()));
         let Some(first) = first.and_then(|index| joined.get_mut(index)) else {
             joined.push(target);

@@ -7,7 +7,7 @@ use squall_objects::ObjectId;
 
 use super::pairing::{Pair, Previous, TargetKey};
 use super::tree::OldTree;
-use crate::sources::discovery::Version;
+use crate::sources::version::Version;
 use crate::sources::{gitops, helm, paths, workload};
 use crate::target::{Document, Input, ReadError, Skipped};
 

@@ -11,7 +11,7 @@ use serde_json::Value;
 use squall_objects::ObjectId;
 
 use crate::base::Base;
-use crate::deploy_tool::DeployTool;
+use crate::deploy_tool::{DeployTool, Program};
 use crate::sources::helm;
 use crate::sources::request::Discovery;
 use crate::sources::workload::items;
@@ -154,10 +154,10 @@ fn select<'a>(
     let mut selected: Vec<&Document> = ids.filter_map(|id| live.get(&id)).collect();
     let application = match &target.input {
         Input::Chart(chart) => chart.release_object.as_ref().map(|it| Owner::Application(it.name().to_owned())),
-        Input::Files | Input::Overlay(_) => None,
+        Input::Files | Input::Overlay(_) | Input::Generated => None,
     };
-    let owners: HashSet<Owner> = match (&target.kind, target.tool) {
-        (TargetKind::Chart { release }, DeployTool::Helm) => {
+    let owners: HashSet<Owner> = match (&target.kind, target.tool.program) {
+        (TargetKind::Chart { release }, Program::Helm) => {
             [Owner::HelmRelease { name: release.clone(), namespace: target.namespace.clone() }].into()
         }
         _ => {
@@ -180,13 +180,13 @@ fn select<'a>(
 /// Returns the owner of an object, as `tool` records it.
 fn owner(object: &Document, tool: DeployTool) -> Option<Owner> {
     let entry = |map: &str, key: &str| object.json["metadata"][map][key].as_str().map(str::to_owned);
-    match tool {
-        DeployTool::Kubectl => None,
-        DeployTool::Helm => Some(Owner::HelmRelease {
+    match tool.program {
+        Program::Kubectl if !tool.prunes() => None,
+        Program::Helm => Some(Owner::HelmRelease {
             name: entry("annotations", "meta.helm.sh/release-name")?,
             namespace: entry("annotations", "meta.helm.sh/release-namespace")?,
         }),
-        DeployTool::KubectlPrune => {
+        Program::Kubectl | Program::Flux => {
             entry("labels", "applyset.kubernetes.io/part-of").map(Owner::ApplySet).or_else(|| {
                 Some(Owner::FluxKustomization {
                     name: entry("labels", "kustomize.toolkit.fluxcd.io/name")?,
@@ -194,7 +194,7 @@ fn owner(object: &Document, tool: DeployTool) -> Option<Owner> {
                 })
             })
         }
-        DeployTool::Argocd | DeployTool::ArgocdNoPrune => {
+        Program::Argocd => {
             let tracked = entry("annotations", "argocd.argoproj.io/tracking-id");
             // The claims of a StatefulSet inherit the standard label, but were never applied.
             let standard = || entry("annotations", LAST_APPLIED).and(entry("labels", "app.kubernetes.io/instance"));
@@ -209,7 +209,7 @@ fn as_applied(object: &Document) -> Document {
     let recorded = object.json["metadata"]["annotations"][LAST_APPLIED].as_str();
     let applied = recorded.and_then(|text| serde_json::from_str::<Value>(text).ok()).filter(|applied| {
         // Helm does not update the annotation of an object that it adopted.
-        owner(object, DeployTool::Helm).is_none()
+        owner(object, DeployTool::HELM).is_none()
             && ["/apiVersion", "/kind", "/metadata/name"]
                 .iter()
                 .all(|it| applied.pointer(it) == object.json.pointer(it))

@@ -103,9 +103,9 @@ async fn running_version_has_the_dropped_objects_of_the_same_owner() {
     );
     let manifests = format!("{}---\n{}stringData: {{a: b}}", deployment("web"), object("Secret", "key"));
     for (tool, expected) in [
-        (DeployTool::Kubectl, "shop: web key -> web key"),
-        (DeployTool::Helm, "shop: web by-helm key -> web key"),
-        (DeployTool::Argocd, "shop: web by-argo key -> web key"),
+        (DeployTool::KUBECTL, "shop: web key -> web key"),
+        (DeployTool::HELM, "shop: web by-helm key -> web key"),
+        (DeployTool::ARGOCD, "shop: web by-argo key -> web key"),
     ] {
         let kind = TargetKind::Chart { release: "shop".to_owned() };
         let mut found =

@@ -13,6 +13,9 @@ use crate::sources::walk::STDIN;
 use crate::sources::workspace::Workspace;
 use crate::sources::{appearance, download, kustomize, paths};
 
+/// Where Python, cdk8s and Tanka keep the libraries of a project.
+const LIBRARY_DIRECTORIES: [&str; 3] = [".venv", "imports", "vendor"];
+
 /// The files of the old version.
 #[derive(Debug, Default)]
 pub struct OldTree {
@@ -97,7 +100,10 @@ impl OldTree {
         let named = tested.into_iter().chain(requests.iter().flat_map(|request| &request.helm.values));
         let touched = git.touched_since(&commit).await?;
         let named = named.filter(|path| path.is_file()).map(|path| paths::absolute(path));
-        let named = named.chain(touched.iter().filter(|path| appearance::may_be_manifest(path)).cloned()).collect();
+        let mut named: HashSet<PathBuf> =
+            named.chain(touched.iter().filter(|path| appearance::may_be_manifest(path)).cloned()).collect();
+        // A command may read any file.
+        named.extend(boundary.allows_commands.then(|| git.root.clone()));
         let export = tree.workspace.directory()?;
         git.export(&commit, &named, &export, boundary, &tree.workspace).await?;
         tree.touched = Some(touched);
@@ -108,7 +114,23 @@ impl OldTree {
         tree.counterparts.push(Counterpart { new: git.root, old: export.clone() });
         tree.export = Some(export);
         tree.share_ignored_inputs().context("copying the files that git ignores")?;
+        tree.share_libraries(requests).context("linking the libraries that git ignores")?;
         Ok(tree)
+    }
+
+    /// Gives the old version of each command the libraries that are installed in the work tree.
+    fn share_libraries(&self, requests: &[Request]) -> std::io::Result<()> {
+        let commands = requests.iter().filter(|request| request.command.is_some() && self.boundary.allows_commands);
+        for directory in commands.flat_map(|request| &request.paths).map(|path| paths::absolute(path)) {
+            let own = LIBRARY_DIRECTORIES.map(|name| directory.join(name));
+            for library in directory.ancestors().map(|it| it.join("node_modules")).chain(own) {
+                let old = self.to_old(&library).filter(|_| self.ignored.contains(&library));
+                if let Some(old) = old.filter(|old| self.is_free_in_export(old) && old.with_file_name("").is_dir()) {
+                    std::os::unix::fs::symlink(library, old)?;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Copies files such as the `.env` of a `secretGenerator`, without which an old overlay cannot be built.

@@ -60,7 +60,7 @@ pub fn fill(documents: &mut [Document], request: &Request) -> Assumed {
                 *field = value;
             }
         }
-        document.symbolic = (original != document.json).then_some(original);
+        document.symbolic = document.symbolic.take().or_else(|| (original != document.json).then_some(original));
     }
     assumed
 }

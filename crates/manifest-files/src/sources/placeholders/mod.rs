@@ -6,8 +6,10 @@ mod field;
 mod fill;
 mod invent;
 mod sops;
+mod substitute;
 mod syntax;
 
 pub use field::has_template_directive;
 pub use fill::{Assumed, fill};
+pub use substitute::substitute;
 pub use syntax::parse_with_placeholders;

@@ -33,7 +33,7 @@ pub enum Class {
 
 /// Returns whether a file is clearly not a manifest, without parsing it.
 pub fn is_obviously_other(text: &str) -> bool {
-    !text.contains("kind") && !text.contains("apiVersion") && !text.contains("releases:")
+    !text.contains("kind") && !text.contains("apiVersion") && !appearance::is_helmfile_text(text)
 }
 
 /// Classifies a file by its path, its text and the result of parsing it.

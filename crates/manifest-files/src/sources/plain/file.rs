@@ -10,7 +10,7 @@ use crate::sources::entry::Entry;
 use crate::sources::placeholders::{self, Assumed};
 use crate::sources::request::Request;
 use crate::sources::walk::STDIN;
-use crate::sources::{appearance, download, paths, separators, template, workload};
+use crate::sources::{appearance, download, generator, paths, separators, template, workload};
 use crate::target::{Document, Location, ReadError, Skipped};
 
 /// The name of standard input in reports.
@@ -46,6 +46,12 @@ pub enum Content {
 /// Reads a file. Everything in a file that the user named counts as a manifest.
 pub fn read(entry: &Entry, request: &Request) -> Content {
     let file = if entry.path == Path::new(STDIN) { STDIN_NAME.to_owned() } else { entry.path.display().to_string() };
+    if (entry.is_named || generator::is_helmfile(&entry.path))
+        && appearance::is_helmfile_text(&appearance::sample(&entry.path))
+    {
+        let (location, reason) = (paths::first_line(&entry.path), generator::NOT_ALLOWED.to_owned());
+        return Content::Skipped(Skipped { what: format!("helmfile {file}"), location, reason });
+    }
     if !entry.is_named && !appearance::has_manifest_extension(&entry.path) {
         return unrendered(file, &appearance::sample(&entry.path));
     }

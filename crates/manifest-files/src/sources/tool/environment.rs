@@ -14,7 +14,7 @@ const BASIC: &str = "HOME,LOGNAME,PATH,TMPDIR,TZ,USER,XDG_*,LD_LIBRARY_PATH,NIX_
                      AQUA_*,ASDF_*,HERMIT_*,MISE_*,PROTO_*,DEVELOPER_DIR";
 /// The places of Helm's configuration. Its other variables select a cluster, or change its output.
 const HELM: &str = "HELM_CACHE_HOME,HELM_CONFIG_HOME,HELM_CONTENT_CACHE,HELM_DATA_HOME,HELM_PLUGINS,HELM_REGISTRY_*,\
-                    HELM_REPOSITORY_*";
+                    HELM_REPOSITORY_*,HELMFILE_*";
 /// The user's configuration of git, as opposed to the variables that select a repository.
 const GIT: &str = "GIT_ASKPASS,GIT_CONFIG_COUNT,GIT_CONFIG_GLOBAL,GIT_CONFIG_KEY_*,GIT_CONFIG_NOSYSTEM,GIT_CONFIG_SYSTEM,\
                    GIT_CONFIG_VALUE_*,GIT_EXEC_PATH,GIT_SSH*,GIT_SSL_*,SUDO_UID";
@@ -30,8 +30,10 @@ const UNREACHABLE_PROXY: &str = "http://127.0.0.1:0";
 pub enum Tool {
     Git,
     Helm,
+    Helmfile,
     Kubectl,
     Kustomize,
+    Shell,
 }
 
 /// Whether a tool may open connections.
@@ -47,6 +49,8 @@ impl Tool {
         match self {
             Self::Git => "git",
             Self::Helm => "helm",
+            Self::Helmfile => "helmfile",
+            Self::Shell => "sh",
             Self::Kubectl => "kubectl",
             Self::Kustomize => "kustomize",
         }
@@ -66,6 +70,7 @@ pub fn build(tool: Tool, network: Network, mut own: BTreeMap<OsString, OsString>
     let lists = [
         BASIC,
         if tool == Tool::Helm { HELM } else { GIT },
+        if matches!(tool, Tool::Helmfile | Tool::Shell) { HELM } else { "" },
         if network == Network::Allowed { LOGINS } else { "" },
         &extra,
     ];

@@ -2,6 +2,7 @@
 
 use std::ffi::{OsStr, OsString};
 use std::io;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -31,7 +32,8 @@ pub struct Invocation {
     network: Network,
     /// The arguments.
     pub arguments: Vec<OsString>,
-    variables: Vec<(&'static str, OsString)>,
+    variables: Vec<(String, OsString)>,
+    directory: Option<PathBuf>,
 }
 
 /// The result of running a tool.
@@ -54,7 +56,7 @@ pub fn run_concurrently<'a, T: Send + 'a>(jobs: Vec<BoxFuture<'a, T>>) -> BoxFut
 impl Invocation {
     /// Returns a run without arguments.
     pub const fn new(tool: Tool, network: Network) -> Self {
-        Self { tool, network, arguments: Vec::new(), variables: Vec::new() }
+        Self { tool, network, arguments: Vec::new(), variables: Vec::new(), directory: None }
     }
 
     /// Adds an argument.
@@ -69,9 +71,14 @@ impl Invocation {
     }
 
     /// Sets a variable.
-    pub fn env(mut self, name: &'static str, value: impl AsRef<OsStr>) -> Self {
-        self.variables.push((name, value.as_ref().to_owned()));
+    pub fn env(mut self, name: &str, value: impl AsRef<OsStr>) -> Self {
+        self.variables.push((name.to_owned(), value.as_ref().to_owned()));
         self
+    }
+
+    /// Sets the working directory.
+    pub fn directory(self, directory: &Path) -> Self {
+        Self { directory: Some(directory.to_owned()), ..self }
     }
 
     /// Runs a tool that has to succeed, and returns its standard output. An error has one line.
@@ -112,6 +119,9 @@ impl Invocation {
         let mut command = Command::new(self.tool.name());
         command.args(self.arguments).env_clear();
         command.envs(environment::build(self.tool, self.network, std::env::vars_os().collect())).envs(self.variables);
+        if let Some(directory) = self.directory {
+            command.current_dir(directory);
+        }
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let group = ProcessGroup::around(&mut command)?;
         let child = match self.network {

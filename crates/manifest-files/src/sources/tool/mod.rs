@@ -1,4 +1,4 @@
-//! The only place that starts Helm, kustomize, kubectl and git.
+//! The only place that starts Helm, kustomize, kubectl, git, helmfile and the commands of the project file.
 //!
 //! An [`Invocation`] describes a run. `environment` chooses its variables, `process_group` ties it to the life of this
 //! process, and `offline` keeps it off the network.

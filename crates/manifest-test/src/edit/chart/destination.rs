@@ -87,6 +87,7 @@ impl<'a> Destination<'a> {
         overrides: &Value,
         files: &mut Files,
     ) -> Result<FileChanges> {
+        ensure!(!release.is_from_application_set(), "an ApplicationSet generates it; set the values in the template");
         let file = files.open(Path::new(&release.file))?;
         let tested = release.symbolic.as_ref().unwrap_or(&release.json);
         let is_same = |object: &Value| {

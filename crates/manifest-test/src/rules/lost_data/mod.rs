@@ -1,5 +1,7 @@
 //! The rule `lost-data`.
 
+use std::collections::BTreeMap;
+
 use crate::check::Check;
 use crate::finding::Finding;
 use crate::rule::{Declaration, Proof, Rule};
@@ -8,7 +10,8 @@ use crate::rules::transition_findings;
 use crate::rules::upgrade_case::{UpgradeCase, claims};
 use crate::upgrade::release::{Item, Key};
 use crate::upgrade::transition::Fate;
-use squall_manifest_files::deploy_tool::DeployTool;
+use squall_manifest_files::deploy_tool::Program;
+use squall_manifest_files::target::Deletion;
 use squall_manifest_model::{Claim, Workload};
 
 pub const RULE: Rule = Rule(&Declaration {
@@ -23,17 +26,21 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[
     Detector::Upgrade(deleted),
+    Detector::Upgrade(disowned),
     Detector::Upgrade(detached),
     Detector::Upgrade(deleted_hooks),
     Detector::Upgrade(moved),
 ];
 
 const CLAIM: &str = "PersistentVolumeClaim";
+/// The number of further objects that a finding lists.
+const MAX_LISTED: usize = 5;
 
 /// Reports the deletion of claims, of Namespaces and of definitions. All definitions share one finding.
 fn deleted(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
-    let own = || transition.old.items().filter(|old| old.document.lender.is_none());
+    let own =
+        || transition.old.items().filter(|old| old.document.lender.is_none() && owner_change(case, old).is_none());
     let removed = |kind: &'static str| own().filter(move |old| old.key.is(kind) && transition.removes(old));
     let mut findings = Vec::new();
     for claim in removed(CLAIM) {
@@ -54,16 +61,54 @@ fn deleted(case: &UpgradeCase<'_>) -> Vec<Finding> {
 }
 
 fn deletion(case: &UpgradeCase<'_>, old: &Item<'_>, workload: Option<usize>, what: &str) -> Finding {
-    let protection = match case.transition.tool {
-        DeployTool::Helm => "first release it with the annotation `helm.sh/resource-policy: keep`",
-        DeployTool::Argocd | DeployTool::ArgocdNoPrune => {
-            "first release it with the annotation `argocd.argoproj.io/sync-options: Prune=false`"
-        }
-        DeployTool::Kubectl | DeployTool::KubectlPrune => "first exempt it from pruning, or move its data",
+    let protection = match case.transition.tool.program {
+        Program::Helm => "first release it with the annotation `helm.sh/resource-policy: keep`",
+        Program::Argocd => "first release it with the annotation `argocd.argoproj.io/sync-options: Prune=false`",
+        Program::Kubectl | Program::Flux => "first exempt it from pruning, or move its data",
     };
     let text = format!("Keep the object under its old name. Otherwise {protection}, and remove it in a later release.");
     let finding = case.finding(RULE, old, "/metadata/name", workload, format!("{} {what}", case.deletes(old)));
     case.if_deleted(old, finding).caused_by(old.key.to_string()).with_decision(text, Vec::new())
+}
+
+/// Reports the objects that Flux or Argo CD deletes because they lose their owner. Workloads alone are advice.
+fn disowned(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let mut by_cause: BTreeMap<&Deletion, Vec<&Item<'_>>> = BTreeMap::new();
+    let rank = |old: &Item<'_>| ["CustomResourceDefinition", "Namespace", CLAIM].iter().position(|it| old.key.is(it));
+    // A workload that the manifests drop is meant to go.
+    for old in
+        case.transition.old.items().filter(|it| rank(it).is_some() || case.transition.fate(it) == Fate::Continued)
+    {
+        if let Some(deletion) = owner_change(case, old) {
+            by_cause.entry(deletion).or_default().push(old);
+        }
+    }
+    let findings = by_cause.into_iter().filter_map(|(deletion, mut objects)| {
+        objects.sort_by_key(|old| std::cmp::Reverse(rank(old)));
+        let (worst, others) = objects.split_first()?;
+        let has_data = rank(worst).is_some();
+        let harm = if has_data { "and the data in it" } else { "and all of its pods at once" };
+        let mut finding =
+            case.finding(RULE, worst, "", None, format!("{} can delete {} {harm}", deletion.cause, worst.key));
+        finding.location = deletion.location.clone();
+        finding.details.extend(others.iter().take(MAX_LISTED).map(|other| format!("likewise {}", other.key)));
+        finding.details.extend(
+            (others.len() > MAX_LISTED).then(|| format!("and {} more", others.len().saturating_sub(MAX_LISTED))),
+        );
+        let manual = "nothing in the tested paths prunes the old owner, so this happens when someone deletes it";
+        finding.details.extend((!deletion.is_automatic).then(|| manual.to_owned()));
+        let text = format!("First deploy {}. Make this change in a later commit.", deletion.protection);
+        let finding = finding.advice_if(!has_data || !deletion.is_automatic);
+        Some(finding.caused_by(deletion.cause.clone()).with_decision(text, Vec::new()))
+    });
+    findings.collect()
+}
+
+/// Returns the change of an owner that deletes an object, unless the upgrade of the target deletes the object anyway.
+fn owner_change<'a>(case: &UpgradeCase<'_>, old: &'a Item<'_>) -> Option<&'a Deletion> {
+    // Deploying the old version again changes no owner.
+    let is_change = !std::ptr::eq(case.transition.old.model, case.transition.new.model);
+    old.document.deletion().filter(|_| is_change && case.transition.fate(old) != Fate::Deleted)
 }
 
 /// Reports a workload whose new pods no longer mount a claim that the old pods have their data in.
@@ -108,10 +153,11 @@ fn detached(case: &UpgradeCase<'_>) -> Vec<Finding> {
 /// Reports a claim that is a hook, and that the tool therefore deletes in each upgrade.
 fn deleted_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let tool = case.transition.tool.title();
-    transition_findings::needed_hooks(case, RULE, |hook, name| {
+    let findings = transition_findings::needed_hooks(case, RULE, |hook, name| {
         transition_findings::is_recreated_claim(case, hook)
             .then(|| format!("{tool} deletes this hook in each upgrade, and with it the data of {name}"))
-    })
+    });
+    findings.into_iter().map(Finding::recurring).collect()
 }
 
 /// Reports a workload with claims that moves to another namespace.

@@ -1,0 +1,64 @@
+//! The settings with which Flux or Argo CD builds a directory. Both tools write them into the directory's kustomization.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Map, Value};
+
+/// The lists of a kustomization in which an item replaces the item of the same name.
+const NAMED_LISTS: [&str; 2] = ["images", "replicas"];
+
+/// What a Flux `Kustomization` or an Argo CD `Application` changes in the directory that it applies.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Customization {
+    /// The fields to add to the kustomization.
+    fields: Map<String, Value>,
+    /// The variables that Flux substitutes after the build; `None` if it substitutes nothing.
+    pub variables: Option<BTreeMap<String, String>>,
+}
+
+impl Customization {
+    /// Returns whether the directory is applied as it is.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// Sets a field of the kustomization, unless the value is empty.
+    pub fn set(&mut self, field: &str, value: Value) {
+        let is_empty = value.as_array().is_some_and(Vec::is_empty) || value.as_object().is_some_and(Map::is_empty);
+        if !(is_empty || value.is_null() || value == "") {
+            self.fields.insert(field.to_owned(), value);
+        }
+    }
+
+    /// Adds the fields to the content of a kustomization file.
+    pub fn apply(&self, kustomization: &mut Value) {
+        let Some(own) = kustomization.as_object_mut() else { return };
+        for (field, added) in &self.fields {
+            match (own.entry(field).or_insert(Value::Null), added) {
+                (list, Value::Array(added)) if NAMED_LISTS.contains(&field.as_str()) => {
+                    *list = replace_by_name(list.as_array().cloned().unwrap_or_default(), added).into();
+                }
+                (Value::Array(list), Value::Array(added)) => {
+                    let is_new = |item: &&Value| !item.is_string() || !list.contains(item);
+                    let added: Vec<Value> = added.iter().filter(is_new).cloned().collect();
+                    list.extend(added);
+                }
+                (Value::Object(entries), Value::Object(added)) => entries.extend(added.clone()),
+                (value, _) => value.clone_from(added),
+            }
+        }
+    }
+}
+
+/// As in `kustomize edit set image`, the value `*` keeps a field of the replaced item.
+fn replace_by_name(mut list: Vec<Value>, added: &[Value]) -> Vec<Value> {
+    for item in added {
+        let index = list.iter().position(|old| old["name"] == item["name"]).unwrap_or(list.len());
+        let old = if index < list.len() { list.remove(index) } else { Value::Null };
+        let fields = item.as_object().into_iter().flatten();
+        let fields = fields.filter_map(|(key, new)| Some((key, if new == "*" { old.get(key)? } else { new }.clone())));
+        list.insert(index, fields.collect());
+    }
+    list
+}

@@ -1,0 +1,134 @@
+//! Turns the output of a command or of helmfile into a target.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
+use squall_api::manifest;
+
+use super::helmfile;
+use crate::deploy_tool::DeployTool;
+use crate::sources::entry::Entry;
+use crate::sources::rendered::Rendered;
+use crate::sources::request::Request;
+use crate::sources::tool::{Invocation, Network, Tool};
+use crate::sources::workspace::Workspace;
+use crate::sources::{background, paths, template};
+use crate::target::{Document, Input, Skipped, Target};
+
+/// Why a generator does not run.
+pub const NOT_ALLOWED: &str = "it can run any program; if you trust the repository, pass --allow-commands";
+/// What stands for a value that differs from run to run. It is valid in a name, in a label, and as base64.
+const FIXED_VALUE: &str = "abcd1234";
+
+/// A program that prints manifests.
+pub struct Generator {
+    /// The file that defines it.
+    pub file: PathBuf,
+    /// The directory in which it runs.
+    pub directory: PathBuf,
+    /// The shell command; `None` for a helmfile.
+    script: Option<String>,
+}
+
+impl Generator {
+    /// Returns the command of a request, if it has one.
+    pub fn of(request: &Request) -> Option<Self> {
+        let (command, directory) = request.command.as_ref().zip(request.paths.first())?;
+        Some(Self { file: command.file.clone(), directory: directory.clone(), script: Some(command.script.clone()) })
+    }
+
+    /// Takes the helmfiles out of some files.
+    pub fn take_helmfiles(files: &mut Vec<Entry>) -> Vec<Self> {
+        let generator =
+            |file: PathBuf| Self { directory: paths::normalize(&file.with_file_name("")), file, script: None };
+        helmfile::take(files).into_iter().map(generator).collect()
+    }
+
+    /// Returns the path after which the target is named.
+    pub fn path(&self) -> &Path {
+        if self.script.is_some() { &self.directory } else { &self.file }
+    }
+
+    /// Runs the program. A failure may be due to this machine, so it is not an error in the manifests.
+    pub async fn run(&self, request: &Request, workspace: &Workspace) -> Rendered {
+        match self.target(request, workspace).await {
+            Ok(target) => Rendered::Target(Box::new(target)),
+            Err(error) => {
+                let kind = if self.script.is_some() { "the command for" } else { "helmfile" };
+                let what = format!("{kind} {}", paths::display(self.path()));
+                Rendered::Skipped(Skipped {
+                    what,
+                    location: paths::first_line(&self.file),
+                    reason: format!("{error:#}"),
+                })
+            }
+        }
+    }
+
+    async fn target(&self, request: &Request, workspace: &Workspace) -> Result<Target> {
+        ensure!(request.boundary.allows_commands, NOT_ALLOWED);
+        ensure!(self.directory.is_dir(), "its path must be the directory in which it runs");
+        let mut target = Target {
+            namespace: request.default_namespace().to_owned(),
+            documents: self.documents(request, workspace).await?,
+            input: Input::Generated,
+            boundary: request.boundary.clone(),
+            ..Target::default()
+        };
+        ensure!(!target.documents.is_empty(), "it printed no manifests");
+        let again = self.documents(request, workspace).await?;
+        let kinds = |documents: &[Document]| documents.iter().map(|it| it.kind().to_owned()).collect::<Vec<_>>();
+        ensure!(kinds(&target.documents) == kinds(&again), "it prints other objects, or another order, in each run");
+        for (document, again) in target.documents.iter_mut().zip(again) {
+            if document.json != again.json {
+                fix_random_values(&mut document.json, &again.json);
+                target.assumptions.push(format!("the random values of {} stay the same", document.title()));
+            }
+            document.file = paths::display(&self.file);
+            document.position = template::position_at(1);
+        }
+        if self.script.is_none() {
+            target.tool = DeployTool::HELM;
+            target.installed_charts = helmfile::local_charts(self.invocation(request), &self.directory).await?;
+        }
+        Ok(target)
+    }
+
+    async fn documents(&self, request: &Request, workspace: &Workspace) -> Result<Vec<Document>> {
+        if self.script.is_none() {
+            return helmfile::render(self.invocation(request), &request.boundary, workspace).await;
+        }
+        let output = self.invocation(request).output().await.context("it failed")?;
+        // The whole output may exceed the parser's size limit for one file.
+        let parse = move || output.split_inclusive("\n---\n").map(manifest::documents).collect::<Result<Vec<_>, _>>();
+        let objects = background::run(parse).await?.map_err(anyhow::Error::msg).context("reading its output")?;
+        Ok(objects.into_iter().flatten().map(|json| Document { json, ..Document::default() }).collect())
+    }
+
+    fn invocation(&self, request: &Request) -> Invocation {
+        let network = Network::unless_offline(request.boundary.is_offline);
+        let invocation = match &self.script {
+            Some(script) => Invocation::new(Tool::Shell, network).args(["-ec", script]),
+            None => Invocation::new(Tool::Helmfile, network)
+                .args(["--quiet", "--file"])
+                .arg(paths::as_argument(Path::new(self.file.file_name().unwrap_or_default()))),
+        };
+        let variables = request.variables.iter();
+        variables.fold(invocation, |all, (name, value)| all.env(name, value)).directory(&self.directory)
+    }
+}
+
+/// Replaces the parts of strings that differ in another run, so that they do not count as changes.
+fn fix_random_values(value: &mut Value, again: &Value) {
+    match (value, again) {
+        (Value::Object(fields), _) => fields.iter_mut().for_each(|(key, it)| fix_random_values(it, &again[key])),
+        (Value::Array(items), _) => items.iter_mut().enumerate().for_each(|(at, it)| fix_random_values(it, &again[at])),
+        (Value::String(text), Value::String(again)) if text != again => {
+            let same =
+                text.split_inclusive('-').zip(again.split_inclusive('-')).take_while(|(one, other)| one == other);
+            *text = same.map(|(word, _)| word).chain([FIXED_VALUE]).collect();
+        }
+        _ => {}
+    }
+}

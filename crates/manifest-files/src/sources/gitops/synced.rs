@@ -1,0 +1,215 @@
+//! Reads which directories of the repository a Flux `Kustomization` or an Argo CD `Application` applies, and with which
+//! settings.
+
+use std::collections::{BTreeMap, HashMap};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use super::release::scalar;
+use super::scope::{Catalog, Roots, Scope};
+use super::{argo, flux};
+use crate::customization::Customization;
+use crate::deploy_tool::DeployTool;
+use crate::sources::request::Request;
+use crate::sources::workload::items;
+use crate::sources::{helm, kustomize, paths};
+use crate::target::{Document, Target};
+
+/// The source that `flux bootstrap` creates for the repository that configures the cluster.
+const BOOTSTRAP_SOURCE: &str = "GitRepository flux-system";
+
+/// A directory that an object applies.
+#[derive(Debug)]
+pub struct Synced {
+    /// The `Kustomization` or the `Application`.
+    pub object: Document,
+    /// The name of the target that contains the object.
+    pub parent: String,
+    /// The directory.
+    pub path: PathBuf,
+    /// Whether the directory has a kustomization file.
+    pub is_overlay: bool,
+    /// Whether the manifests in subdirectories are applied although nothing lists them.
+    pub is_recursive: bool,
+    /// The namespace for objects that do not specify one.
+    pub namespace: Option<String>,
+    /// The tool that applies the directory.
+    pub tool: DeployTool,
+    /// The settings.
+    pub customization: Customization,
+    /// The files that the settings were read from, besides that of the object.
+    pub files: Vec<PathBuf>,
+    /// The settings that could not be followed.
+    pub assumptions: Vec<String>,
+}
+
+/// Returns the directories that the objects of all targets apply from the work tree.
+pub fn synced_directories(targets: &[Target], requests: &HashMap<String, Arc<Request>>) -> Vec<Synced> {
+    let mut catalog = None;
+    let mut all = Vec::new();
+    for target in targets.iter().filter(|target| target.all_documents().any(is_sync)) {
+        let Some(request) = requests.get(&target.name) else { continue };
+        let catalog = &*catalog.get_or_insert_with(|| Catalog::new(targets));
+        let scope = Scope { catalog, target, roots: Roots::of(request) };
+        for object in target.all_documents().filter(|object| is_sync(object)) {
+            match argo::is_application(object) {
+                true => all.extend(argo::sources(object).iter().filter_map(|it| of_source(object, it, &scope))),
+                false => all.extend(of_kustomization(object, &scope)),
+            }
+        }
+    }
+    all
+}
+
+/// Returns whether an object makes Flux or Argo CD apply a directory.
+pub fn is_sync(document: &Document) -> bool {
+    argo::is_application(document)
+        || document.kind() == "Kustomization" && document.group() == "kustomize.toolkit.fluxcd.io"
+}
+
+impl Synced {
+    fn verbatim(object: &Document, path: PathBuf, tool: DeployTool, scope: &Scope<'_>) -> Self {
+        Self {
+            object: object.clone(),
+            parent: scope.target.name.clone(),
+            is_overlay: kustomize::file_in(&path).is_some(),
+            path,
+            is_recursive: false,
+            namespace: None,
+            tool,
+            customization: Customization::default(),
+            files: Vec::new(),
+            assumptions: Vec::new(),
+        }
+    }
+}
+
+fn of_source(application: &Document, source: &Value, scope: &Scope<'_>) -> Option<Synced> {
+    let path = scope.roots.directory(source["path"].as_str()?).filter(|path| !helm::is_chart(path))?;
+    // `argo::read` reports a file that cannot be read.
+    let (source, files) = argo::with_overrides(application, source, scope).ok()?;
+    let is_filtered = ["include", "exclude"].iter().any(|field| scalar(&source["directory"][field]).is_some());
+    let is_other_type = ["chart", "helm", "plugin"].iter().any(|field| source.get(field).is_some());
+    if is_filtered || is_other_type || source["targetRevision"].as_str().is_some_and(argo::is_pinned) {
+        return None;
+    }
+    let mut synced = Synced::verbatim(application, path, DeployTool::of_application(application), scope);
+    synced.namespace = scalar(&application.json["spec"]["destination"]["namespace"]);
+    synced.is_recursive = !synced.is_overlay && source["directory"]["recurse"] == true;
+    synced.files = files;
+    if !synced.is_overlay {
+        return Some(synced);
+    }
+    let (settings, result) = (&source["kustomize"], &mut synced.customization);
+    let expand = |text: &Value| argo::expand_variables(&scalar(text).unwrap_or_default(), application, &source);
+    let expand_all = |entries: &Value| -> Value {
+        entries.as_object().into_iter().flatten().map(|(key, value)| (key, expand(value))).collect()
+    };
+    for field in ["namespace", "namePrefix", "nameSuffix", "patches", "commonAnnotations"] {
+        result.set(field, settings[field].clone());
+    }
+    if settings["commonAnnotationsEnvsubst"] == true {
+        result.set("commonAnnotations", expand_all(&settings["commonAnnotations"]));
+    }
+    let labels = expand_all(&settings["commonLabels"]);
+    let in_templates = settings["labelIncludeTemplates"] == true;
+    match settings["labelWithoutSelector"] == true {
+        true => result.set("labels", json!([{"pairs": labels, "includeTemplates": in_templates}])),
+        false => result.set("commonLabels", labels),
+    }
+    result.set("components", components(settings, &synced.path));
+    result.set("images", items(settings, "/images").iter().map(|it| image(&expand(it))).collect());
+    let replicas = items(settings, "/replicas").iter().map(|item| {
+        let count = item["count"].as_str().and_then(|count| count.parse::<i64>().ok());
+        json!({"name": item["name"], "count": count.map_or_else(|| item["count"].clone(), Value::from)})
+    });
+    result.set("replicas", replicas.collect());
+    Some(synced)
+}
+
+/// Parses `[NAME=]IMAGE[:TAG][@DIGEST]`.
+fn image(text: &str) -> Value {
+    let (name, image) = text.split_once('=').map_or((None, text), |(name, image)| (Some(name), image));
+    let (image, digest) = image.split_once('@').unwrap_or((image, ""));
+    let (image, tag) = image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).unwrap_or((image, ""));
+    let new_name = if name.is_some() { image } else { "" };
+    let fields = [("name", name.unwrap_or(image)), ("newName", new_name), ("newTag", tag), ("digest", digest)];
+    fields.into_iter().filter(|(_, value)| !value.is_empty()).collect()
+}
+
+fn components(settings: &Value, directory: &Path) -> Value {
+    let is_used = |path: &&str| settings["ignoreMissingComponents"] != true || directory.join(path).exists();
+    items(settings, "/components").iter().filter_map(Value::as_str).filter(is_used).collect()
+}
+
+fn of_kustomization(object: &Document, scope: &Scope<'_>) -> Option<Synced> {
+    let spec = &object.json["spec"];
+    let path = scope.roots.directory(object.text("/spec/path")).filter(|_| reads_work_tree(object, scope))?;
+    let mut synced = Synced::verbatim(object, path, DeployTool::of_kustomization(object), scope);
+    synced.is_recursive = !synced.is_overlay;
+    let result = &mut synced.customization;
+    for field in ["namePrefix", "nameSuffix"] {
+        result.set(field, spec[field].clone());
+    }
+    // Flux keeps the name and the version that the kustomization gives an image, unless it sets them itself.
+    let images = items(spec, "/images").iter().map(|own| {
+        let version = own.get("newTag").or(own.get("digest")).is_none().then_some("*");
+        let mut image = json!({"newName": "*"});
+        argo::merge(&mut image, &json!({"newTag": version, "digest": version}));
+        argo::merge(&mut image, own);
+        image
+    });
+    result.set("images", images.collect());
+    result.set("namespace", spec["targetNamespace"].clone());
+    result.set("components", components(spec, &synced.path));
+    // Unlike kustomize's own fields for labels and annotations, `commonMetadata` leaves pod templates alone.
+    let common = spec["commonMetadata"].as_object().cloned().map(|mut metadata| {
+        metadata.retain(|_, entries| entries.is_object());
+        metadata.insert("name".to_owned(), "any".into());
+        let patch = json!({"apiVersion": "v1", "kind": "Any", "metadata": metadata});
+        json!({"target": {"name": ".*"}, "patch": squall_api::manifest::to_yaml(&patch)})
+    });
+    result.set("patches", items(spec, "/patches").iter().cloned().chain(common).collect());
+    result.variables = variables(object, scope, &mut synced.assumptions);
+    Some(synced)
+}
+
+/// Returns whether the source of a `Kustomization` can be taken for a branch of this repository.
+fn reads_work_tree(object: &Document, scope: &Scope<'_>) -> bool {
+    let reference = &object.json["spec"]["sourceRef"];
+    let source = flux::find(reference, object, scope).ok();
+    if reference["kind"] != "GitRepository" || source.and_then(flux::pinned_revision).is_some() {
+        return false;
+    }
+    let repository = |source: &Document| {
+        source.text("/spec/url").trim_end_matches('/').trim_end_matches(".git").rsplit('/').next().map(str::to_owned)
+    };
+    match source.zip(scope.catalog.find(scope.target, BOOTSTRAP_SOURCE, "")) {
+        Some((source, own)) => repository(source) == repository(own),
+        // Every repository has a root, so that path is no evidence.
+        None => flux::title(reference) == BOOTSTRAP_SOURCE || !paths::is_root(object.text("/spec/path")),
+    }
+}
+
+/// Returns the variables of `postBuild`.
+fn variables(object: &Document, scope: &Scope<'_>, assumptions: &mut Vec<String>) -> Option<BTreeMap<String, String>> {
+    let settings = &object.json["spec"]["postBuild"];
+    let mut variables = BTreeMap::new();
+    for reference in items(settings, "/substituteFrom") {
+        let is_readable = |source: &&Document| source.symbolic.as_ref().unwrap_or(&source.json).get("sops").is_none();
+        match flux::find(reference, object, scope).ok().filter(is_readable) {
+            Some(source) => {
+                let entries = ["data", "stringData"].iter().filter_map(|it| source.json[it].as_object()).flatten();
+                variables.extend(entries.filter_map(|(key, _)| Some((key.clone(), flux::entry(source, key)?))));
+            }
+            None => assumptions.push(format!("the variables in {} cannot be read here", flux::title(reference))),
+        }
+    }
+    let inline = settings["substitute"].as_object().into_iter().flatten();
+    variables.extend(inline.map(|(name, value)| (name.clone(), scalar(value).unwrap_or_default())));
+    variables.values_mut().for_each(|value| value.retain(|c| c != '\n'));
+    (!variables.is_empty() || !assumptions.is_empty() || settings["substituteStrategy"] == "Always")
+        .then_some(variables)
+}

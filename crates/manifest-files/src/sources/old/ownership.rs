@@ -1,0 +1,231 @@
+//! Finds what Flux and Argo CD delete because a change removes, renames or empties the owner of an object.
+//!
+//! The manifests of such an object may stay the same. A new owner does not protect it: the owners are reconciled
+//! independently, so the old one may delete the object before the new one has taken it over.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use squall_objects::ObjectId;
+
+use super::pairing::{Gaps, TargetKey, gap_around};
+use super::tree::OldTree;
+use crate::boundary;
+use crate::sources::gitops::{self, OwnerKind};
+use crate::sources::version::{Version, input_of};
+use crate::sources::workload;
+use crate::target::{Deletion, Disposal, Document, Input, Target};
+
+/// The kinds whose deletion loses data.
+const DATA_KINDS: [&str; 3] = ["CustomResourceDefinition", "Namespace", "PersistentVolumeClaim"];
+
+/// An object in the target with some name.
+type Place = (String, ObjectId);
+
+/// What the changes to owners do to the old version.
+#[derive(Default)]
+pub struct Consequences {
+    disposals: HashMap<Place, Disposal>,
+    /// The names of the old targets whose objects may be affected.
+    pub targets: HashSet<String>,
+    /// The directories whose objects may be affected, as canonical paths of the new version.
+    pub directories: HashSet<PathBuf>,
+}
+
+struct Owner<'a> {
+    kind: OwnerKind,
+    object: Member<'a>,
+    members: BTreeMap<ObjectId, Member<'a>>,
+    /// The names of the targets that were rendered for the owner.
+    targets: Vec<&'a String>,
+    directories: Vec<PathBuf>,
+    /// Whether `members` is known to lack nothing.
+    is_complete: bool,
+}
+
+#[derive(Clone, Copy)]
+struct Member<'a> {
+    target: &'a Target,
+    document: &'a Document,
+}
+
+impl Consequences {
+    /// Compares the owners of two versions. `gaps` is what the new version lacks.
+    pub fn of(old: &Version, new: &Version, gaps: &Gaps, tree: &OldTree) -> Self {
+        let mut before = owners(old, tree);
+        before.retain(|owner| gap_around(owner.object.target, gaps).is_none());
+        let after = owners(new, tree);
+        let successors = successors(&before, &after);
+        let mut result = Self::default();
+        let mut pending = Vec::new();
+        for (owner, _) in before.iter().zip(&successors).filter(|(_, successor)| successor.is_none()) {
+            pending.push((owner.object, owner.removal(owner.object.target.tool.prunes(), tree)));
+            result.disposals.extend(owner.members.values().map(|member| (member.place(), Disposal::Orphaned)));
+        }
+        let by_place: HashMap<Place, usize> = before.iter().map(|it| it.object.place()).zip(0..).collect();
+        let arrivals = arrivals(&before, &successors, &after);
+        let remaining: HashSet<ObjectId> = new.targets.iter().flat_map(Target::ids).collect();
+        for (owner, successor) in before.iter().zip(&successors).filter_map(|(old, new)| Some((old, &after[(*new)?]))) {
+            if owner.directories != successor.directories {
+                result.directories.extend(owner.directories.iter().cloned());
+            }
+            for (id, member) in &owner.members {
+                result.disposals.remove(&member.place());
+                if successor.members.contains_key(id) || !owner.kind.prunes(successor.object.document, member.document)
+                {
+                    continue;
+                }
+                let nested = by_place.get(&member.place()).copied();
+                let is_removed = |index: &usize| successors[*index].is_none();
+                let has_left = successor.is_complete || arrivals.contains(id);
+                match nested.filter(is_removed).filter(|_| owner.kind != OwnerKind::ApplicationSet) {
+                    Some(index) => pending.push((*member, before[index].removal(true, tree))),
+                    // The comparison of its own target covers an ordinary object that the manifests drop.
+                    None if has_left && (nested.is_some() || remaining.contains(id)) => {
+                        pending.push((*member, successor.pruning()));
+                    }
+                    None => {}
+                }
+            }
+        }
+        // The first cause of an object counts, so the automatic deletions go to the top of the stack.
+        pending.sort_by_key(|(_, deletion)| deletion.is_automatic);
+        let mut visited = HashSet::new();
+        while let Some((member, deletion)) = pending.pop() {
+            if !visited.insert(member.place()) {
+                continue;
+            }
+            if let Some(owner) = by_place.get(&member.place()).map(|index| &before[*index]) {
+                result.targets.extend(owner.targets.iter().copied().cloned());
+                result.directories.extend(owner.directories.iter().cloned());
+                let deleted =
+                    owner.members.values().filter(|it| owner.kind.cascades(owner.object.document, it.document));
+                pending.extend(deleted.map(|member| (*member, Arc::clone(&deletion))));
+            } else if DATA_KINDS.contains(&member.document.kind()) || workload::is_workload(member.document) {
+                result.disposals.insert(member.place(), Disposal::Deleted(deletion));
+            } else {
+                result.disposals.remove(&member.place());
+            }
+        }
+        result
+    }
+
+    /// Sets [`Document::disposal`] in the old targets.
+    pub fn mark(&self, targets: &mut [Target]) {
+        for Target { name, namespace, documents, .. } in targets.iter_mut().filter(|_| !self.disposals.is_empty()) {
+            for document in documents {
+                document.disposal = self.disposals.get(&(name.clone(), document.id(namespace))).cloned();
+            }
+        }
+    }
+}
+
+impl Owner<'_> {
+    fn removal(&self, is_automatic: bool, tree: &OldTree) -> Arc<Deletion> {
+        let title = self.object.document.title();
+        let mut location = self.object.document.location("/metadata/name");
+        location.file = tree.describe(&location.file);
+        let protection = format!("{title} {}", self.kind.orphaning());
+        Arc::new(Deletion { cause: format!("removing or renaming {title}"), location, protection, is_automatic })
+    }
+
+    fn pruning(&self) -> Arc<Deletion> {
+        let title = self.object.document.title();
+        Arc::new(Deletion {
+            cause: format!("taking objects out of {title}"),
+            location: self.object.document.location("/metadata/name"),
+            protection: format!("{title} {}", self.kind.sparing()),
+            is_automatic: true,
+        })
+    }
+}
+
+impl<'a> Member<'a> {
+    fn all(target: &'a Target) -> impl Iterator<Item = Self> {
+        target.all_documents().map(move |document| Self { target, document })
+    }
+
+    fn id(&self) -> ObjectId {
+        self.document.id(&self.target.namespace)
+    }
+
+    fn place(&self) -> Place {
+        (self.target.name.clone(), self.id())
+    }
+}
+
+/// Returns the owners of a version, each with the objects of the rendered targets that it deploys.
+fn owners<'a>(version: &'a Version, tree: &OldTree) -> Vec<Owner<'a>> {
+    let owner = |object: Member<'a>| {
+        let (members, targets, directories) = Default::default();
+        Some(Owner { kind: OwnerKind::of(object.document)?, object, members, targets, directories, is_complete: true })
+    };
+    let mut owners: Vec<Owner<'a>> = version.targets.iter().flat_map(Member::all).filter_map(owner).collect();
+    let key = |owner: &Owner<'_>| (owner.object.target.name.clone(), owner.object.document.id(""));
+    let indexes: HashMap<Place, usize> = owners.iter().map(key).zip(0..).collect();
+    let targets: HashMap<&String, &Target> = version.targets.iter().map(|target| (&target.name, target)).collect();
+    for origin in &version.origins {
+        let Some(index) = indexes.get(&(origin.parent.clone(), origin.owner.clone())) else { continue };
+        let (owner, target) = (&mut owners[*index], targets.get(&origin.target).copied());
+        owner.targets.push(&origin.target);
+        owner.is_complete &= target.is_some_and(|target| target.errors.is_empty());
+        owner.members.extend(target.into_iter().flat_map(Member::all).map(|member| (member.id(), member)));
+    }
+    let canonical = |path: &Path| boundary::resolve(&tree.to_new(path));
+    let mut inputs: BTreeMap<PathBuf, Vec<Member<'a>>> = BTreeMap::new();
+    for member in version.targets.iter().filter(|_| !owners.is_empty()).flat_map(Member::all) {
+        if let Some(input) = input_of(member.target, member.document) {
+            inputs.entry(canonical(input)).or_default().push(member);
+        }
+    }
+    for synced in gitops::synced_directories(&version.targets, &version.requests) {
+        let index = indexes.get(&(synced.parent.clone(), synced.object.id("")));
+        let Some(index) = index.filter(|_| !version.has_built(&synced)) else { continue };
+        let (owner, directory) = (&mut owners[*index], canonical(&synced.path));
+        for (input, members) in inputs.range(directory.clone()..).take_while(|(it, _)| it.starts_with(&directory)) {
+            let is_applied = |member: &&Member<'_>| match member.target.input {
+                Input::Overlay(_) => *input == directory,
+                _ => !synced.is_overlay && input.parent() == Some(&directory),
+            } || synced.is_recursive;
+            owner.members.extend(members.iter().filter(is_applied).map(|member| (member.id(), *member)));
+        }
+        owner.is_complete &= synced.is_overlay && inputs.contains_key(&directory);
+        owner.directories.push(directory);
+    }
+    for owner in &mut owners {
+        owner.is_complete &= !(owner.targets.is_empty() && owner.directories.is_empty());
+    }
+    owners
+}
+
+/// Returns the index of the new version of each owner. Several clusters may have owners of the same name, so the owner
+/// in the same target is preferred, and then the one with the same directories.
+fn successors(before: &[Owner<'_>], after: &[Owner<'_>]) -> Vec<Option<usize>> {
+    let mut free: HashMap<ObjectId, Vec<usize>> = HashMap::new();
+    after.iter().enumerate().for_each(|(index, owner)| free.entry(owner.object.id()).or_default().push(index));
+    let criteria: [fn(&Owner<'_>, &Owner<'_>) -> bool; 3] = [
+        |old, new| TargetKey::of(&old.object.target.name) == TargetKey::of(&new.object.target.name),
+        |old, new| old.directories == new.directories,
+        |_, _| true,
+    ];
+    let mut successors = vec![None; before.len()];
+    for is_same in criteria {
+        for (owner, successor) in before.iter().zip(&mut successors).filter(|(_, successor)| successor.is_none()) {
+            let Some(candidates) = free.get_mut(&owner.object.id()) else { continue };
+            *successor = candidates.iter().position(|it| is_same(owner, &after[*it])).map(|at| candidates.remove(at));
+        }
+    }
+    successors
+}
+
+/// Returns the objects that some owner gains.
+fn arrivals<'a>(before: &[Owner<'_>], successors: &[Option<usize>], after: &'a [Owner<'_>]) -> HashSet<&'a ObjectId> {
+    let predecessors: HashMap<_, _> = successors.iter().copied().zip(before).collect();
+    let mut arrivals = HashSet::new();
+    for (index, owner) in after.iter().enumerate() {
+        let is_new = |id: &&ObjectId| predecessors.get(&Some(index)).is_none_or(|old| !old.members.contains_key(id));
+        arrivals.extend(owner.members.keys().filter(is_new));
+    }
+    arrivals
+}

@@ -1,0 +1,190 @@
+//! Queues what the Flux and Argo CD objects in the rendered targets deploy. The results may have such objects in turn.
+//!
+//! Directories with settings come first, because the settings may change the other objects in them. `ApplicationSet`
+//! objects and charts follow. Both versions of a change advance together, so that they get the same kinds of targets.
+
+use std::collections::{HashMap, HashSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use anyhow::ensure;
+
+use super::gitops::{self, Build, Synced};
+use super::inventory::MAX_RENDERED;
+use super::job::{Job, Source};
+use super::paths;
+use super::request::Request;
+use super::version::{Origin, Version, input_of};
+use super::workspace::Workspace;
+use crate::files::FileUse;
+use crate::target::{Document, Input, Target};
+
+/// The maximum number of rounds. Objects that are nested more deeply are reported as not tested.
+pub const MAX_ROUNDS: usize = 12;
+
+/// Returns the canonical path that a file of either version has in the new version.
+pub type Canonical<'a> = &'a (dyn Fn(&Path) -> PathBuf + Sync);
+
+/// Prepares the next round for some versions, of which the first is the new one. Returns whether there is one.
+pub async fn advance(
+    round: usize,
+    versions: &mut [&mut Version],
+    canonical: Canonical<'_>,
+    workspace: &Workspace,
+) -> anyhow::Result<bool> {
+    let count = |versions: &[&mut Version]| versions.iter().map(|version| version.origins.len()).sum::<usize>();
+    let before = count(versions);
+    versions.iter_mut().for_each(|version| version.drop_installed_charts());
+    queue_builds(versions, canonical);
+    drop_built_inputs(versions, canonical);
+    let has_postponed = versions.iter().any(|version| !version.postponed.is_empty());
+    if count(versions) == before || round + 1 == MAX_ROUNDS {
+        versions.iter_mut().for_each(|version| version.jobs.append(&mut version.postponed));
+    }
+    let is_idle = |versions: &[&mut Version]| count(versions) == before && !has_postponed;
+    if is_idle(versions) {
+        for version in versions.iter_mut() {
+            expand_sets(version, workspace).await;
+        }
+    }
+    if is_idle(versions) {
+        versions.iter_mut().for_each(|version| version.queue_releases());
+    }
+    let jobs = versions.iter().map(|version| version.jobs.len()).max().unwrap_or(0);
+    ensure!(
+        jobs <= MAX_RENDERED,
+        "found {jobs} releases, and the limit is {MAX_RENDERED}: name a subdirectory, or exclude some"
+    );
+    Ok(!is_idle(versions))
+}
+
+/// A build that may be queued.
+struct Candidate {
+    build: Build,
+    request: Arc<Request>,
+    /// The directories and files that the build reads.
+    inputs: HashSet<PathBuf>,
+    /// The overlay or the file that defines the object of the build, unless another object deployed it.
+    holder: Option<PathBuf>,
+}
+
+/// Queues a build for each directory that has settings, that has no target because an overlay includes it, or whose
+/// object the change points elsewhere. A directory that is built for one object is built for all of them, because its
+/// target without settings is dropped.
+fn queue_builds(versions: &mut [&mut Version], canonical: Canonical<'_>) {
+    let mut waiting: Vec<Vec<Synced>> = versions.iter_mut().map(|version| waiting_directories(version)).collect();
+    let key = |synced: &Synced| (synced.parent.clone(), synced.object.id(""));
+    let mut destinations: HashMap<_, Vec<Vec<_>>> = HashMap::new();
+    for (index, all) in waiting.iter().enumerate() {
+        for synced in all.iter().filter(|synced| synced.is_overlay) {
+            let by_version = destinations.entry(key(synced)).or_insert_with(|| vec![Vec::new(); versions.len()]);
+            by_version[index].push((canonical(&synced.path), synced.namespace.clone()));
+        }
+    }
+    destinations.retain(|_, all| matches!(&all[..], [new, old] if new != old && !new.is_empty() && !old.is_empty()));
+    let mut wanted: HashSet<PathBuf> = versions.iter().flat_map(|it| &it.built_inputs).cloned().collect();
+    let mut candidates: Vec<Vec<Candidate>> = versions.iter().map(|_| Vec::new()).collect();
+    // The second pass finds the objects that share a directory with those of the first.
+    for index in (0..versions.len()).chain(0..versions.len()) {
+        let tested: HashSet<&Path> = versions[index].plain_overlays().collect();
+        let is_wanted = |it: &mut Synced| {
+            let is_base = it.is_overlay && !tested.contains(paths::absolute(&it.path).as_path());
+            is_base
+                || !it.customization.is_empty()
+                || destinations.contains_key(&key(it))
+                || wanted.contains(&canonical(&it.path))
+        };
+        let chosen = waiting[index].extract_if(.., is_wanted);
+        let chosen: Vec<Candidate> = chosen.filter_map(|it| Candidate::new(it, versions[index], canonical)).collect();
+        wanted.extend(chosen.iter().flat_map(|candidate| &candidate.inputs).cloned());
+        candidates[index].extend(chosen);
+    }
+    for (version, candidates) in versions.iter_mut().zip(candidates) {
+        // An object that another build changes is read again from the result of that build.
+        let is_final = |own: &Candidate| {
+            !own.holder.as_ref().is_some_and(|holder| version.built_inputs.contains(holder))
+                && !candidates.iter().any(|other| other.contains(own) && !own.contains(other))
+        };
+        let finals: Vec<bool> = candidates.iter().map(is_final).collect();
+        for (Candidate { build, request, inputs, .. }, _) in candidates.into_iter().zip(finals).filter(|it| it.1) {
+            let Synced { parent, object, path, .. } = &build.synced;
+            let name = version.adopt(parent, object, Some(path), &request);
+            version.built_inputs.extend(inputs);
+            version.jobs.push(Job::new(name, Source::Build(Box::new(build)), &request));
+        }
+    }
+}
+
+/// Returns the directories for which kustomize has not run yet.
+fn waiting_directories(version: &mut Version) -> Vec<Synced> {
+    let mut all = gitops::synced_directories(&version.targets, &version.requests);
+    all.retain(|synced| synced.is_built() && !version.has_built(synced));
+    all.retain(|Synced { parent, object, path, .. }| {
+        let directory = Some(path.clone());
+        let is_own = |it: &Origin| it.target == *parent && it.directory == directory && it.owner.name == object.name();
+        let applies_itself = version.origins.iter().any(is_own);
+        let origin = Origin { target: parent.clone(), parent: parent.clone(), owner: object.id(""), directory };
+        version.origins.extend(applies_itself.then_some(origin));
+        !applies_itself
+    });
+    all
+}
+
+impl Candidate {
+    /// Returns `None` for a directory outside the tested paths.
+    fn new(synced: Synced, version: &Version, canonical: Canonical<'_>) -> Option<Self> {
+        let request = version.request_for(&synced.path)?;
+        let parent = version.targets.iter().find(|target| target.name == synced.parent)?;
+        let holder = input_of(parent, &synced.object).map(canonical);
+        let build = Build::new(synced, &request);
+        let inputs = build.overlay.iter().flat_map(|it| it.listed_files().chain(it.directories()));
+        let inputs = inputs.map(|path| canonical(path)).collect();
+        Some(Self { build, request, inputs, holder })
+    }
+
+    fn contains(&self, other: &Self) -> bool {
+        other.holder.as_ref().is_some_and(|holder| self.inputs.contains(holder))
+    }
+}
+
+/// Drops the overlays and plain manifests that are tested with settings instead. The old version keeps those that the
+/// new version still tests as they are, so that they do not look new.
+fn drop_built_inputs(versions: &mut [&mut Version], canonical: Canonical<'_>) {
+    let [new, older @ ..] = versions else { return };
+    let built = new.built_inputs.clone();
+    if !built.is_empty() {
+        new.drop_inputs(|path| built.contains(&canonical(path)));
+    }
+    for old in older.iter_mut().filter(|old| !built.is_empty() || !old.built_inputs.is_empty()) {
+        let inputs = new.targets.iter().flat_map(|target| target.all_documents().filter_map(|it| input_of(target, it)));
+        let kept: HashSet<PathBuf> = inputs.chain(new.plain_overlays()).map(canonical).collect();
+        let dropped = &(&old.built_inputs - &kept) | &built;
+        old.drop_inputs(|path| dropped.contains(&canonical(path)));
+    }
+}
+
+/// Replaces each `ApplicationSet` by a target with its `Application` objects.
+async fn expand_sets(version: &mut Version, workspace: &Workspace) {
+    let mut sets: Vec<(String, String, Document)> = Vec::new();
+    for target in &mut version.targets {
+        let own = || target.documents.iter().enumerate().filter(|(_, it)| gitops::is_application_set(it));
+        sets.extend(own().map(|(_, set)| (target.name.clone(), target.namespace.clone(), set.clone())));
+        let indexes = own().map(|(index, _)| index).collect();
+        target.delegate(&indexes);
+    }
+    // A set may generate the Application that deploys the set.
+    sets.retain(|(.., set)| !version.sets.values().any(|earlier| *earlier == set.json));
+    for (parent, namespace, set) in sets {
+        let Some(request) = version.requests.get(&parent).cloned() else { continue };
+        let name = version.adopt(&parent, &set, None, &request);
+        let mut files = Vec::new();
+        match gitops::expand(&set, &request, workspace, &mut files).await {
+            Ok(it) => version.targets.push(Target { name: name.clone(), namespace, input: Input::Generated, ..it }),
+            Err(error) => {
+                version.unrendered.insert(name.clone(), gitops::skipped(&set, &parent, format!("{error:#}")));
+            }
+        }
+        files.iter().for_each(|file| version.files.record(file, FileUse::read_by(&name)));
+        version.sets.insert(name, set.json);
+    }
+}

@@ -1,0 +1,308 @@
+//! The targets of one version of the manifests, while they are being rendered.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use futures_util::FutureExt;
+use serde_json::Value;
+use squall_objects::ObjectId;
+
+use super::git::Git;
+use super::inventory::{Inventory, claim_name};
+use super::job::{Job, Source};
+use super::rendered::Rendered;
+use super::request::{Discovery, Request, Role};
+use super::workspace::Workspace;
+use super::{background, gitops, paths, tool};
+use crate::base::Base;
+use crate::files::{FileUse, FileUses, has_target};
+use crate::target::{Document, Input, Skipped, Target, TargetKind};
+
+/// One version of the manifests, while it is being rendered.
+#[derive(Default)]
+pub struct Version {
+    /// What is still to be rendered.
+    pub jobs: Vec<Job>,
+    /// The overlays that are rendered only if no build with settings replaces them.
+    pub postponed: Vec<Job>,
+    /// What has been read or rendered.
+    pub targets: Vec<Target>,
+    /// The request that found each target, by the name of the target.
+    pub requests: HashMap<String, Arc<Request>>,
+    /// The files that cannot be tested.
+    pub skipped: Vec<Skipped>,
+    /// The jobs that cannot be rendered here, by name.
+    pub unrendered: HashMap<String, Skipped>,
+    /// What became of each file.
+    pub files: FileUses,
+    /// The objects for which targets were rendered.
+    pub origins: Vec<Origin>,
+    /// The directories and files that are built with the settings of such an object, as canonical paths of the new version.
+    pub built_inputs: HashSet<PathBuf>,
+    /// Each `ApplicationSet`, by the name of its target.
+    pub sets: HashMap<String, Value>,
+    /// The absolute directory of each helmfile and command, by the name of its target.
+    pub generators: HashMap<String, PathBuf>,
+    /// The requests that search for manifests.
+    searches: Vec<Arc<Request>>,
+    /// The directory of each overlay that the search found, by the name of its target.
+    overlays: HashMap<String, PathBuf>,
+    /// The names of the overlays that are built with settings instead.
+    replaced_overlays: HashSet<String>,
+    /// The absolute path of each chart that the user did not name, by the name of its target.
+    unnamed_charts: HashMap<String, PathBuf>,
+    /// The absolute paths of the charts that a release installs.
+    installed_charts: HashSet<PathBuf>,
+    /// The release objects of earlier rounds, as JSON. An `Application` may install itself.
+    earlier_releases: HashSet<String>,
+    names: HashSet<String>,
+}
+
+/// Says that a target is what a Flux or Argo CD object deploys.
+pub struct Origin {
+    /// The name of the target.
+    pub target: String,
+    /// The name of the target that contains the object.
+    pub parent: String,
+    /// The object, without a default namespace.
+    pub owner: ObjectId,
+    /// The directory, if kustomize builds the target.
+    pub directory: Option<PathBuf>,
+}
+
+impl Version {
+    /// Lists the targets of the requests, without rendering anything.
+    pub async fn list(requests: &[Request]) -> anyhow::Result<Self> {
+        Self::list_renamed(requests, str::to_owned).await
+    }
+
+    /// Like [`Self::list`], but names each target after the result of `rename` for its path.
+    pub async fn list_renamed(requests: &[Request], rename: impl Fn(&str) -> String) -> anyhow::Result<Self> {
+        let mut version = Self::default();
+        for request in requests {
+            let request = Arc::new(request.clone());
+            let shared = Arc::clone(&request);
+            let tracked = version.tracked_but_ignored(&request).await;
+            let mut inventory = background::run(move || Inventory::take(&shared, &tracked)).await??;
+            for name in inventory.names_mut() {
+                *name = version.register(&rename(name), &request);
+            }
+            for job in &inventory.jobs {
+                let (all, path) = match &job.source {
+                    Source::Chart(chart) if !chart.is_named => (&mut version.unnamed_charts, &chart.path),
+                    Source::Overlay(overlay) => (&mut version.overlays, &overlay.path),
+                    Source::Generator(generator) => (&mut version.generators, &generator.directory),
+                    Source::Chart(_) | Source::Release(_) | Source::Build(_) => continue,
+                };
+                all.insert(job.name.clone(), paths::absolute(path));
+            }
+            version.searches.extend(request.command.is_none().then_some(request));
+            version.postponed.extend(inventory.jobs.extract_if(.., |job| job.can_wait()));
+            version.jobs.extend(inventory.jobs);
+            version.targets.extend(inventory.targets);
+            version.skipped.extend(inventory.skipped);
+            version.files.merge(inventory.files);
+        }
+        Ok(version)
+    }
+
+    /// Returns the files below the paths of a request that git tracks although they match `.gitignore`, and their
+    /// directories.
+    async fn tracked_but_ignored(&mut self, request: &Request) -> HashSet<PathBuf> {
+        let directories = request.paths.iter().filter(|path| path.is_dir() && !request.is_tracked);
+        let roots: BTreeSet<PathBuf> = directories.filter_map(|path| Some(Git::containing(path).ok()?.root)).collect();
+        let mut tracked = HashSet::new();
+        for git in roots.into_iter().map(|root| Git { root }).filter(Git::has_index) {
+            match git.tracked_but_ignored().await {
+                Ok(files) => tracked.extend(files.iter().flat_map(|file| file.ancestors()).map(Path::to_owned)),
+                Err(_) if !git.root.join(".gitignore").exists() => {}
+                Err(error) => self.skipped.push(Skipped {
+                    what: "the files that match .gitignore".to_owned(),
+                    location: paths::first_line(&paths::shorten(&git.root.join(".gitignore"))),
+                    reason: format!("git cannot say which of them it tracks: {error:#}"),
+                }),
+            }
+        }
+        tracked
+    }
+
+    /// Returns a unique name for a target. Several requests for one path differ by their label or their values files.
+    fn register(&mut self, path: &str, request: &Arc<Request>) -> String {
+        let name = request.label.as_ref().map_or_else(|| path.to_owned(), |label| format!("{path} ({label})"));
+        let values: Vec<&str> = request.helm.values.iter().filter_map(|file| file.file_name()?.to_str()).collect();
+        let name = claim_name(&name, Some(format!("{name} ({})", values.join(", "))), &mut self.names);
+        self.requests.insert(name.clone(), Arc::clone(request));
+        name
+    }
+
+    /// Runs all jobs.
+    pub async fn render(&mut self, role: Role, workspace: &Workspace) -> anyhow::Result<()> {
+        let names: Vec<String> = self.jobs.iter().map(|job| job.name.clone()).collect();
+        for job in &self.jobs {
+            job.definitions().iter().for_each(|file| self.files.record(file, FileUse::read_by(&job.name)));
+        }
+        let runs = self.jobs.drain(..).map(|job| job.run(role, workspace).boxed()).collect();
+        for (result, name) in tool::run_concurrently(runs).await.into_iter().zip(names) {
+            match result? {
+                Rendered::Target(target) => self.targets.push(*target),
+                Rendered::NotInstalled(skipped) | Rendered::Skipped(skipped) => {
+                    self.unrendered.insert(name, skipped);
+                }
+                Rendered::Nothing => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns a name for the target that an object in the target `parent` deploys, and records its origin.
+    pub fn adopt(
+        &mut self,
+        parent: &str,
+        object: &Document,
+        directory: Option<&Path>,
+        request: &Arc<Request>,
+    ) -> String {
+        let qualified = format!("{parent} ({} in {})", object.title(), object.namespace_or("default"));
+        let name = claim_name(&gitops::release_name(parent, object), Some(qualified), &mut self.names);
+        let directory = directory.map(Path::to_owned);
+        self.origins.push(Origin { target: name.clone(), parent: parent.to_owned(), owner: object.id(""), directory });
+        self.requests.insert(name.clone(), Arc::clone(request));
+        name
+    }
+
+    /// Returns whether a directory has a target of its own for the object that applies it.
+    pub fn has_built(&self, synced: &gitops::Synced) -> bool {
+        let mut builds = self.origins.iter().filter(|origin| origin.directory.as_ref() == Some(&synced.path));
+        builds.any(|origin| origin.parent == synced.parent && origin.owner == synced.object.id(""))
+    }
+
+    /// Returns the directories of the overlays that are tested as they are.
+    pub fn plain_overlays(&self) -> impl Iterator<Item = &Path> {
+        self.overlays.iter().filter(|(name, _)| !self.is_replaced(name)).map(|(_, directory)| directory.as_path())
+    }
+
+    /// Returns the request that searches a directory.
+    pub fn request_for(&self, directory: &Path) -> Option<Arc<Request>> {
+        let directory = paths::absolute(directory);
+        let leaves_out =
+            |request: &Request| request.left_out.iter().any(|it| directory.starts_with(paths::absolute(it)));
+        self.searches.iter().find(|request| request.covers(&directory) && !leaves_out(request)).cloned()
+    }
+
+    /// Takes the objects that install a chart out of their targets, and adds a job for each.
+    pub fn queue_releases(&mut self) {
+        let mut releases = gitops::take_releases(&mut self.targets, &self.requests);
+        releases.retain(|release| !self.earlier_releases.contains(&release.object.json.to_string()));
+        for release in releases {
+            let Some(request) = self.requests.get(&release.parent).cloned() else { continue };
+            self.earlier_releases.insert(release.object.json.to_string());
+            let name = self.adopt(&release.parent, &release.object, None, &request);
+            self.jobs.push(Job::new(name, Source::Release(Box::new(release)), &request));
+        }
+    }
+
+    /// Drops the charts that are tested with the values of their releases instead of their defaults.
+    pub fn drop_installed_charts(&mut self) {
+        let mut releases = gitops::read_releases(&self.targets, &self.requests);
+        releases.retain(|release| !self.earlier_releases.contains(&release.object.json.to_string()));
+        for release in releases {
+            let chart = release.local_chart().map(paths::absolute);
+            self.installed_charts.extend(chart.filter(|chart| self.unnamed_charts.get(&release.parent) != Some(chart)));
+        }
+        self.installed_charts.extend(self.targets.iter().flat_map(|target| &target.installed_charts).cloned());
+        self.drop_replaced();
+    }
+
+    /// Drops some of the overlays and plain files that the search found.
+    pub fn drop_inputs(&mut self, is_dropped: impl Fn(&Path) -> bool) {
+        let overlays = self.overlays.iter().filter(|(_, directory)| is_dropped(directory));
+        self.replaced_overlays.extend(overlays.map(|(name, _)| name.clone()));
+        self.drop_replaced();
+        self.targets.retain_mut(|target| {
+            if !target.is_plain() {
+                return true;
+            }
+            target.documents.retain(|document| !is_dropped(Path::new(&document.file)));
+            target.errors.retain(|error| !is_dropped(Path::new(&error.location.file)));
+            target.all_documents().next().is_some() || !target.errors.is_empty()
+        });
+    }
+
+    fn drop_replaced(&mut self) {
+        let replaced: HashSet<String> = self.names.iter().filter(|name| self.is_replaced(name)).cloned().collect();
+        self.targets.retain(|target| !replaced.contains(&target.name));
+        self.postponed.retain(|job| !replaced.contains(&job.name));
+        self.unrendered.retain(|name, _| !replaced.contains(name));
+    }
+
+    /// Returns whether a chart or an overlay is tested only with the settings of the objects that deploy it.
+    pub fn is_replaced(&self, name: &str) -> bool {
+        self.replaced_overlays.contains(name)
+            || self.unnamed_charts.get(name).is_some_and(|chart| self.installed_charts.contains(chart))
+    }
+
+    /// Sets the deploy tool of each target that is not a chart. `unchanged` names the targets that were not rendered.
+    pub fn assign_tools(&mut self, unchanged: &[String]) -> Vec<gitops::UntestedSync> {
+        let others: Vec<PathBuf> = unchanged.iter().map(|name| paths::absolute(Path::new(name))).collect();
+        let built = self.origins.iter().map(|origin| (origin.parent.clone(), origin.owner.clone())).collect();
+        let untested = gitops::infer_tools(&mut self.targets, &self.requests, &others, &built);
+        for target in self.targets.iter_mut().filter(|target| !matches!(target.kind, TargetKind::Chart { .. })) {
+            target.tool = self.requests.get(&target.name).and_then(|request| request.tool).unwrap_or(target.tool);
+        }
+        untested
+    }
+
+    /// Records the use of the files that the targets were read from, and of those that were skipped.
+    pub fn record_targets(&mut self) {
+        for target in &self.targets {
+            let documents = target.all_documents().map(|document| &document.file);
+            let files: BTreeSet<&String> = documents.chain(target.errors.iter().map(|it| &it.location.file)).collect();
+            files.iter().for_each(|file| self.files.record(Path::new(file), FileUse::read_by(&target.name)));
+            let Input::Chart(chart) = &target.input else { continue };
+            for file in chart.manifest_files.iter().filter(|_| target.errors.is_empty()) {
+                let reason = match file.strip_prefix(&chart.path).unwrap_or(file).starts_with("templates") {
+                    true => "with these values, it renders nothing that an upgrade applies",
+                    false => "it is not among the templates of its chart",
+                };
+                self.files.record(file, FileUse::NoEffect(reason));
+            }
+        }
+        for skipped in &self.skipped {
+            // A refused link is not followed, even to name its target.
+            let file = paths::absolute(Path::new(&skipped.location.file));
+            self.files.insert(file, FileUse::Skipped(skipped.reason.clone()));
+        }
+    }
+
+    /// Returns the result in a stable order.
+    pub fn finish(mut self, base: Option<Base>, workspace: Workspace) -> Discovery {
+        self.targets.sort_by(|left, right| left.name.cmp(&right.name));
+        let rendered: BTreeSet<&str> = self.targets.iter().map(|target| target.name.as_str()).collect();
+        let is_change = base.is_some();
+        for usage in self.files.uses_mut() {
+            let FileUse::Read(names) = usage else { continue };
+            if let Some(skipped) = names.iter().find_map(|name| self.unrendered.get(name)) {
+                *usage = FileUse::Skipped(skipped.reason.clone());
+            } else if !names.iter().any(|name| has_target(&rendered, name)) {
+                *usage = FileUse::NoEffect(match is_change {
+                    true => "the rendered objects stay the same",
+                    false => "its chart is tested only through the charts and releases that use it",
+                });
+            }
+        }
+        self.skipped.extend(self.unrendered.into_values());
+        self.skipped.sort_by_cached_key(|it| (it.location.clone(), it.what.clone(), it.reason.clone()));
+        Discovery { targets: self.targets, skipped: self.skipped, files: self.files, base, workspace }
+    }
+}
+
+/// Returns the overlay or the plain file that an object comes from, if its target was rendered without settings.
+pub fn input_of<'a>(target: &'a Target, document: &'a Document) -> Option<&'a Path> {
+    match &target.input {
+        _ if target.customization.is_some() => None,
+        Input::Overlay(directory) => Some(directory),
+        Input::Files => Some(Path::new(&document.file)),
+        Input::Chart(_) | Input::Generated => None,
+    }
+}

@@ -1,0 +1,36 @@
+# Enters an empty repository, and defines the functions that the cases in this directory use.
+cd "$(mktemp -d)"
+git init -q
+
+# put FILE DOCUMENT...
+put() { mkdir -p "$(dirname "$1")"; { echo "$2"; [ $# = 2 ] || printf -- '---\n%s\n' "${@:3}"; } >"$1"; }
+commit() { git add -A; git commit -qm old; }
+
+# object API_VERSION KIND NAME SPEC
+object() { printf 'apiVersion: %s\nkind: %s\nmetadata: {name: %s }\nspec: {%s }\n' "$@"; }
+application() { object argoproj.io/v1alpha1 Application "$1" "source: {repoURL: a, $2}, $3"; }
+kustomization() {
+    object kustomize.toolkit.fluxcd.io/v1 Kustomization "$1" "sourceRef: {kind: GitRepository, name: flux-system}, $2"
+}
+release() { object helm.toolkit.fluxcd.io/v2 HelmRelease "$1" "chart: {spec: {chart: chart, $2}}, $3"; }
+claim() { object v1 PersistentVolumeClaim "$1" 'accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}'; }
+# A bare pod is listed by its name and is not simulated, which keeps the cases fast.
+pod() { object v1 Pod "$1" "containers: [{name: a, image: 'web:1'}]"; }
+overlay() { put "$1/kustomization.yaml" "{resources: [all.yaml], $3}"; put "$1/all.yaml" "$2"; }
+# The name of the chart's pod shows the values.
+chart() {
+    put chart/Chart.yaml '{apiVersion: v2, name: chart, version: 1.0.0}'
+    put chart/values.yaml '{a: default, b: default}'
+    put chart/templates/all.yaml "${1:-$(pod '{{ .Release.Name }}-{{ .Values.a }}-{{ .Values.b | default "none" }}')}"
+}
+
+# Runs `squall test`. The result has the exit code, the JSON output, a line for each finding, and the rendered objects.
+run() {
+    local code=0
+    : >../objects
+    squall test . --offline --only upgrade -o json --fixed ../objects "$@" >../json || code=$?
+    result="exit $code $(jq -r 'tojson, (.findings[] | "\(.severity) \(.rule): \(.message)")' ../json; cat ../objects)"
+}
+change() { run --base HEAD "$@"; }
+has() { for text; do [[ $result = *"$text"* ]] || { echo "missing: $text"$'\n'"$result" >&2; exit 1; }; done; }
+lacks() { for text; do [[ $result != *"$text"* ]] || { echo "unexpected: $text"$'\n'"$result" >&2; exit 1; }; done; }

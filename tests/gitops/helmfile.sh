@@ -1,0 +1,26 @@
+# A helmfile with two releases of a local chart.
+chart "$(claim '{{ .Release.Name }}-{{ .Values.a }}')"
+put web.yaml.gotmpl 'a: {{ .Environment.Name }}-one'
+put helmfile.yaml 'environments: {default: {}, prod: {}}' "releases:
+- {name: web, namespace: shop, chart: ./chart, values: [web.yaml.gotmpl]}
+- {name: api, chart: ./chart, hooks: [{events: [prepare], command: touch, args: [$PWD/.git/ran]}]}"
+
+## A helmfile runs only with the flag
+run; has 'helmfile helmfile.yaml' --allow-commands
+test ! -e .git/ran
+run --allow-commands; has 'name: web-default-one' 'namespace: shop' 'name: api-default'; lacks test-default
+test -e .git/ran
+
+## The project file selects the environment
+put squall.yaml 'targets: [{path: helmfile.yaml, variables: {HELMFILE_ENVIRONMENT: prod}}]'
+run --allow-commands; has 'name: web-prod-one'
+
+## A change is an upgrade with Helm
+commit
+change --allow-commands; has 'no workload is affected'
+sed -i s/one/two/ web.yaml.gotmpl
+change --allow-commands; has 'error lost-data: Helm deletes'
+
+## An included helmfile is no target of its own
+mkdir apps; mv chart helmfile.yaml web.yaml.gotmpl apps; put helmfile.yaml 'helmfiles: [apps/helmfile.yaml]'
+run --allow-commands; has 'name: web-default-one'; lacks '"name":"apps/helmfile.yaml"'
