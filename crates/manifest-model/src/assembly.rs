@@ -42,7 +42,7 @@ pub struct Model {
     pub pod_security: BTreeMap<String, NamespacePolicy>,
     /// The real images; `None` unless the user has asked for some.
     pub images: Option<Arc<ImageSet>>,
-    /// The Jobs with real images that failed while the workloads were measured.
+    /// The Jobs that did not succeed while the workloads were measured.
     pub failed_jobs: Vec<FailedJob>,
     /// The minor version of the user's Kubernetes cluster; `None` to assume a current version.
     pub kubernetes_minor: Option<u32>,
@@ -152,6 +152,12 @@ impl Model {
     pub fn old_version(&self) -> Option<&Self> {
         let is_next = matches!(self.target.other_version, Some(OtherVersion::Next(_)));
         self.upgrade.as_ref().filter(|_| !is_next).map(|upgrade| &*upgrade.other)
+    }
+
+    /// Returns the workload of the old version that a workload updates or replaces.
+    #[must_use]
+    pub fn predecessor(&self, workload: &Workload) -> Option<&Workload> {
+        self.old_version()?.workloads.iter().find(|old| old.title == workload.title)
     }
 
     /// Like [`Self::old_version`], for changing it.

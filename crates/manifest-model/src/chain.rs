@@ -49,6 +49,8 @@ pub struct Member {
     pub overruled: Option<Shutdown>,
     /// Whether its command runs in a shell that may keep the stop signal from the program.
     pub is_behind_shell: bool,
+    /// Whether a measurement has shown that it still runs when the grace period ends.
+    pub outlasts_grace: bool,
     /// Its stop signal, unless that is SIGTERM by default.
     pub stop_signal: Option<String>,
     /// The stated time until it listens.

@@ -84,17 +84,19 @@ pub fn model(text: &str) -> Model {
 /// the inside of a YAML flow mapping. The files are gone afterwards.
 pub fn with_image(mut model: Model, config: &str) -> Model {
     let net_bind_service = [0x0200_0001_u32, 1 << 10, 0, 0, 0].map(u32::to_le_bytes).concat();
-    let programs = ["bash", "dash", "nginx", "sleep", "tini"].into_iter();
+    let programs = ["bash", "dash", "nginx", "npm", "sleep", "tini"].into_iter();
     let layer = programs
         .fold(Layer::new(), |layer, name| layer.file(&format!("usr/bin/{name}"), 0o755, b"\x7fELF"))
         .pax("SCHILY.xattr.security.capability", &net_bind_service)
         .file("usr/bin/server", 0o755, b"\x7fELF")
         .file("usr/bin/busybox", 0o755, b"\x7fELF\0BusyBox v1\0wget\0")
+        .file("copied/sh", 0o755, b"\x7fELF\0Illegal option -o %s\0")
         .symlink("usr/bin/sh", "dash")
         .symlink("usr/bin/ash", "busybox")
         .symlink("bin", "usr/bin")
         .symlink("linked", "/volume/program")
         .file("etc/passwd", 0o644, b"app:x:1000:1000::/:/bin/sh\n")
+        .file("package.json", 0o644, br#"{"scripts": {"start": "server", "direct": "exec server"}}"#)
         .file("execs.sh", 0o755, b"#!/bin/sh\nset -e\nexec \"$@\"\n")
         .file("forks.sh", 0o755, b"#!/usr/bin/env bash\n# no exec\n\"$@\"\n")
         .file("loops.sh", 0o755, b"#!/bin/sh\nexec /loops.sh \"$@\"\n")

@@ -33,6 +33,10 @@ pub struct Measured {
     pub protocol: Option<Protocol>,
     /// The lower bound of the class of its start time. A busy machine can only make a start slower.
     pub starts_in: Option<Duration>,
+    /// For how long after its start its liveness probe, or else its startup probe, certainly fails.
+    pub fails_probe_for: Duration,
+    /// For how long after its stop signal it certainly keeps running.
+    pub runs_for: Duration,
     /// Whether it exits by itself after its stop signal.
     pub exits: bool,
     /// `None` if it has no port, or if it stops accepting connections and the fate of open requests is unknown.
@@ -70,6 +74,8 @@ impl Measured {
         Self {
             protocol: trace.protocol,
             starts_in: trace.start.map(|time| class(time).unwrap_or(FAST_START)),
+            fails_probe_for: trace.probed_start.unwrap_or_default().saturating_sub(MIN_DELAY),
+            runs_for: if trace.exit == Exit::Never { waited } else { trace.runs_for.saturating_sub(MIN_DELAY) },
             exits: trace.exit != Exit::Never,
             behavior,
             delay: if behavior == Some(Shutdown::Delay) { delay } else { Duration::ZERO },

@@ -41,9 +41,14 @@ pub fn failed_requests(observation: &Observation) -> usize {
     observation.lost() + observation.clients.get(&ClientKind::Edge).map_or(0, ClientObservation::avoidable)
 }
 
-/// Whether overload may be the only cause of a run's failures. It explains no error response and no failed hook.
-pub fn may_be_noise(observation: &Observation) -> bool {
-    observation.is_disturbed && observation.failed_hook.is_none() && observation.lost_to(CauseKind::ErrorResponse) == 0
+/// Returns the evidence of overload, if that may be the only cause of a run's failures. Overload makes a program lose
+/// a race. It explains no error response, no failed hook, and no rollout that is stuck.
+pub fn explaining_overload(observation: &Observation) -> Option<&str> {
+    let is_race = observation.failed_hook.is_none()
+        && observation.harmful_job.is_none()
+        && observation.stall.is_none()
+        && observation.lost_to(CauseKind::ErrorResponse) == 0;
+    observation.overload.as_deref().filter(|_| is_race)
 }
 
 impl RealRun {
@@ -59,7 +64,7 @@ impl RealRun {
                 |one: &Finding| self.concerns(one) && one.rule == finding.rule && one.severity <= finding.severity;
             let is_known = simulated.iter().any(is_same) || has_error(about_open_requests);
             // On a busy machine, the race with the closing of an idle connection looks like a request that was cut.
-            let is_doubtful = about_open_requests && self.real.is_disturbed;
+            let is_doubtful = about_open_requests && self.real.overload.is_some();
             self.concerns(finding) && !is_known && !is_doubtful
         };
         self.findings = self.findings.iter().filter(is_new).cloned().collect();
@@ -118,6 +123,20 @@ mod tests {
     use crate::observation::fixtures::{behavior, losing};
     use crate::rule::Rule;
     use crate::rules;
+
+    #[test]
+    fn overload_is_blamed_only_with_evidence_and_only_for_a_race() {
+        let busy = |cause_kind| Observation { overload: Some("busy".to_owned()), ..losing(cause_kind, 3) };
+        for (observation, expected) in [
+            (busy(CauseKind::EarlyEnd), Some("busy")),
+            (losing(CauseKind::EarlyEnd, 3), None),
+            (busy(CauseKind::ErrorResponse), None),
+            (Observation { stall: Some(Default::default()), ..busy(CauseKind::Gap) }, None),
+            (Observation { harmful_job: Some("migrate".to_owned()), ..busy(CauseKind::Gap) }, None),
+        ] {
+            assert_eq!(explaining_overload(&observation), expected, "{observation:?}");
+        }
+    }
 
     #[test]
     fn real_result_wins() {

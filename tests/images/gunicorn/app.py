@@ -13,7 +13,7 @@ def application(_environment: WSGIEnvironment, start_response: StartResponse) ->
     version = Path("/etc/version").read_text()
     if url := os.environ.get("DATABASE_URL"):
         with closing(psycopg2.connect(url)) as connection, connection.cursor() as cursor:
-            cursor.execute("SELECT %s", [version])
+            cursor.execute(os.environ.get("QUERY", "SELECT %s"), [version])
             (version,) = cursor.fetchone()
     start_response("200 OK", [("Content-Length", str(len(version)))])
     return [version.encode()]

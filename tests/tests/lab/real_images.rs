@@ -6,6 +6,8 @@ use tempfile::TempDir;
 
 use crate::SERIAL;
 
+const DATABASE_URL: &str = "postgresql://postgres:example@postgres/postgres";
+const CREATE_TABLE: &str = "CREATE TABLE users AS SELECT 1 AS name";
 const HOOK: &str = "lifecycle:\n            preStop: {sleep: {seconds: 5}}";
 
 /// A directory with manifests and an empty image cache. No engine and no registry is asked for images.
@@ -28,7 +30,18 @@ impl Project {
     }
 
     async fn test(&self, flags: &str) -> anyhow::Result<Value> {
-        let output = self.ctl.run(format!("test k8s.yaml --only rollout -o json {flags}").trim_end()).await?;
+        self.check("rollout", flags).await
+    }
+
+    /// Tests an upgrade with Helm's hooks.
+    async fn upgrade(old: &[String], new: &[String]) -> anyhow::Result<Value> {
+        let project = Self::new(new).await?;
+        std::fs::write(project.dir.path().join("old.yaml"), old.join("---\n"))?;
+        project.check("upgrade", "--from old.yaml --deploy-tool helm --image-source layout").await
+    }
+
+    async fn check(&self, check: &str, flags: &str) -> anyhow::Result<Value> {
+        let output = self.ctl.run(format!("test k8s.yaml --only {check} -o json {flags}").trim_end()).await?;
         serde_json::from_str(&output.stdout).map_err(|error| anyhow::anyhow!("{error}: {}", output.stderr))
     }
 }
@@ -45,6 +58,25 @@ fn job(name: &str, code: u8) -> String {
     let pod = json!({"restartPolicy": "Never", "containers": [container]});
     let spec = json!({"backoffLimit": 0, "template": {"spec": pod}});
     format!("{}\n", json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": name}, "spec": spec}))
+}
+
+/// Returns a hook that sends one statement to PostgreSQL, and is not retried.
+fn migration(name: &str, weight: i8, statement: &str) -> String {
+    let command = json!(["psql", DATABASE_URL, "--command", statement]);
+    let container = json!({"name": "main", "image": format!("{}/postgres:v1", images::HOST), "command": command});
+    let annotations = json!({"helm.sh/hook": "post-install,pre-upgrade", "helm.sh/hook-weight": weight.to_string()});
+    let metadata = json!({"name": name, "annotations": annotations});
+    let spec = json!({"backoffLimit": 0, "template": {"spec": {"restartPolicy": "Never", "containers": [container]}}});
+    format!("{}\n", json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": spec}))
+}
+
+/// Asserts that a test fails with one error, and that the error quotes a log.
+#[track_caller]
+fn assert_error(report: &Value, rule: &str, log: &str) {
+    let findings = report["findings"].as_array().into_iter().flatten();
+    let errors: Vec<&Value> = findings.filter(|finding| finding["severity"] == "error").collect();
+    assert_eq!(report["verdict"], "fail", "{report:#}");
+    assert!(matches!(errors[..], [error] if error["rule"] == rule && error.to_string().contains(log)), "{report:#}");
 }
 
 #[tokio::test]
@@ -83,7 +115,7 @@ async fn real_containers_are_measured_and_confirm_the_simulation() {
     let _serial = SERIAL.lock().await;
     let manifest = |name| images::manifest(name).unwrap();
     let test = async |manifests: &[String]| Project::new(manifests).await?.test("--image-source layout").await;
-    let url = "env: [{name: DATABASE_URL, value: 'postgresql://postgres:example@postgres/postgres'}]";
+    let url = format!("env: [{{name: DATABASE_URL, value: '{DATABASE_URL}'}}]");
     let stack = [
         manifest("gunicorn").replace(HOOK, &format!("{HOOK}\n          {url}")),
         manifest("postgres"),
@@ -112,4 +144,53 @@ async fn real_containers_are_measured_and_confirm_the_simulation() {
     assert_eq!(needy["verdict"], "inconclusive", "{needy:#}");
     assert!(column(&needy, "containers", "about")[0].contains("Secret cloud is a placeholder"), "{needy:#}");
     assert!(needy["containers"][0]["log"].to_string().contains("bad token assumed"), "{needy:#}");
+}
+
+#[tokio::test]
+async fn new_version_that_crashes_or_whose_hook_fails_is_an_error_with_its_log() {
+    if !images::require_tools() || !require("namespaces", squall_lab::host::probe_namespaces().is_ok()) {
+        return;
+    }
+    let _serial = SERIAL.lock().await;
+    let [nginx, postgres] = ["nginx", "postgres"].map(|name| images::manifest(name).unwrap());
+    let command = "command: [sh, -c, 'echo error $((6 * 7)); exit 1']";
+    let crashing = [nginx.replace(HOOK, &format!("{HOOK}\n          {command}"))];
+    let working = [nginx];
+    let old = [postgres.clone(), migration("create", 0, CREATE_TABLE)];
+    // The column is missing only if the hook of the old version has run, and then these two by their weights.
+    let new = [postgres, migration("a", 2, "SELECT name FROM users"), migration("b", 1, "ALTER TABLE users DROP name")];
+    let (crash, hook) = tokio::try_join!(Project::upgrade(&working, &crashing), Project::upgrade(&old, &new)).unwrap();
+    assert_error(&crash, "never-works", "error 42");
+    assert_error(&hook, "unfinished-work", "column");
+}
+
+#[tokio::test]
+#[ignore = "upgrades real containers several times, which takes minutes"]
+async fn renaming_a_column_that_old_pods_use_fails_and_its_two_steps_pass() {
+    if !images::require_tools() || !require("namespaces", squall_lab::host::probe_namespaces().is_ok()) {
+        return;
+    }
+    let _serial = SERIAL.lock().await;
+    let version = |column: &str, statement: &str| {
+        let query = format!("SELECT %s FROM users WHERE {column} = 1");
+        let env = json!([{"name": "DATABASE_URL", "value": DATABASE_URL}, {"name": "QUERY", "value": query}]);
+        let app = images::manifest("gunicorn").unwrap().replace(HOOK, &format!("{HOOK}\n          env: {env}"));
+        [app, images::manifest("postgres").unwrap(), migration("migrate", 0, statement)]
+    };
+    let add = "ALTER TABLE users ADD title int; UPDATE users SET title = name";
+    let first = version("name", CREATE_TABLE);
+    let renamed = version("title", "ALTER TABLE users RENAME name TO title");
+    let [added, both] = [add, &format!("{CREATE_TABLE}; {add}")].map(|statement| version("title", statement));
+    let dropped = version("title", "ALTER TABLE users DROP name");
+    let (rename, expand, contract) = tokio::try_join!(
+        Project::upgrade(&first, &renamed),
+        Project::upgrade(&first, &added),
+        Project::upgrade(&both, &dropped),
+    )
+    .unwrap();
+    assert_error(&rename, "lost-requests", "UndefinedColumn");
+    for report in [expand, contract] {
+        assert_eq!(report["verdict"], "pass", "{report:#}");
+        assert_eq!(column(&report, "realRuns", "check"), ["upgrade"], "{report:#}");
+    }
 }

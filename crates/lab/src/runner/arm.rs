@@ -28,7 +28,7 @@ use super::record::summarize_requests;
 use super::state::Runner;
 use crate::argo;
 use crate::faults::Commands;
-use crate::scenario::{Arm, Await, Drain, FaultStep, Prospect, StartLoad, Step, Trigger};
+use crate::scenario::{Arm, Await, Condition, Drain, FaultStep, Prospect, StartLoad, Step, Trigger};
 
 /// Runs one arm and holds its progress.
 pub struct ArmRunner {
@@ -190,9 +190,10 @@ impl ArmRunner {
     async fn wait(&mut self, Await { condition, within, fail_fast, .. }: &Await) -> anyhow::Result<()> {
         let rollout = Workload::of(condition);
         let blocked = async {
-            match rollout.filter(|_| *fail_fast) {
-                Some(rollout) => blocked::wait_until_blocked(&self.state, rollout).await,
-                None => std::future::pending().await,
+            match (rollout, condition) {
+                (Some(rollout), _) if *fail_fast => blocked::wait_until_blocked(&self.state, rollout).await,
+                (_, Condition::Job(job)) if *fail_fast => blocked::wait_until_job_fails(&self.state, &job.name).await,
+                _ => std::future::pending().await,
             }
         };
         let (reached, blocker) = tokio::select! {
@@ -209,6 +210,7 @@ impl ArmRunner {
         let why = indent(&diagnosis) + &indent(&log);
         self.obstacle = Some(Obstacle { state: actual.clone(), diagnosis, blocker, log });
         match prospect {
+            _ if blocker.is_some() && rollout.is_none() => Err(Blocked(format!("the Job fails: {actual}{why}")).into()),
             _ if blocker.is_some() => Err(Blocked(format!("the rollout is blocked: {actual}{why}")).into()),
             Prospect::Open => {
                 Err(timeout_error(format!("waited {within:?} for: {condition}; last seen: {actual}{why}"), *within))

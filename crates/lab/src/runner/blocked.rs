@@ -1,4 +1,4 @@
-//! Detects a rollout that cannot finish, so that a step can give up early.
+//! Detects a rollout or a Job that cannot finish, so that a step can give up early.
 
 use std::time::Duration;
 
@@ -12,13 +12,15 @@ use squall_referee::history::{Subject, World};
 
 use super::arm_state::ArmState;
 use super::failed_start;
-use crate::scenario::Condition;
+use crate::scenario::{Condition, JobState};
 
 /// How long a rollout must stay blocked before the step gives up. A rollout often looks blocked for a moment while
 /// objects are being created, or while old pods terminate. This is the time with `fast` timing.
 const CONFIRMATION_TIME: Duration = Duration::from_secs(3);
 /// The number of restarts at which a container counts as crash-looping.
 const CRASH_LOOP_RESTARTS: i32 = 2;
+/// The number of failed attempts after which a Job is not waited for. Its default back-off would take ten minutes.
+const JOB_ATTEMPTS: i32 = 3;
 /// The reason of the event for a pod whose volume is attached to another node.
 const ATTACH_FAILURE: &str = "FailedAttachVolume";
 
@@ -57,6 +59,25 @@ pub async fn wait_until_blocked(state: &ArmState, rollout: Workload<'_>) -> Bloc
             Blocker::ContainerFails
         }
     }
+}
+
+/// Waits until a Job has failed, or keeps failing.
+pub async fn wait_until_job_fails(state: &ArmState, name: &str) -> Blocker {
+    let reader = &state.runner.state_reader;
+    let changes = reader.subscribe(|update| matches!(update.object, Subject::Job(_) | Subject::Pod(_)));
+    let fails = |world: &World| {
+        world.jobs().filter(|job| job.metadata.namespace == state.namespace && job.metadata.name == name).any(|job| {
+            let pods = world.pods_of(&job.metadata.uid).map(|pod| &pod.status);
+            let mut containers = pods.flat_map(|pod| pod.init_container_statuses.iter().chain(&pod.container_statuses));
+            JobState::of(job) == JobState::Failed
+                || job.status.failed >= JOB_ATTEMPTS
+                || containers.any(|status| failed_start::failed_runs(status) >= JOB_ATTEMPTS)
+        })
+    };
+    while !reader.with_state(fails) {
+        changes.changed().await;
+    }
+    Blocker::ContainerFails
 }
 
 /// Returns the end of the log of the rollout's first failing container, if that runs a real program.

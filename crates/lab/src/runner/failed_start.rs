@@ -148,7 +148,7 @@ fn containers(pod: &Pod) -> impl Iterator<Item = (ContainerName, &ContainerStatu
 }
 
 /// Returns the number of a container's runs that have ended, if the latest of them ended with an error.
-fn failed_runs(status: &ContainerStatus) -> i32 {
+pub fn failed_runs(status: &ContainerStatus) -> i32 {
     let latest_exit = status.state.terminated.as_ref().or(status.last_state.terminated.as_ref());
     if latest_exit.is_none_or(|exit| exit.exit_code == 0) {
         return 0;

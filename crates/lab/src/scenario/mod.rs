@@ -58,7 +58,7 @@ pub use squall_checkers::load::{Connections, Protocol, Status};
 pub use step::{
     Apply, Await, Barrier, Ctl, Drain, Exit, Expectation, Heal, Objects, Resume, Run, Sleep, StartLoad, Step,
 };
-pub use workload::{Rollout, WorkloadKind};
+pub use workload::{JobCondition, JobState, Rollout, WorkloadKind};
 
 /// The node name that makes a drain evict the pods of all nodes at once, as when a node pool is replaced.
 pub const ALL_NODES: &str = "all";

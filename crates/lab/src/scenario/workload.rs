@@ -200,7 +200,7 @@ pub enum JobState {
 }
 
 impl JobState {
-    fn of(job: &Job) -> Self {
+    pub(crate) fn of(job: &Job) -> Self {
         let has = |kind: &str| job.status.conditions.iter().any(|one| one.r#type == kind && one.status == "True");
         match (has("Complete"), has("Failed"), has("Suspended")) {
             (true, _, _) => Self::Complete,

@@ -101,6 +101,12 @@ impl<'a> Files<'a> {
         strings.clone().any(|text| text.starts_with(b"BusyBox")) && strings.any(|text| text == program.as_bytes())
     }
 
+    /// Whether a shell is a copy of dash. Of the shells, only dash capitalizes this message.
+    pub fn is_dash(&self, shell: &Path) -> bool {
+        let Ok(Some(binary)) = self.image.read_file(shell, MAX_BUSYBOX_BYTES) else { return false };
+        binary.split(|byte| *byte == 0).any(|text| text == b"Illegal option -o %s")
+    }
+
     /// Follows the links in a path. Returns `None` if a volume covers it.
     fn unmounted(&self, path: &Path) -> Option<PathBuf> {
         let resolved = canonical(self.image, path);

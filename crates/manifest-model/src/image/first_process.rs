@@ -8,6 +8,7 @@ use std::path::Path;
 use super::files::{Files, Lookup};
 use crate::hooks::base_name;
 use crate::profile::knowledge::COMMANDS;
+use crate::reading::package;
 
 /// The number of programs that a command is followed through.
 const MAX_DEPTH: usize = 8;
@@ -32,8 +33,16 @@ pub enum FirstProcess {
         /// The script's last command, if that is the program, and `exec` before it would replace the shell.
         last_command: Option<String>,
     },
-    /// Such a shell as the child of an init program. It exits on SIGTERM, which ends the container.
-    ShellBelowInit,
+    /// An init program or a package manager whose child is such a shell. The shell exits on SIGTERM, which ends the
+    /// container.
+    Launcher {
+        /// The name of the shell's parent.
+        name: String,
+        /// Whether the shell runs a script of `package.json`.
+        is_package_script: bool,
+        /// As in [`Self::Shell`].
+        last_command: Option<String>,
+    },
     /// The files do not show it.
     Unknown,
 }
@@ -68,8 +77,19 @@ fn follow(files: &Files<'_>, line: &[String], depth: usize) -> Option<FirstProce
         name if COMMANDS.user_switchers.contains(name) => follow(files, rest.get(1..)?, depth),
         name if COMMANDS.inits.contains(name) => {
             Some(match follow(files, skip(|word| word.starts_with('-'))?, depth)? {
-                FirstProcess::Shell { .. } => FirstProcess::ShellBelowInit,
+                FirstProcess::Shell { last_command, .. } => {
+                    FirstProcess::Launcher { name: name.to_owned(), is_package_script: false, last_command }
+                }
                 other => other,
+            })
+        }
+        name if COMMANDS.script_runners.contains(name) => {
+            let shell = package_script(files, rest).map(|script| ["sh".to_owned(), "-c".to_owned(), script]);
+            Some(match shell.and_then(|shell| follow(files, &shell, depth)) {
+                Some(FirstProcess::Shell { last_command, .. }) => {
+                    FirstProcess::Launcher { name: name.to_owned(), is_package_script: true, last_command }
+                }
+                _ => FirstProcess::Program(line.to_vec()),
             })
         }
         name if COMMANDS.shells.contains(name) => {
@@ -90,6 +110,17 @@ fn follow(files: &Files<'_>, line: &[String], depth: usize) -> Option<FirstProce
             None => Some(FirstProcess::Program(line.to_vec())),
         },
     }
+}
+
+/// Returns the script of `package.json` that the arguments of a package manager name, unless another shell than `sh`
+/// may run it.
+fn package_script(files: &Files<'_>, arguments: &[String]) -> Option<String> {
+    if files.text(".yarnrc.yml").is_some() || files.text(".npmrc").is_some_and(|text| text.contains("shell")) {
+        return None;
+    }
+    let name =
+        arguments.iter().find(|word| !word.starts_with('-') && !["run", "run-script"].contains(&word.as_str()))?;
+    package::script(&files.text("package.json")?, name)
 }
 
 /// Splits the arguments of a shell into the letters of its flags, and its operands. Returns `None` for a shell that
@@ -126,6 +157,7 @@ fn run(files: &Files<'_>, script: &Invocation<'_>, depth: usize) -> Option<First
         return None;
     }
     let shell = script.shell.file_name()?.to_str()?;
+    let shell = if shell == "sh" && files.is_dash(script.shell) { "dash" } else { shell };
     if script.file.is_none() && !stays_after_inline_script(files, shell, last) {
         return follow(files, &expand(last, script.arguments).filter(|_| is_simple && statements.len() == 1)?, depth);
     }

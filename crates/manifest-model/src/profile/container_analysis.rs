@@ -145,6 +145,7 @@ fn profile(workload: &App, member: &Member, role: Fact<ContainerRole>) -> Contai
     };
     let shutdown = match &member.shutdown {
         Some(known) => Fact::new(known.behavior, known.evidence, &known.basis),
+        None if member.outlasts_grace => Fact::new(Shutdown::Ignore, Evidence::Measured, "it runs until it is killed"),
         None => Fact::guessed(Shutdown::ASSUMED, "most servers finish their open requests"),
     };
     let programs = match workload.inspections.get(&member.name) {
@@ -222,6 +223,12 @@ fn member(workload: &App, candidate: &Candidate<'_>, position: Position, hop: &H
             && !is_real
             && !is_stated
             && known_shutdown::is_behind_shell(container, image),
+        outlasts_grace: measured.filter(|one| is_left_to_signal && (is_first_process || one.exits)).is_some_and(
+            |one| {
+                let stop = one.runs_for.saturating_add(PreStop::of(container).sleeps());
+                !one.runs_for.is_zero() && stop.as_secs() >= workload.grace_seconds().unsigned_abs()
+            },
+        ),
         stop_signal: known_shutdown::stop_signal(image.map_or(container, |image| &image.effective)).map(str::to_owned),
         starts_in: own.starts_in.or(facts.starts_in.filter(|_| is_app)),
         has_shell: image.map(|image| image.has_sleep).or(tools.map(|tools| tools != Tools::None)),

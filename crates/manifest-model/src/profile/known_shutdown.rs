@@ -111,9 +111,9 @@ pub fn infer(
         let basis = "its command runs in a shell without `exec`, which does not pass the signal on";
         return is_first_process.then(|| of_shell(Shutdown::Ignore, basis));
     }
-    if image
-        .is_some_and(|image| image.first_process == FirstProcess::ShellBelowInit && image.stop_signal == DEFAULT_SIGNAL)
-    {
+    if image.is_some_and(|image| {
+        matches!(image.first_process, FirstProcess::Launcher { .. }) && image.stop_signal == DEFAULT_SIGNAL
+    }) {
         let basis = "its command runs in a shell without `exec`, whose exit on the signal ends the container";
         return Some(of_shell(Shutdown::Immediate, basis));
     }
@@ -235,7 +235,7 @@ const fn describe(behavior: Shutdown) -> &'static str {
 fn inspected_launch<'a>(container: &'a Container, image: Option<&'a Inspection>) -> Launch<'a> {
     match (image.map(|image| &image.first_process), launch(container, last_command_in(&container.image))) {
         (Some(FirstProcess::Shell { .. }), _) => Launch::DeafShell,
-        (Some(FirstProcess::ShellBelowInit), _) => Launch::Script,
+        (Some(FirstProcess::Launcher { .. }), _) => Launch::Script,
         (_, Launch::EntryPoint) if known_images::find(&container.image).is_some() => Launch::EntryPoint,
         (Some(FirstProcess::Program(line)), _) => match program(line.iter().map(String::as_str)) {
             Launch::Program(name) => Launch::InspectedProgram(name),

@@ -17,6 +17,7 @@ pub mod edge;
 pub mod json;
 pub mod mesh;
 pub mod network_policy;
+pub mod package;
 pub mod pods;
 pub mod rollout;
 pub mod routes;

@@ -9,13 +9,14 @@ use squall_manifest_model::{Model, Workload};
 use squall_referee::evidence::CauseKind;
 
 use super::{TargetOutcome, find};
-use crate::agreement::{Agreement, RealRun, failed_requests, may_be_noise};
+use crate::agreement::{Agreement, RealRun, explaining_overload, failed_requests};
 use crate::check::Check;
 use crate::finding::{Comparison, Finding, Remedy, Severity, Status, Symptom};
 use crate::observation::{Behavior, Observation, StartFailure};
 use crate::options::Options;
 use crate::plan::{Batch, Setup, tested_replicas};
-use crate::runner::{Progress, Purpose, Runner};
+use crate::real_images::blame;
+use crate::runner::{Progress, Purpose, Runner, with_heartbeat};
 use crate::schedule::Job;
 use crate::{rules, verification};
 
@@ -75,7 +76,11 @@ fn choose_workloads(target: &mut TargetOutcome, check: Check) -> BTreeSet<usize>
             "it runs only as a back end"
         } else if workload.chain.simulated_mesh().is_some() {
             "its pods would lack the proxy of their service mesh"
-        } else if workload.hang().is_some() {
+        } else if blame::failed_hook(model).is_some() {
+            "a hook fails"
+        } else if workload.hang().is_some()
+            || target.findings.iter().any(|one| one.workload == Some(index) && one.is_fatal)
+        {
             "it cannot finish"
         } else if waiting_time(workload) > MAX_WAITING {
             "its delays add up to more than five minutes"
@@ -134,13 +139,14 @@ fn repeated(first: Result<RealRun, String>, second: RealRun) -> Result<RealRun, 
         return Ok(second);
     }
     let first = first?;
+    // The losses of an upgrade that are no error leave the verdict the same, whatever their cause.
+    let matters = second.check != Check::Upgrade || second.findings.iter().any(Finding::fails);
+    let overload = explaining_overload(&first.real).and(explaining_overload(&second.real));
     if first.agreement != second.agreement {
         Err("two runs contradict each other".to_owned())
-    } else if second.agreement == Agreement::RealFails && may_be_noise(&first.real) && may_be_noise(&second.real) {
-        let symptom = second.real.all_causes().next().map_or("it does not finish", |cause| cause.error.as_str());
-        Err(format!(
-            "it failed twice ({symptom}), but the machine or the app was overloaded; try a lower `traffic.rate`"
-        ))
+    } else if let Some(overload) = overload.filter(|_| matters && second.agreement == Agreement::RealFails) {
+        let symptom = second.real.all_causes().next().map_or("no pod was ready", |cause| cause.error.as_str());
+        Err(format!("it failed twice ({symptom}), but {overload}; try a lower `traffic.rate`"))
     } else {
         Ok(second)
     }
@@ -214,7 +220,7 @@ fn judge_fix(finding: &mut Finding, symptom: Symptom, before: &RealRun, after: &
     let comparison = |after| Some(Comparison { check: before.check, before: symptom.measure(&before.real), after });
     let after = after.as_ref().map_err(String::as_str).and_then(|after| {
         let has_failed = symptom.measure(after) > 0 || after.stall.is_some();
-        if has_failed && may_be_noise(after) { Err("the machine or the app was overloaded") } else { Ok(after) }
+        explaining_overload(after).filter(|_| has_failed).map_or(Ok(after), Err)
     });
     match after {
         Ok(after) if after.stall.is_some() && before.real.stall.is_none() => {
@@ -253,7 +259,7 @@ async fn run(
 ) -> Observations {
     let setup = Setup { backend: Backend::Processes, ..Setup::default() };
     let job = Job { subject: 0, model, batch: Batch::of(model, workloads.clone()), check, setup, trial: 0 };
-    let mut result = runner.run(&[job], purpose).await.pop().unwrap_or_default();
+    let mut result = with_heartbeat(runner.progress, runner.run(&[job], purpose)).await.pop().unwrap_or_default();
     let observe = |index: usize| {
         let own = result.workloads.remove(&index).unwrap_or_default();
         let observation = match (own.start_failure, result.warnings.first()) {

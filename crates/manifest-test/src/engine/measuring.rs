@@ -1,29 +1,69 @@
-//! Runs the real images of a target once, and records in its model how their containers start and stop.
+//! Runs the real images of a target, and records in its model how their containers start and stop.
 
 use squall_lab::runner::Backend;
 use squall_lab::runner::measurement::PodTrace;
-use squall_manifest_model::{Measured, Model, SelectedImage};
+use squall_manifest_model::{Measured, Model};
 
 use super::backend;
 use crate::options::Options;
-use crate::plan::MeasurementPlan;
+use crate::plan::{MeasurementPlan, Task};
+use crate::real_images::blame::{self, FailedHook};
 use crate::rules::explains_failed_start;
 use crate::runner::{Progress, Runner};
 
 /// Measures both versions of a target. Returns the warnings.
 pub async fn measure(model: &mut Model, options: &Options, runner: &mut Runner<'_>) -> Vec<String> {
-    if model.images.is_none() || model.workloads.iter().all(|workload| model.is_unaffected(workload)) {
+    if model.images.is_none() {
         return Vec::new();
     }
-    let mut warnings = measure_version(model, "", runner).await;
+    include_workloads_beside_tasks(model);
+    if model.workloads.iter().all(|workload| model.is_unaffected(workload)) {
+        return Vec::new();
+    }
+    let mut warnings = Vec::new();
     if let Some(old) = model.old_version_mut() {
         warnings.extend(measure_version(old, "the old version of ", runner).await);
     }
+    let unmeasured = model.clone();
+    let mut own = measure_version(model, "", runner).await;
+    // Real runs are noisy, so a failure is an error only if a second run repeats it.
+    if has_error(model) {
+        (runner.progress)(Progress::MeasuringAgain);
+        *model = unmeasured;
+        own = measure_version(model, "", runner).await;
+    }
+    warnings.splice(0..0, excused_hook(model).into_iter().chain(own));
     // A cluster that runs in real time anyway gains nothing from simulated containers.
     if backend(model, options) == Backend::Processes {
         *model = model.with_real_containers();
     }
     warnings
+}
+
+/// A real migration can break any workload, also one whose manifests stay the same.
+fn include_workloads_beside_tasks(model: &mut Model) {
+    let has_task =
+        model.old_version().is_some() && Task::all(model).any(|task| task.is_real() && task.stage().is_some());
+    if let Some(upgrade) = model.upgrade.as_mut().filter(|_| has_task) {
+        let apps = model.workloads.iter().filter(|one| one.simulated_hop().is_none() && one.hang().is_none());
+        upgrade.upgraded.extend(apps.filter_map(|app| upgrade.unaffected.take(&app.title)));
+    }
+}
+
+fn has_error(model: &Model) -> bool {
+    blame::failed_hook(model).is_some_and(|hook| hook.excuse.is_none())
+        || model.workloads.iter().any(|workload| blame::regression(model, workload).is_some())
+}
+
+fn excused_hook(model: &Model) -> Option<String> {
+    let FailedHook { task, failure, excuse } = blame::failed_hook(model)?;
+    Some(format!(
+        "{} fails in the test cluster ({}), but {}; to leave it out, name its image in --image-facts. Log: {}",
+        task.document.title(),
+        failure.reason,
+        excuse?,
+        failure.log.join(" | "),
+    ))
 }
 
 /// `version` precedes the names of the workloads in messages.
@@ -36,23 +76,24 @@ async fn measure_version(model: &mut Model, version: &str, runner: &mut Runner<'
         Ok(results) => results,
         Err(error) => return vec![format!("the test cluster failed while measuring {subject}: {error:#}")],
     };
-    let mut warnings = Vec::new();
     let mut measurements = Vec::new();
     for (index, result) in plan.workloads.into_iter().zip(results.workloads) {
         let workload = &model.workloads[index];
-        if result.as_ref().is_err_and(|failure| !explains_failed_start(workload, failure)) {
-            warnings.push(format!(
-                "{version}{} does not work in the test cluster, so its real image was not tested",
-                workload.title
-            ));
-        }
         let classify =
             |pod: PodTrace| pod.into_iter().map(|(name, one)| (name, Measured::new(&one, workload))).collect();
         measurements.push((index, result.map(classify)));
     }
     model.set_measurements(measurements);
-    let is_real =
-        |name: &String| matches!(model.images.as_ref().and_then(|set| set.get(name)), Some(SelectedImage::Run(_)));
-    model.failed_jobs = results.failed_jobs.into_iter().filter(|job| job.images.iter().any(is_real)).collect();
-    warnings
+    model.failed_jobs = results.failed_jobs;
+    let failed = model.workloads.iter().filter(|workload| matches!(workload.measurement, Some(Err(_))));
+    // The findings are about the new version, so nothing else reports a hook of the old one.
+    let is_reported = |workload| {
+        explains_failed_start(model, workload) && (version.is_empty() || blame::failed_hook(model).is_none())
+    };
+    failed
+        .filter(|workload| !is_reported(workload))
+        .map(|one| {
+            format!("{version}{} does not work in the test cluster, so its real image was not tested", one.title)
+        })
+        .collect()
 }

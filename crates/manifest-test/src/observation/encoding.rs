@@ -9,8 +9,8 @@ wire_struct! {
     WorkloadResult { start_failure, serving_after, observation }
     Observation {
         requests, rate, outage, ends_in_outage, causes, clients, is_plain_tcp, healthy_status, stall, eviction_rejected,
-        deadline_exceeded, is_concentrated, pods, surviving_pods, had_no_ready_pod, shrunk, restarts, is_disturbed,
-        failed_hook, evidence,
+        deadline_exceeded, is_concentrated, pods, surviving_pods, had_no_ready_pod, shrunk, restarts, overload,
+        harmful_job, failed_hook, evidence,
     }
     ClientObservation { requests, causes, protocol, failure }
     Cause { breaker, lost, first, error, container, at, log }

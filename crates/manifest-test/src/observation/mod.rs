@@ -84,8 +84,10 @@ pub struct Observation {
     pub shrunk: usize,
     /// The number of container restarts.
     pub restarts: usize,
-    /// Whether real images ran while the machine or the app was overloaded.
-    pub is_disturbed: bool,
+    /// The evidence that the machine or the app was overloaded while real images ran, as a clause.
+    pub overload: Option<String>,
+    /// The name of the first real Job right after which most requests failed.
+    pub harmful_job: Option<String>,
     /// The kubelet's message about a `preStop` hook that failed in a real image.
     pub failed_hook: Option<String>,
     /// The part of the run's record that covers this check.

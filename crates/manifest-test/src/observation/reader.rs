@@ -8,15 +8,15 @@ use std::ops::Range;
 use std::time::Duration;
 
 use squall_lab::runner::{ProgramLog, Record};
-use squall_lab::scenario::{ALL_NODES, Protocol, Step};
+use squall_lab::scenario::{ALL_NODES, Await, Condition, Protocol, Step};
 use squall_manifest_model::{Model, Workload};
-use squall_referee::evidence::{ArmRecord, CauseKind, CpuSample, FailedRequest, FailureMode};
+use squall_referee::evidence::{ArmRecord, CauseKind, CpuSample, FailedRequest, FailureMode, StepRecord};
 use squall_referee::history::Subject;
 use squall_referee::verdict::Outcome;
 
 use super::{Cause, ClientObservation, Evidence, Observation, RunResult, StartFailure, WorkloadResult};
 use crate::check::Check;
-use crate::plan::{ClientArm, Plan, Window, WorkloadArm, skipped_toleration};
+use crate::plan::{ClientArm, Plan, Task, Window, WorkloadArm, skipped_toleration};
 use crate::timeline::{PodState, Timeline};
 
 /// Requests that fail in a row although the Service has ready pods count as an outage from this duration on. A shorter
@@ -26,6 +26,10 @@ const MIN_OUTAGE: Duration = Duration::from_secs(5);
 const MIN_OUTAGE_REQUESTS: usize = 20;
 /// An app is overloaded if a quarter of its responses take this much longer than usual.
 const SLOW_RESPONSE: Duration = Duration::from_secs(1);
+/// How much later than a failed request its trace may appear in a log.
+const LOG_DELAY: Duration = Duration::from_secs(1);
+/// The number of log lines that are kept for such a request.
+const LOG_LINES: usize = 8;
 
 /// Extracts the result from the record of run number `run`. The cache relies on the result of a simulation using
 /// nothing of the model that is not in the plan too.
@@ -39,6 +43,7 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
         result.warnings.extend(commands.filter_map(|(_, step)| step.missed.clone()));
         result.warnings.extend(arm.stopped.iter().map(|problem| format!("the test cluster failed: {problem}")));
     }
+    result.warnings.extend(unexpected_hook_failure(model, plan, record));
     let is_reliable = result.warnings.is_empty();
     let mut timelines = Timeline::by_workload(&record.history);
     for workload_arm in &plan.workloads {
@@ -68,6 +73,42 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
         result.workloads.insert(workload_arm.workload, own);
     }
     result
+}
+
+/// The steps of an upgrade that belong to a real Job.
+struct JobSteps<'a> {
+    name: &'a str,
+    wait: &'a StepRecord,
+    /// The pause before the next stage.
+    pause: &'a StepRecord,
+}
+
+fn jobs_of_upgrade<'a>(plan: &'a Plan, record: &'a Record) -> Vec<JobSteps<'a>> {
+    let mut jobs = Vec::new();
+    for (planned, arm) in plan.scenario.arms.iter().zip(&record.arms).take(plan.namespace_arms) {
+        let mut pause = None;
+        for (step, done) in planned.steps.iter().zip(&arm.steps).rev() {
+            match step {
+                Step::Sleep(_) => pause = Some(done),
+                Step::Await(Await { condition: Condition::Job(job), .. }) => {
+                    jobs.extend(pause.map(|pause| JobSteps { name: &job.name, wait: done, pause }));
+                }
+                _ => pause = None,
+            }
+        }
+    }
+    jobs.sort_by_key(|job| job.wait.from);
+    jobs
+}
+
+/// Describes a hook that succeeded in the measurement, and not in this run.
+fn unexpected_hook_failure(model: &Model, plan: &Plan, record: &Record) -> Option<String> {
+    jobs_of_upgrade(plan, record).into_iter().find_map(|job| {
+        let problem = job.wait.missed.as_ref()?;
+        let task =
+            Task::all(model).find(|task| task.name() == job.name && task.is_awaited() && task.failure().is_none())?;
+        Some(format!("{} succeeds only in some runs: {problem}", task.document.title()))
+    })
 }
 
 /// Returns why a workload did not start. Returns `None` unless its manifests or its program could be the cause.
@@ -119,7 +160,7 @@ impl Reader<'_> {
             rate: self.rate(),
             outage: self.outage(failures.clone().collect()),
             ends_in_outage: failures.clone().any(|failure| Some(failure.at) == last_request),
-            causes: causes(failures, &self.record.logs),
+            causes: causes(failures, |failure| self.log_of(failure)),
             clients: clients.filter_map(|client| Some((client.kind, self.observe_client(client)?))).collect(),
             is_plain_tcp: load.is_some_and(|load| load.protocol == Protocol::Tcp.to_string()),
             healthy_status: load.and_then(|load| load.status),
@@ -132,7 +173,8 @@ impl Reader<'_> {
             had_no_ready_pod: states.iter().any(Vec::is_empty),
             shrunk: peak.saturating_sub(states.last().map_or(0, Vec::len)),
             restarts: self.timeline.restarts.iter().filter(|at| span.contains(*at)).count(),
-            is_disturbed: self.is_disturbed(),
+            overload: self.overload(),
+            harmful_job: self.harmful_job(&span),
             failed_hook: self.workload.runs_images.then(|| self.failed_hook(&original)).flatten(),
             evidence: Evidence {
                 run: self.run,
@@ -158,7 +200,7 @@ impl Reader<'_> {
         let failures = self.failures(arm).filter(|failure| overlaps(failure.at, failure.duration));
         Some(ClientObservation {
             requests: arm.requests.all.iter().filter(|request| overlaps(request.at, request.duration)).count(),
-            causes: causes(failures, &self.record.logs),
+            causes: causes(failures, |failure| self.log_of(failure)),
             protocol: arm.load.as_ref().map(|load| load.protocol.clone()).unwrap_or_default(),
             failure: None,
         })
@@ -172,17 +214,45 @@ impl Reader<'_> {
         })
     }
 
-    fn is_disturbed(&self) -> bool {
-        let is_starved = |period: &CpuSample| period.waited > period.ran + period.to.saturating_sub(period.from);
+    /// Returns the log of the pod that failed a request. The error response of a real image does not name its pod, so
+    /// the pod that wrote the most at that time stands for it.
+    fn log_of(&self, failure: &FailedRequest) -> Vec<String> {
+        if failure.cause_kind != CauseKind::ErrorResponse || !self.workload.runs_images {
+            return ProgramLog::lines_before(&self.record.logs, failure);
+        }
+        let span = failure.at..failure.at + failure.duration + LOG_DELAY;
+        let own = self.record.logs.iter().filter(|log| self.timeline.at(failure.at).contains_key(&log.pod));
+        let written = own.map(|log| log.lines.iter().filter(|line| span.contains(&line.at)).collect::<Vec<_>>());
+        let lines = written.max_by_key(Vec::len).unwrap_or_default();
+        lines.iter().skip(lines.len().saturating_sub(LOG_LINES)).map(|line| line.text.clone()).collect()
+    }
+
+    fn harmful_job(&self, span: &Range<Duration>) -> Option<String> {
+        let is_harmful = |job: &JobSteps<'_>| {
+            let after = job.pause.from..job.pause.to;
+            let sent = self.arm.requests.all.iter().filter(|request| after.contains(&request.at)).count();
+            span.contains(&after.start)
+                && self.failures(self.arm).filter(|one| after.contains(&one.at)).count() * 2 > sent
+        };
+        jobs_of_upgrade(self.plan, self.record).into_iter().find(is_harmful).map(|job| job.name.to_owned())
+    }
+
+    fn overload(&self) -> Option<String> {
+        let is_starved = |period: &&CpuSample| period.waited > period.ran + period.to.saturating_sub(period.from);
         let slow = SLOW_RESPONSE + self.workload.facts.answers_in.unwrap_or_default();
         let requests = &self.arm.requests.all;
         let has_queue = || requests.iter().filter(|request| request.duration > slow).count() * 4 > requests.len();
-        self.workload.runs_images && (self.record.verdict.cpu.as_ref().is_some_and(is_starved) || has_queue())
+        match self.record.verdict.cpu.as_ref().filter(is_starved) {
+            _ if !self.workload.runs_images => None,
+            Some(period) => Some(format!("the machine was overloaded: {period}")),
+            None => has_queue()
+                .then(|| format!("the app was overloaded: a quarter of its responses took more than {slow:?}")),
+        }
     }
 
     /// Returns the failed requests of an arm, without the timeouts that overload explains.
     fn failures<'a>(&self, arm: &'a ArmRecord) -> impl Iterator<Item = &'a FailedRequest> + Clone + use<'a> {
-        let ignores_timeouts = self.is_disturbed() && !self.plan.check.is_node_failure();
+        let ignores_timeouts = self.overload().is_some() && !self.plan.check.is_node_failure();
         arm.requests.failures.iter().filter(move |failure| !(ignores_timeouts && failure.mode == FailureMode::Timeout))
     }
 
@@ -236,7 +306,10 @@ fn longest_outage(mut failures: Vec<&FailedRequest>, rate: u32) -> Duration {
 }
 
 /// Groups failed requests by the kind of their cause.
-fn causes<'a>(failures: impl Iterator<Item = &'a FailedRequest>, logs: &[ProgramLog]) -> Vec<Cause> {
+fn causes<'a>(
+    failures: impl Iterator<Item = &'a FailedRequest>,
+    log_of: impl Fn(&FailedRequest) -> Vec<String>,
+) -> Vec<Cause> {
     let mut causes: BTreeMap<CauseKind, Cause> = BTreeMap::new();
     for failure in failures {
         let cause = causes.entry(failure.cause_kind).or_insert_with(|| Cause {
@@ -246,7 +319,7 @@ fn causes<'a>(failures: impl Iterator<Item = &'a FailedRequest>, logs: &[Program
             error: failure.error.clone(),
             container: failure.container.clone(),
             at: failure.at,
-            log: ProgramLog::lines_before(logs, failure),
+            log: log_of(failure),
         });
         cause.lost += 1;
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use squall_lab::scenario::WorkloadKind;
 use squall_manifest_model::{
-    ContainerRole, DanglingBackend, Dialect, Edge, Measured, Member, Model, PreStop, Role, Shutdown, Workload,
+    ContainerRole, DanglingBackend, Dialect, Edge, Measured, Member, Model, Object, PreStop, Role, Shutdown, Workload,
 };
 use squall_objects::ObjectId;
 
@@ -61,6 +61,18 @@ pub fn limits_for_real_containers(model: &Model, workload: &Workload) -> Vec<Str
         .chain(has_disk.then(|| "its volumes are empty".to_owned()))
         .chain(["the test cluster has no outside network".to_owned()])
         .collect()
+}
+
+/// Returns a clause for each value that the pods of an object need, and that Squall has to invent.
+#[must_use]
+pub fn placeholders(model: &Model, object: &Object) -> Vec<String> {
+    let mut references = References::new();
+    collect_references(&object.json, &mut references);
+    model.objects.iter().for_each(|object| drop(references.remove(&ObjectId::of(&object.json, &object.namespace))));
+    let values = references.iter().flat_map(|(id, keys)| {
+        [id.to_string()].into_iter().chain(keys.iter().map(move |key| format!("the key {key} of {id}")))
+    });
+    values.map(|value| format!("{value} is a placeholder")).collect()
 }
 
 /// Returns the objects that some workloads refer to, and that the manifests do not define.

@@ -140,7 +140,7 @@ pub fn catalog(model: &Model, batch: &Batch, check: Check, assumed: Shutdown) ->
 
 /// Returns the entries that let Jobs run their real images. A Job may prepare what a real app needs.
 fn job_entries(model: &Model) -> impl Iterator<Item = Value> {
-    let jobs = model.objects_of("Job").filter(|_| model.runs_images());
+    let jobs = model.objects_of("Job").chain(model.objects_of("Pod")).filter(|_| model.runs_images());
     let names: BTreeSet<&str> = jobs.flat_map(|job| images(&job.json)).collect();
     names.into_iter().filter_map(|name| match model.images.as_ref()?.get(name)? {
         SelectedImage::Run(image) => Some(json!({"name": name, "real": image.id()})),

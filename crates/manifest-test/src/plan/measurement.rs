@@ -1,24 +1,30 @@
 //! Plans the run in which real containers are measured: it deploys the whole target, with as little waiting as
-//! possible.
+//! possible. A version with real tasks is deployed as an upgrade, so that its migrations find the old data.
 
 use std::time::Duration;
 
 use squall_api::core::v1::{Container, Probe};
 use squall_lab::runner::Backend;
 use squall_lab::runner::measurement::{Endpoint, Subject};
-use squall_lab::scenario::{Protocol, Status, Step, WorkloadKind};
-use squall_manifest_model::{ContainerRole, Member, Model, Workload, WorkloadSpec, probes, stop_timeout};
+use squall_lab::scenario::{Condition, Protocol, Status, Step, WorkloadKind};
+use squall_manifest_model::{ContainerRole, Member, Model, Strategy, Workload, WorkloadSpec, probes, stop_timeout};
 
 use super::batch::Batch;
 use super::clients;
 use super::pods::WORKLOAD_ANNOTATION;
 use super::scenario::Plan;
 use super::setup::Setup;
+use super::tasks::Task;
 use crate::check::Check;
 use crate::redaction::SecretValues;
+use crate::upgrade::Transition;
 
 /// How long a container may take to start, beyond the time that the user states or that its probes wait.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long a pod that passes its readiness probe may fail every request, if its old version works.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
+/// How many times the start time of the old version is added to these timeouts. It shows how slow this machine is.
+const OLD_START_FACTOR: u32 = 4;
 /// The longest time that the probes add to [`START_TIMEOUT`], in seconds.
 const MAX_PROBE_SECONDS: i32 = 240;
 /// The least timeout of a probe, in seconds. A busy machine must not keep a pod from becoming ready.
@@ -49,19 +55,43 @@ impl MeasurementPlan {
         let subjects: Vec<Subject> = workloads.iter().map(|index| subject(model, &real, *index)).collect();
         let longest = subjects.iter().map(|subject| subject.start_timeout).max()?;
         real.workloads.iter_mut().map(Workload::spec_mut).for_each(remove_delays);
-        // No workload is observed, so the check adds no steps. This one also leaves the objects as they are.
+        let old = real.old_version_mut().into_iter().flat_map(|old| &mut old.workloads);
+        old.map(Workload::spec_mut).for_each(remove_delays);
+        // No workload is observed, so the check `undo` adds no steps. It also leaves the objects as they are.
+        let check = if needs_upgrade(&real) { Check::Upgrade } else { Check::Undo };
         let setup = Setup { backend: Backend::Processes, ..Setup::default() };
-        let mut plan = Plan::new(&real, &Batch::of(&real, [].into()), Check::Undo, setup);
-        for (arm, workload) in plan.scenario.arms.iter_mut().skip(plan.namespace_arms).zip(&real.workloads) {
+        let mut plan = Plan::new(&real, &Batch::of(&real, [].into()), check, setup);
+        let limit = |workload: &Workload| {
+            let old_pod = real.predecessor(workload).filter(|_| check == Check::Upgrade && !workload.needs_surge());
+            let stop = Duration::from_secs(old_pod.map_or(0, |old| old.grace_seconds().unsigned_abs()));
+            longest.saturating_add(stop).saturating_mul(workload.replicas.max(1).unsigned_abs())
+        };
+        for arm in &mut plan.scenario.arms {
+            arm.steps.retain(|step| !matches!(step, Step::Sleep(_)));
             for step in &mut arm.steps {
-                if let Step::Await(started) = step {
-                    started.within =
-                        started.within.min(longest.saturating_mul(workload.replicas.max(1).unsigned_abs()));
-                }
+                let Step::Await(wait) = step else { continue };
+                let name = match &wait.condition {
+                    Condition::RolledOut(rollout) => &rollout.name,
+                    Condition::ArgoRollout(rollout) => &rollout.name,
+                    _ => continue,
+                };
+                let awaited = real.workloads.iter().filter(|workload| workload.object.name == *name);
+                wait.within = wait.within.min(awaited.map(limit).max().unwrap_or(longest));
             }
         }
         Some(Self { plan, subjects, workloads, secrets: SecretValues::of([model]) })
     }
+}
+
+/// Whether tasks may pass data from the old version to the new one, and an upgrade would leave only new pods.
+fn needs_upgrade(real: &Model) -> bool {
+    let Some(old) = real.old_version().filter(|old| old.runs_images()) else { return false };
+    let finishes = |transition: Transition<'_>| {
+        let mut replaced = transition.pairs().filter(|(_, old, new)| transition.replaces_pods(old, new));
+        transition.rejections.is_empty()
+            && replaced.all(|(_, _, new)| new.strategy != Strategy::Manual && new.hang().is_none())
+    };
+    [old, real].iter().any(|model| !Task::running(model).is_empty()) && Transition::of(real).is_some_and(finishes)
 }
 
 /// `simulated` knows the path of a request through the pod, and `real` knows which requests a real server gets.
@@ -88,11 +118,15 @@ fn subject(simulated: &Model, real: &Model, index: usize) -> Subject {
         workload.chain.members().filter(|member| !member.is_sidecar() && running.running_image(&member.name).is_some());
     let stated = workload.chain.members().filter_map(|member| member.starts_in).max().unwrap_or_default();
     let probed = workload.running_containers().map(probe_allowance).max().unwrap_or_default();
+    let old_start = simulated.predecessor(workload).and_then(|old| old.measured(&old.container().name)?.starts_in);
+    let allowance = stated.max(probed).max(old_start.unwrap_or_default() * OLD_START_FACTOR);
+    let must_respond = old_start.is_some() && workload.chain.path.iter().all(|member| member.is_probed(workload));
     Subject {
         arm: workload.title.clone(),
         annotation: WORKLOAD_ANNOTATION,
         containers: members.map(|member| (member.name.clone(), endpoint(member))).collect(),
-        start_timeout: START_TIMEOUT + stated.max(probed),
+        start_timeout: START_TIMEOUT + allowance,
+        response_timeout: allowance + if must_respond { RESPONSE_TIMEOUT } else { START_TIMEOUT },
         stop_timeout: stop_timeout(workload),
     }
 }

@@ -10,6 +10,7 @@
 //! - `argo` rebuilds the strategy of an Argo Rollout.
 //! - `objects` chooses what to deploy.
 //! - `references` adds the objects that the manifests expect to exist.
+//! - `tasks` runs real Jobs and hooks in order.
 //! - `secrets` replaces the values of Secrets.
 //! - `assumptions` lists these changes for the report.
 //!
@@ -40,6 +41,7 @@ mod size;
 mod stages;
 mod step;
 mod steps;
+mod tasks;
 #[cfg(test)]
 mod tests;
 mod timing;
@@ -48,7 +50,7 @@ mod upgrade_objects;
 
 pub use argo::shortens_pauses;
 pub use arms::{Window, WorkloadArm};
-pub use assumptions::{assumptions, limits_for_real_containers};
+pub use assumptions::{assumptions, limits_for_real_containers, placeholders};
 pub use batch::{Batch, batches};
 pub use clients::{ClientArm, ClientKind};
 pub use measurement::MeasurementPlan;
@@ -59,4 +61,5 @@ pub use setup::{Setup, Variant};
 pub use shape::{ShapeFinder, has_shapes};
 pub use size::tested_replicas;
 pub use steps::BROKEN_VERSION_SECONDS;
+pub use tasks::Task;
 pub use timing::skipped_toleration;

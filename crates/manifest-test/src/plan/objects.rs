@@ -7,7 +7,7 @@ use squall_api::core::v1::Volume;
 use squall_api::manifest;
 use squall_api::pod_security::LABEL_PREFIX;
 use squall_lab::runner::Backend;
-use squall_lab::scenario::WorkloadKind;
+use squall_lab::scenario::{Step, WorkloadKind};
 use squall_manifest_model::{Budget, HOSTNAME_LABEL, Model, Object, Workload, items, node_name, text};
 use squall_objects::ObjectId;
 
@@ -15,6 +15,7 @@ use super::batch::Batch;
 use super::references::{AUTOMATIC, PROGRAM_KINDS, References, collect_references, stub, with_keys_if_empty};
 use super::secrets::NeededSecrets;
 use super::size::{self, tested_replicas};
+use super::tasks::{self, Task};
 use super::{argo, network, placement, pods, timing};
 use crate::check::Check;
 
@@ -34,6 +35,8 @@ pub struct ClusterManifests {
     pub files: BTreeMap<String, String>,
     /// The namespaces that have a file.
     pub namespaces: BTreeSet<String>,
+    /// The steps that deploy each namespace, if real tasks make its order matter.
+    pub installations: BTreeMap<String, Vec<Step>>,
     /// The Secrets whose real values are in the files.
     pub real_secrets: BTreeSet<String>,
 }
@@ -84,7 +87,12 @@ impl ClusterManifests {
         model
             .webhook_configurations()
             .for_each(|object| append(&mut files, WEBHOOKS_FILE.to_owned(), &adapted_webhooks(object)));
-        Self { files, namespaces, real_secrets: secrets.among(&objects) }
+        namespaces.extend(Task::running(model).iter().map(|task| task.object.namespace.clone()));
+        let install = |namespace: &String| {
+            Some((namespace.clone(), tasks::install(model, namespace, objects.iter(), check.name(), &mut files)?))
+        };
+        let installations = namespaces.iter().filter_map(install).collect();
+        Self { files, namespaces, installations, real_secrets: secrets.among(&objects) }
     }
 }
 
@@ -144,7 +152,8 @@ pub fn supporting_objects(model: &Model, batch: &Batch, workloads: &[Value], sto
     let is_only_batch = batch.observed.len() == model.workloads.len() || model.runs_images();
     storage.iter().for_each(|object| drop(references.remove(&ObjectId::of(object, ""))));
     let mut objects = storage;
-    for object in &model.objects {
+    let tasks: BTreeSet<usize> = Task::running(model).iter().map(|task| task.object.document).collect();
+    for object in model.objects.iter().filter(|object| !tasks.contains(&object.document)) {
         let kind = object.kind_name();
         let is_in_scope = object.namespace.is_empty() || namespaces.contains(object.namespace.as_str());
         if CONFIGURATION_KINDS.contains(&kind) {

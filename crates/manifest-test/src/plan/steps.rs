@@ -60,7 +60,9 @@ impl Script<'_> {
         let arms = namespaces.map(|(index, namespace)| {
             let is_first = index == 0;
             let mut steps = if is_first { self.prepare_cluster() } else { Vec::new() };
-            steps.extend([barrier("the cluster is prepared"), apply(&namespace_file(namespace, self.check))]);
+            steps.push(barrier("the cluster is prepared"));
+            let ordered = self.deployment.installations.get(namespace).cloned();
+            steps.extend(ordered.unwrap_or_else(|| vec![apply(&namespace_file(namespace, self.check))]));
             steps.extend(self.forget_field_owners(namespace));
             steps.extend([DEPLOYED, STARTED, self.check.name()].map(barrier));
             steps.extend(self.in_namespace(namespace));

@@ -7,6 +7,7 @@ use squall_image::{Image, ProgressCallback, PullPolicy, Selection, Store};
 use squall_manifest_model::{ImageSet, Model, Pods, Program, SIMULATED_PROGRAM, SelectedImage};
 
 use super::settings::{ImageSource, RealImages};
+use crate::plan::Task;
 
 /// Shows the user how far an image or a source has been read.
 pub trait ProgressView {
@@ -48,7 +49,7 @@ impl UsedImages {
     pub fn of(models: &[Model]) -> Self {
         let mut used = BTreeMap::new();
         for model in models.iter().flat_map(|model| model.old_version().into_iter().chain([model])) {
-            let of_jobs = model.objects_of("Job").flat_map(|job| &job.content.pods).flat_map(Pods::images);
+            let of_jobs = Task::all(model).flat_map(|task| &task.object.content.pods).flat_map(Pods::images);
             for image in of_jobs.filter(|image| Program::from_image(image).is_none()) {
                 used.entry(image.to_owned()).or_insert(PullPolicy::IfNotPresent);
             }

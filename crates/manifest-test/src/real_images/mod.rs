@@ -3,6 +3,7 @@
 //!
 //! `settings` says which images are wanted, and `loading` gets them.
 
+pub(crate) mod blame;
 mod loading;
 mod settings;
 

@@ -10,7 +10,7 @@ use squall_manifest_model::Model;
 use squall_objects::escape::visible;
 
 use super::change::{change_report, untested_changes, untested_upgrades};
-use super::containers::{container_reports, failed_jobs, real_run_reports};
+use super::containers::{container_reports, failed_jobs, ran_real_task, real_run_reports};
 use super::data::{
     DecisionReport, FindingReport, FindingStatus, FixReport, FixSummary, NoteSummary, Report, SkippedReport,
     TargetReport,
@@ -61,8 +61,9 @@ impl Report {
             });
             report.workloads.extend((0..model.workloads.len()).filter_map(|index| workload_report(target, index)));
             let has_run = |it: &Skipped| {
-                it.what.split(' ').next().is_some_and(|kind| kind.ends_with("Job"))
-                    && target.ran_in_application(&it.what)
+                ran_real_task(model, &it.what)
+                    || (it.what.split(' ').next().is_some_and(|kind| kind.ends_with("Job"))
+                        && target.ran_in_application(&it.what))
             };
             skipped.extend(
                 model

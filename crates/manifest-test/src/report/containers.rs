@@ -10,7 +10,7 @@ use super::phrases::{count, with_target};
 use crate::agreement::{Agreement, RealRun, failed_requests};
 use crate::engine::TargetOutcome;
 use crate::observation::{ClientKind, Observation};
-use crate::plan::limits_for_real_containers;
+use crate::plan::{Task, limits_for_real_containers};
 use crate::rules::explains_failed_start;
 
 /// A sentence about real images, for the formats that have no structure for them.
@@ -55,12 +55,25 @@ pub fn summarize(report: &Report) -> Option<String> {
     new().next().map(|_| format!("{real} of {} real", count(new().count(), "container")))
 }
 
-/// Describes the real Jobs that failed. They do not decide the verdict, because a Job often needs something that the test
-/// cluster lacks.
+/// Describes the Jobs that did not run beside real containers, and the failed Jobs that no deploy tool waits for.
 pub fn failed_jobs(model: &Model) -> Vec<String> {
-    (model.failed_jobs.iter())
-        .map(|job| format!("what depends on Job {} (it fails in the test cluster: {})", job.name, job.reason))
-        .collect()
+    let describe = |task: Task<'_>| match (task.failure(), task.is_awaited()) {
+        (Some(job), false) => {
+            Some(format!("what depends on Job {} (it fails in the test cluster: {})", job.name, job.reason))
+        }
+        _ if task.is_real() => None,
+        _ => Some(format!("what depends on {} (its image does not run)", task.document.title())),
+    };
+    Task::all(model).filter(|_| was_measured(model)).filter_map(describe).collect()
+}
+
+/// Whether the Job or the hook Pod with a title ran its real images.
+pub fn ran_real_task(model: &Model, title: &str) -> bool {
+    was_measured(model) && Task::all(model).any(|task| task.is_real() && task.document.title() == title)
+}
+
+fn was_measured(model: &Model) -> bool {
+    model.workloads.iter().any(|workload| workload.measurement.is_some())
 }
 
 /// Describes the containers of both versions of a target, if real images were asked for.
@@ -70,7 +83,7 @@ pub fn container_reports(new: &Model) -> Vec<ContainerReport> {
     for (model, is_old) in versions.filter(|(model, _)| model.images.is_some()) {
         for workload in model.workloads.iter().filter(|one| one.measurement.is_some() || !new.is_unaffected(one)) {
             let failure = workload.measurement.as_ref().and_then(|measurement| measurement.as_ref().err());
-            let failure = failure.filter(|failure| !explains_failed_start(workload, failure));
+            let failure = failure.filter(|_| !explains_failed_start(model, workload));
             for container in workload.image_containers() {
                 let (mode, mut about) = describe(model, workload, container);
                 let failure = failure.filter(|_| container.name == workload.container().name);

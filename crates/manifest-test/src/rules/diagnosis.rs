@@ -21,11 +21,17 @@ pub fn with_diagnosis(case: &Case<'_>, finding: Finding, obstacle: &Obstacle) ->
         Some(Blocker::VolumeInUse) => "volume-in-use",
         None => "not-ready",
     };
-    let log = obstacle.log.iter().skip(obstacle.log.len().saturating_sub(MAX_LOG_LINES)).map(String::as_str);
     // The last words of a program that exits say more than `CrashLoopBackOff` does.
     let log_explains =
         case.runs_real_program() && obstacle.blocker == Some(Blocker::ContainerFails) && !obstacle.log.is_empty();
     let diagnosis = lines.take(if log_explains { 0 } else { MAX_DIAGNOSIS_LINES });
-    let heading = (!obstacle.log.is_empty()).then_some("the end of the log:");
-    Finding { details: diagnosis.chain(heading).chain(log).map(str::to_owned).collect(), ..finding }.caused_by(cause)
+    Finding { details: diagnosis.map(str::to_owned).chain(quote_log(&obstacle.log)).collect(), ..finding }
+        .caused_by(cause)
+}
+
+/// Returns the details of a finding that show the end of a log.
+pub fn quote_log(log: &[String]) -> Vec<String> {
+    let heading = (!log.is_empty()).then(|| "the end of the log:".to_owned());
+    let lines = log.iter().skip(log.len().saturating_sub(MAX_LOG_LINES));
+    heading.into_iter().chain(lines.map(|line| line.replace('\t', " "))).collect()
 }

@@ -49,12 +49,20 @@ fn shell_is_reported_only_if_it_certainly_stays_without_a_handler() {
         "ash, -c, 'server & wait'",
         "ash, -c, 'while true; do server; done'",
         "/forks.sh, server",
+        "/copied/sh, -c, server",
+        "npm, start",
+        "/execs.sh, npm, run, --silent, start",
+        "tini, --, npm, start",
         "bash, /forks.sh, server",
         "/execs.sh, sh, -c, server",
+        "tini, --, sh, -c, server",
+        "/execs.sh, tini, --, /forks.sh, server",
     ];
     let others = [
         "server",
         "sh",
+        "npm, run, direct",
+        "npm, run, missing",
         "sh, -c, 'cd / && exec server'",
         "sh, -c, 'if true; then exec server; fi'",
         "sh, -c, 'trap exit TERM; server & wait'",
@@ -65,8 +73,7 @@ fn shell_is_reported_only_if_it_certainly_stays_without_a_handler() {
         "bash, -c, 'cd /; server'",
         "ash, -c, 'server \"a | b\" 2>&1'",
         "/execs.sh, server",
-        "tini, --, sh, -c, server",
-        "/execs.sh, tini, --, /forks.sh, server",
+        "tini, --, server",
         "/loops.sh, a",
     ];
     for (commands, expected) in [(&staying[..], "shell-signal"), (&others, "")] {

@@ -1,7 +1,7 @@
 //! What the rules about kept connections, long requests and streams share.
 
 use squall_edge::Targets;
-use squall_manifest_model::{KnownShutdown, Shutdown};
+use squall_manifest_model::{FirstProcess, KnownShutdown, Member, PreStop, Shutdown};
 use squall_referee::evidence::CauseKind;
 
 use super::basis;
@@ -21,6 +21,15 @@ pub fn cut_requests(case: &Case<'_>, observation: &Observation) -> usize {
 /// Returns what is known about the shutdown of the container that takes the connections, and of the app behind it.
 pub fn known_shutdowns(case: &Case<'_>) -> impl Iterator<Item = KnownShutdown> {
     [case.workload.shutdown(), case.workload.app_shutdown()].into_iter().flatten()
+}
+
+/// Returns the launcher that keeps the stop signal from the program of a container, unless the program stops in an
+/// orderly way all the same.
+pub fn launcher<'a>(case: &Case<'a>, member: &Member) -> Option<&'a FirstProcess> {
+    let process = &case.workload.inspections.get(&member.name)?.first_process;
+    let is_abrupt = matches!(member.behavior(), Some(Shutdown::Immediate | Shutdown::Ignore));
+    let needs_signal = matches!(member.hook, PreStop::None | PreStop::Sleep { .. });
+    (matches!(process, FirstProcess::Launcher { .. }) && is_abrupt && needs_signal).then_some(process)
 }
 
 pub fn condition(case: &Case<'_>, effect: &str, affected: &[Shutdown]) -> String {

@@ -18,9 +18,9 @@ use std::rc::Rc;
 use anyhow::Context as _;
 pub use applications::ApplicationRunner;
 use futures_util::stream::{self, StreamExt};
-pub use progress::{Progress, ProgressCallback};
+pub use progress::{Progress, ProgressCallback, with_heartbeat};
 use squall_lab::report::Summary;
-use squall_lab::runner::measurement::{Measurements, measure};
+use squall_lab::runner::measurement::{Measurements, Subject, measure};
 use squall_lab::runner::{Backend, Checkpoints};
 use tokio::sync::Semaphore;
 
@@ -214,7 +214,10 @@ impl<'a> Runner<'a> {
         let mut plan = measured.plan.clone();
         plan.scenario.dir = run_directory(&self.options.directory, self.runs);
         plan.write_files(&plan.scenario.dir)?;
-        let results = measure(&plan.scenario, &run_options(self.options, &plan), &measured.subjects).await;
+        let options = run_options(self.options, &plan);
+        let announce = |subject: &Subject| (self.progress)(Progress::Replacing(&subject.arm));
+        let results =
+            with_heartbeat(self.progress, measure(&plan.scenario, &options, &measured.subjects, &announce)).await;
         ensure_space(&self.options.directory, SPACE_TO_FINISH)?;
         let mut results = results?;
         measured.secrets.redact_measurements(&mut results);

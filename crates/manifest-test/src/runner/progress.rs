@@ -8,6 +8,9 @@ use crate::check::Check;
 use crate::observation::Observation;
 use crate::rule::Rule;
 
+/// The interval between two [`Progress::Waiting`] events.
+const WAITING_INTERVAL: Duration = Duration::from_secs(15);
+
 /// A progress event of a running test. The order of events does not depend on which run finishes first.
 #[derive(Debug)]
 pub enum Progress<'a> {
@@ -53,6 +56,12 @@ pub enum Progress<'a> {
     Verifying(usize),
     /// The measurement of these workloads' real images has started.
     Measuring(&'a str),
+    /// The pods of this workload work, and are now replaced to see how they stop and start.
+    Replacing(&'a str),
+    /// A measurement has failed, and is repeated.
+    MeasuringAgain,
+    /// Real containers have been running for this long.
+    Waiting(Duration),
     /// A check is being repeated with real containers.
     Confirming(Check),
     /// The fixes for the rollout are being tried with real containers.
@@ -63,3 +72,16 @@ pub enum Progress<'a> {
 
 /// Called with each [`Progress`].
 pub type ProgressCallback = fn(Progress<'_>);
+
+/// Awaits work that takes real time, and shows meanwhile that the test is alive.
+pub async fn with_heartbeat<T>(progress: ProgressCallback, work: impl Future<Output = T>) -> T {
+    let mut work = Box::pin(work);
+    let mut waited = Duration::ZERO;
+    loop {
+        if let Ok(result) = tokio::time::timeout(WAITING_INTERVAL, &mut work).await {
+            return result;
+        }
+        waited += WAITING_INTERVAL;
+        progress(Progress::Waiting(waited));
+    }
+}

@@ -26,6 +26,11 @@ pub fn show(progress: Progress<'_>) {
             }
         }
         Progress::Measuring(workloads) => format!("measuring the real containers of {workloads}"),
+        Progress::Replacing(workload) => {
+            format!("{workload}: works; replacing its pods to see how they stop and start")
+        }
+        Progress::MeasuringAgain => "a real container failed; checking whether it fails again".to_owned(),
+        Progress::Waiting(time) => format!("still running real containers ({} s)", time.as_secs()),
         Progress::Confirming(check) => format!("repeating the {check} with real containers"),
         Progress::ConfirmingFixes => "trying the fixes for the rollout with real containers".to_owned(),
         Progress::CacheFailed(error) => {

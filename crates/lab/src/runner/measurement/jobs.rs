@@ -4,16 +4,27 @@ use squall_api::batch::v1::Job;
 use squall_api::core::v1::Pod;
 use squall_referee::history::World;
 
-use super::pods::{describe_breakage, statuses};
+use super::pods::{describe_breakage, end_of_last_run, statuses};
 use super::trace::FailedJob;
+use crate::runner::losses::ProgramLog;
 
-/// Returns the Jobs that have given up, or whose attempts have failed so far.
-pub fn failed_jobs(world: &World) -> Vec<FailedJob> {
+/// Returns the Jobs that have not succeeded.
+pub fn failed_jobs(world: &World, logs: &[ProgramLog]) -> Vec<FailedJob> {
     let failed = |job: &Job| {
-        let reason = describe_failure(job, world.pods_of(&job.metadata.uid))?;
-        let pod = &job.spec.template.spec;
-        let images = pod.init_containers.iter().chain(&pod.containers).map(|container| container.image.clone());
-        Some(FailedJob { name: job.metadata.name.clone(), images: images.collect(), reason })
+        let pods = || world.pods_of(&job.metadata.uid);
+        let failure = describe_failure(job, pods());
+        // A Job that gives up may have deleted its pods.
+        let is_own = |log: &&ProgramLog| {
+            pods().any(|pod| pod.metadata.name == log.pod)
+                || log.pod.rsplit_once('-').is_some_and(|(prefix, _)| prefix == job.metadata.name)
+        };
+        (failure.is_some() || job.status.succeeded == 0).then(|| FailedJob {
+            namespace: job.metadata.namespace.clone(),
+            name: job.metadata.name.clone(),
+            is_running: failure.is_none(),
+            reason: failure.unwrap_or_else(|| "it does not finish in time".to_owned()),
+            log: logs.iter().rfind(is_own).map(end_of_last_run).unwrap_or_default(),
+        })
     };
     world.jobs().filter_map(failed).collect()
 }

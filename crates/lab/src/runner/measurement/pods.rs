@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use squall_api::core::v1::{ContainerStatus, Pod};
 use squall_api::kinds::is_pod_active;
+use squall_platform::time::Instant;
 
 use super::trace::{Failure, Subject};
 use crate::runner::losses::ProgramLog;
@@ -39,6 +40,20 @@ impl Pods<'_> {
         }
     }
 
+    /// Returns how long a container runs until its startup probe succeeds, in a pod that is not one of the `old` ones.
+    pub async fn time_probed_start(&self, old: &[Pod], container: &str) -> Duration {
+        let is_new = |pod: &Pod| old.iter().all(|old| old.metadata.uid != pod.metadata.uid);
+        let has_started = |pod: &Pod| statuses(pod).any(|one| one.name == container && one.started == Some(true));
+        loop {
+            let pod = self.wait_for(|pod| is_new(pod) && is_running(pod, container)).await;
+            let since = Instant::now();
+            tokio::select! {
+                _ = self.wait_for(|pod| is_new(pod) && has_started(pod)) => return since.elapsed(),
+                () = self.wait_for_exit(&pod, container) => {}
+            }
+        }
+    }
+
     /// Waits until the run of a container that `pod` shows has ended.
     pub async fn wait_for_exit(&self, pod: &Pod, container: &str) {
         let is_same_run = |other: &Pod| {
@@ -65,13 +80,17 @@ impl Pods<'_> {
         let Some((pod, status)) = culprit else { return Failure { reason, ..Failure::default() } };
         let logs = ProgramLog::read(self.runner.cluster.lock().await.dir(), self.runner.now());
         let log = logs.into_iter().rfind(|log| log.pod == pod.metadata.name && log.container == status.name);
-        let mut log: Vec<String> = log.into_iter().flat_map(|log| log.lines).map(|line| line.text).collect();
-        // The log has all runs of the container, which usually begin with the same line.
-        let last_run = log.iter().rposition(|line| status.restart_count > 0 && Some(line) == log.first());
-        log.drain(..log.len().saturating_sub(LOG_LINES).max(last_run.unwrap_or(0)));
+        let log = log.as_ref().map(end_of_last_run).unwrap_or_default();
         let has_exited = status.last_state.terminated.is_some() || status.state.terminated.is_some();
         Failure { reason, log, exited: has_exited.then(|| status.name.clone()) }
     }
+}
+
+/// Returns the last lines of a log. The log has all runs of its container, which usually begin with the same line.
+pub fn end_of_last_run(log: &ProgramLog) -> Vec<String> {
+    let lines = &log.lines;
+    let last_run = lines.iter().rposition(|line| line.text == lines[0].text).unwrap_or(0);
+    lines.iter().skip(lines.len().saturating_sub(LOG_LINES).max(last_run)).map(|line| line.text.clone()).collect()
 }
 
 /// Whether a container of a pod runs.

@@ -26,6 +26,7 @@ use super::jobs::failed_jobs;
 use super::pods::{POLL_INTERVAL, Pods, is_running};
 use super::trace::{ContainerTrace, Endpoint, Exit, Failure, Measurements, PodTrace, Subject};
 use crate::runner::arms::Arms;
+use crate::runner::losses::ProgramLog;
 use crate::runner::options::RunOptions;
 use crate::runner::run::start_cluster;
 use crate::runner::state::{Observer, Runner};
@@ -47,7 +48,8 @@ const RUNS: usize = 2;
 /// The port of each container that has responded, with its protocol.
 type Endpoints = BTreeMap<String, Option<Endpoint>>;
 
-/// Runs a scenario on real processes, and then measures the subjects in their order.
+/// Runs a scenario on real processes, and then measures the subjects in their order. `announce` is called
+/// before each of them.
 ///
 /// # Errors
 /// If the cluster fails. A workload that does not work has a [`Failure`] instead.
@@ -55,6 +57,7 @@ pub fn measure<'a>(
     scenario: &'a Scenario,
     options: &'a RunOptions,
     subjects: &'a [Subject],
+    announce: &'a dyn Fn(&Subject),
 ) -> LocalBoxFuture<'a, anyhow::Result<Measurements>> {
     Box::pin(async move {
         let _pod_files = PodFiles::of(&options.dir.join("cluster"));
@@ -64,28 +67,35 @@ pub fn measure<'a>(
         let runner = Runner::new(cluster, &client, &recorder, scenario, options.timing, Arc::default(), observer);
         let runner = &Arc::new(runner);
         let arms = Arms::new(runner.clone()).finish(scenario, &options.cancel).await?;
-        if let Some(problem) = arms.iter().flat_map(|arm| &arm.steps).find_map(|step| step.missed.as_ref()) {
+        let mut commands = arms.iter().flat_map(|arm| &arm.steps).filter(|step| step.obstacle.is_none());
+        if let Some(problem) = commands.find_map(|step| step.missed.as_ref()) {
             bail!("deploying the manifests: {problem}");
         }
         let workloads = subjects.iter().map(|subject| Pods { runner, subject });
         let started = join_all(workloads.clone().map(|pods| wait_until_serving(pods, &arms))).await;
+        let logs = ProgramLog::read(runner.cluster.lock().await.dir(), runner.now());
+        let failed_jobs = runner.state_reader.with_state(|world| failed_jobs(world, &logs));
         let mut results = Vec::new();
         // One workload at a time, because any of them may need any other.
         for (pods, endpoints) in workloads.zip(started) {
             results.push(match endpoints {
-                Ok(endpoints) => measure_workload(pods, &endpoints).await?,
+                Ok(endpoints) => {
+                    announce(pods.subject);
+                    measure_workload(pods, &endpoints).await?
+                }
                 Err(failure) => Err(failure),
             });
         }
-        Ok(Measurements { workloads: results, failed_jobs: runner.state_reader.with_state(failed_jobs) })
+        Ok(Measurements { workloads: results, failed_jobs })
     })
 }
 
 /// Waits until the containers of one pod work.
 async fn wait_until_serving(pods: Pods<'_>, arms: &[ArmRecord]) -> Result<Endpoints, Failure> {
     let subject = pods.subject;
-    if let Some(arm) = arms.iter().find(|arm| arm.name == subject.arm && arm.stopped.is_some()) {
-        let obstacle = arm.steps.last().and_then(|step| step.obstacle.as_ref());
+    let arm = arms.iter().find(|arm| arm.name == subject.arm);
+    let obstacle = arm.and_then(|arm| arm.steps.iter().find_map(|step| step.obstacle.as_ref()));
+    if obstacle.is_some() || arm.is_some_and(|arm| arm.stopped.is_some()) {
         // The diagnosis lists the workload first, and then its pods.
         let diagnosis = obstacle.and_then(|obstacle| obstacle.diagnosis.iter().take(2).next_back());
         let cause = diagnosis.map(|text| format!(" ({text})")).unwrap_or_default();
@@ -93,7 +103,7 @@ async fn wait_until_serving(pods: Pods<'_>, arms: &[ArmRecord]) -> Result<Endpoi
     }
     let containers = subject.containers.iter().map(|(name, endpoint)| async move {
         let is_optional = endpoint.as_ref().is_some_and(|endpoint| !endpoint.is_required);
-        let limit = if is_optional { OPTIONAL_PORT_TIMEOUT } else { subject.start_timeout };
+        let limit = if is_optional { OPTIONAL_PORT_TIMEOUT } else { subject.response_timeout };
         match wait_for_start(pods, &[], name, endpoint.as_ref(), limit).await {
             Ok(started) => Ok((name.clone(), started.endpoint)),
             Err(_) if is_optional => Ok((name.clone(), None)),
@@ -194,6 +204,7 @@ async fn measure_workload(pods: Pods<'_>, endpoints: &Endpoints) -> anyhow::Resu
 struct ServingPod {
     pod: Pod,
     start_times: BTreeMap<String, Duration>,
+    probed_starts: BTreeMap<String, Duration>,
 }
 
 impl ServingPod {
@@ -201,6 +212,8 @@ impl ServingPod {
     fn record_start_times(&self, trace: &mut PodTrace) {
         for (name, container) in trace {
             container.start = container.start.into_iter().chain(self.start_times.get(name).copied()).min();
+            container.probed_start =
+                container.probed_start.into_iter().chain(self.probed_starts.get(name).copied()).min();
         }
     }
 }
@@ -214,7 +227,10 @@ async fn wait_for_pod(pods: Pods<'_>, old: &[Pod], endpoints: &Endpoints) -> Res
             Err(symptom) => Err(pods.failure(symptom, Some(name)).await),
         }
     });
-    let servers = try_join_all(servers).await?;
+    let probes = endpoints
+        .keys()
+        .map(|name| async move { Some((name.clone(), timeout(limit, pods.time_probed_start(old, name)).await.ok()?)) });
+    let (servers, probes) = tokio::try_join!(try_join_all(servers), async { Ok(join_all(probes).await) })?;
     let is_wanted = |pod: &Pod| match servers.first() {
         Some((_, started)) => started.pod.metadata.uid == pod.metadata.uid,
         None => old.iter().all(|old| old.metadata.uid != pod.metadata.uid),
@@ -222,7 +238,11 @@ async fn wait_for_pod(pods: Pods<'_>, old: &[Pod], endpoints: &Endpoints) -> Res
     let Ok(pod) = timeout(limit, pods.wait_for(|pod| is_wanted(pod) && is_pod_ready(pod))).await else {
         return Err(pods.failure("the replacement of a pod does not become ready".to_owned(), None).await);
     };
-    Ok(ServingPod { pod, start_times: servers.iter().map(|(name, one)| ((*name).clone(), one.after)).collect() })
+    Ok(ServingPod {
+        pod,
+        probed_starts: probes.into_iter().flatten().collect(),
+        start_times: servers.iter().map(|(name, one)| ((*name).clone(), one.after)).collect(),
+    })
 }
 
 /// Deletes a pod, and lets its containers run for at least the time `observed`.
@@ -256,7 +276,7 @@ async fn watch_stop(pods: Pods<'_>, pod: &Pod, name: &str, endpoint: Option<&End
         },
     };
     let protocol = endpoint.map(|endpoint| endpoint.load.protocol);
-    ContainerTrace { protocol, accepts_for, exit, ..ContainerTrace::default() }
+    ContainerTrace { protocol, accepts_for, exit, runs_for: signal.elapsed(), ..ContainerTrace::default() }
 }
 
 /// Returns for how long after the stop signal clients try to connect.

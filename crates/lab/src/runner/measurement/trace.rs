@@ -17,6 +17,8 @@ pub struct Subject {
     pub containers: BTreeMap<String, Option<Endpoint>>,
     /// How long a container may take until it responds.
     pub start_timeout: Duration,
+    /// How long a container of a ready pod may take until its first healthy response.
+    pub response_timeout: Duration,
     /// How long to wait for a container to exit after its stop signal.
     pub stop_timeout: Duration,
 }
@@ -42,6 +44,10 @@ pub struct ContainerTrace {
     pub protocol: Option<Protocol>,
     /// The shortest time from its start to its first response.
     pub start: Option<Duration>,
+    /// The shortest time from its start until its startup probe succeeded.
+    pub probed_start: Option<Duration>,
+    /// The time from the stop signal to its exit, or to the end of the observation.
+    pub runs_for: Duration,
     /// The time from the stop signal to the last new connection that it served.
     pub accepts_for: Duration,
     /// When it exited.
@@ -90,19 +96,23 @@ pub enum OpenRequest {
 pub struct Measurements {
     /// The result of each subject, in their order.
     pub workloads: Vec<Result<PodTrace, Failure>>,
-    /// The Jobs that had failed by the end of the run.
+    /// The Jobs that had not succeeded when the deployment ended.
     pub failed_jobs: Vec<FailedJob>,
 }
 
-/// A Job that has given up, or whose attempts have failed so far.
-#[derive(Debug, Clone)]
+/// A Job that has not succeeded.
+#[derive(Debug, Clone, Default)]
 pub struct FailedJob {
+    /// Its namespace.
+    pub namespace: String,
     /// Its name.
     pub name: String,
-    /// The images of its containers.
-    pub images: Vec<String>,
     /// What happened.
     pub reason: String,
+    /// Whether it has only not finished yet.
+    pub is_running: bool,
+    /// The end of the log of its last container.
+    pub log: Vec<String>,
 }
 
 /// Why a workload could not be measured.

@@ -25,6 +25,14 @@ userSwitchers:
 packageManagers:
   source: general knowledge
   items: [bundle, npm, pnpm, yarn]
+scriptRunners:
+  source: general knowledge
+  items: [npm, pnpm, yarn]
+networkErrors:
+  source: messages of the C library, BusyBox, curl, Go, Java and Node.js
+  items: [Name or service not known, failure in name resolution, Name does not resolve, Network is unreachable,
+    bad address, Could not resolve, no such host, network is unreachable, UnknownHostException, ENOTFOUND, EAI_AGAIN,
+    ENETUNREACH]
 installers:
   source: general knowledge
   items: [apk, apt, apt-get, dnf, install, microdnf, pip, tar, yum]

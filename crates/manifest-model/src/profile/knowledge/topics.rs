@@ -113,6 +113,10 @@ pub struct Commands {
     pub user_switchers: Words,
     /// The programs whose subcommand `exec` is not the one of the shell.
     pub package_managers: Words,
+    /// The programs that run the scripts of `package.json` with `sh -c`.
+    pub script_runners: Words,
+    /// The messages of a program that cannot reach a host outside the cluster.
+    pub network_errors: Words,
     /// The programs with which a container can install further programs when it starts.
     pub installers: Words,
     /// The flags that precede a host name in the commands of probes.

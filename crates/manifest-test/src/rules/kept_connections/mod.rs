@@ -9,7 +9,7 @@ use crate::observation::{ClientKind, Observation};
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
-use crate::rules::open_requests::{condition, cut_requests, known_shutdowns};
+use crate::rules::open_requests::{condition, cut_requests, known_shutdowns, launcher};
 use crate::rules::stop_times::has_strict_users;
 use crate::rules::{basis, container_edits};
 use squall_manifest_model::{ContainerRole, Member, Shutdown};
@@ -40,7 +40,10 @@ const USE_EXEC: &str = "The container's command runs in a shell, which may keep 
 fn kept_connections(case: &Case<'_>) -> Option<Finding> {
     let rollout = case.behavior.observations.get(&Check::Rollout).filter(|_| has_strict_users(case))?;
     // The rule `shell-signal` reports a shell that the real image shows.
-    if behind_shell(case).is_some_and(|member| case.workload.inspections.contains_key(&member.name)) {
+    let has_launcher = |member: &Member| member.role != ContainerRole::Backend && launcher(case, member).is_some();
+    if case.workload.chain.path.iter().any(has_launcher)
+        || behind_shell(case).is_some_and(|member| case.workload.inspections.contains_key(&member.name))
+    {
         return stale_addresses(case, rollout);
     }
     cut_by_app(case, rollout)
@@ -75,6 +78,14 @@ fn cut_by_app(case: &Case<'_>, rollout: &Observation) -> Option<Finding> {
     };
     let message = format!("keep-alive clients lose requests on their connections {when}");
     let finding = case.finding(RULE, &case.in_container(""), message, vec![Check::Rollout]);
+    let command = case
+        .workload
+        .inspections
+        .get(&case.workload.container().name)
+        .and_then(|image| image.effective.command.first());
+    let hint = command
+        .map(|name| format!("if the app has a handler, check that `{name}` does not start it as a child process"));
+    let finding = Finding { details: Vec::from_iter(hint), ..finding };
     let is_shell_deaf = behind_shell(case).is_some_and(|member| member.behavior() == Some(Shutdown::Ignore));
     let remedy = if is_shell_deaf { USE_EXEC } else { ORDERLY_SHUTDOWN };
     let decision = format!(

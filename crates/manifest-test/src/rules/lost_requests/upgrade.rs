@@ -6,18 +6,24 @@ use super::declaration::RULE;
 use crate::check::Check;
 use crate::finding::{Finding, Severity};
 use crate::observation::describe_cause_kind;
+use crate::plan::Task;
+use crate::rules::diagnosis::quote_log;
 use crate::rules::transition_findings;
 use crate::rules::upgrade_case::{UpgradeCase, stops_first};
 use squall_manifest_model::Workload;
 
 /// Reports the first cause of lost requests that an ordinary rollout of the workload does not have.
 pub fn lost_requests(case: &UpgradeCase<'_>, index: usize, old: &Workload, new: &Workload) -> Option<Finding> {
+    if let Some(finding) = harmful_task(case, index, new) {
+        return Some(finding);
+    }
     let check = case.check;
     let observation = case.observation(index).filter(|observation| observation.stall.is_none())?;
     let rollout = case.behaviors[index].observations.get(&Check::Rollout);
     let finding = |message| transition_findings::failure(case, RULE, index, old, message);
     let is_special = |kind: CauseKind| rollout.is_none_or(|rollout| rollout.lost_to(kind) == 0);
-    let cause = observation.causes.iter().find(|cause| is_special(cause.breaker))?;
+    let causes = observation.causes.iter().filter(|cause| is_special(cause.breaker));
+    let cause = causes.min_by_key(|cause| !(new.runs_images && cause.breaker == CauseKind::ErrorResponse))?;
     let deployed = if check == Check::Rollback { old } else { new };
     let why = describe_cause_kind(cause.breaker);
     // Real versions can be incompatible with each other. The restart of a data store is another matter.
@@ -27,10 +33,39 @@ pub fn lost_requests(case: &UpgradeCase<'_>, index: usize, old: &Workload, new: 
     if stops_first(deployed) {
         None
     } else if cause.breaker == CauseKind::Gap || !observation.outage.is_zero() || is_incompatible {
-        Some(finding(format!("in the {check}, {why}{}", case.outage(Some(index)))))
+        let mut finding = finding(format!("in the {check}, {why}{}", case.outage(Some(index))));
+        finding.details.extend(quote_log(&cause.log));
+        Some(finding)
     } else {
         // The old pods lack a hook or a probe, which the new version cannot change.
         let note = finding(format!("{} requests fail in this {check}: {why}", cause.lost));
         Some(Finding { severity: Severity::Note, details: Vec::new(), ..note })
     }
+}
+
+/// Reports a real task, such as a migration, that breaks the old pods before the upgrade has touched any workload.
+fn harmful_task(case: &UpgradeCase<'_>, index: usize, new: &Workload) -> Option<Finding> {
+    let observation = case.observation(index).filter(|_| case.check == Check::Upgrade)?;
+    let name = observation.harmful_job.as_ref()?;
+    let transition = case.transition;
+    let task = Task::all(transition.new.model).find(|task| task.name() == *name)?;
+    let replaced = transition.pairs().filter(|(_, old, new)| transition.replaces_pods(old, new));
+    let mut stages = replaced.map(|(_, _, new)| transition.tool.stage(transition.new.of(new)));
+    if stages.any(|stage| stage <= task.stage()) {
+        return None;
+    }
+    let cause = observation.causes.iter().min_by_key(|cause| cause.at)?;
+    let message = format!(
+        "after {} has run, the old pods of {} fail their requests{}",
+        task.document.title(),
+        new.object.name,
+        case.outage(Some(index))
+    );
+    let mut finding = case.finding(RULE, transition.new.item(task.object.document), "", Some(index), message);
+    finding.details = [vec![format!("first error: {}", cause.error)], quote_log(&cause.log)].concat();
+    let text = "Migrate in two releases. The first only adds what the new version needs. The second removes what the old \
+                version used.";
+    // A workload that stops before it starts again has an outage by design.
+    let is_intended = stops_first(new) && !observation.ends_in_outage;
+    Some(finding.caused_by("migration").advice_if(is_intended).with_decision(text, Vec::new()))
 }

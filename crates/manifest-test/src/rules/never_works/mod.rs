@@ -5,15 +5,45 @@ mod read_only;
 
 pub use declaration::RULE;
 
-pub use read_only::explains_failed_start;
+use squall_manifest_model::{Model, Workload};
 
 use crate::finding::Finding;
 use crate::observation::StartFailure;
+use crate::real_images::blame;
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
-use crate::rules::diagnosis::with_diagnosis;
+use crate::rules::diagnosis::{quote_log, with_diagnosis};
 
-pub const DETECTORS: &[Detector] = &[Detector::Workload(read_only::read_only_root), Detector::Workload(never_works)];
+pub const DETECTORS: &[Detector] =
+    &[Detector::Workload(read_only::read_only_root), Detector::Workload(regression), Detector::Workload(never_works)];
+
+/// Whether a finding says why the real containers of a workload do not work. Any other failure may be a limit of the
+/// test cluster.
+pub fn explains_failed_start(model: &Model, workload: &Workload) -> bool {
+    matches!(&workload.measurement, Some(Err(failure)) if read_only::is_cause(workload, failure))
+        || blame::regression(model, workload).is_some()
+        || blame::failed_hook(model).is_some_and(|hook| hook.excuse.is_none())
+}
+
+/// Reports real containers that fail in the test cluster, where those of the old version work.
+fn regression(case: &Case<'_>) -> Option<Finding> {
+    let failure =
+        blame::regression(case.model, case.workload).filter(|one| !read_only::is_cause(case.workload, one))?;
+    let reason = failure.reason.split_whitespace().collect::<Vec<_>>().join(" ");
+    let problem = "the old version works in the test cluster, and the new one does not";
+    // The diagnosis of a pod that keeps running is too long for a message.
+    let (message, diagnosis) = match failure.exited {
+        Some(_) => (format!("{problem}: {reason}"), None),
+        None => (problem.to_owned(), Some(reason)),
+    };
+    let finding = case.finding(RULE, &case.in_container("/image"), message, Vec::new());
+    let patience =
+        if failure.exited.is_none() { " If it only needs longer to start, set `startsIn` in squall.yaml." } else { "" };
+    let text = format!("Correct the new image, its configuration or its migration.{patience}");
+    let details = diagnosis.into_iter().chain(quote_log(&failure.log)).collect();
+    let finding = Finding { details, ..finding }.fatal().caused_by("new-version");
+    Some(finding.with_basis("your images, in two runs with real containers").with_decision(text, Vec::new()))
+}
 
 /// Reports a workload whose pods never become ready, or whose real program never responds.
 fn never_works(case: &Case<'_>) -> Option<Finding> {

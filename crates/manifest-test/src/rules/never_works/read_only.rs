@@ -11,9 +11,8 @@ use squall_manifest_model::knowledge::COMMANDS;
 /// The number of lines at the end of a log that say why a program has exited, including Squall's note of the exit.
 const LAST_WORDS: usize = 4;
 
-/// Whether the manifests are the cause of a real container's failure. Any other failure may be a limit of the test
-/// cluster.
-pub fn explains_failed_start(workload: &Workload, failure: &Failure) -> bool {
+/// Whether `readOnlyRootFilesystem` is the cause of a real container's failure.
+pub fn is_cause(workload: &Workload, failure: &Failure) -> bool {
     let mut exited = workload.image_containers().filter(|container| failure.exited.as_ref() == Some(&container.name));
     exited.any(|container| {
         let is_about_root = |line: &String| {
@@ -30,7 +29,7 @@ pub fn explains_failed_start(workload: &Workload, failure: &Failure) -> bool {
 /// Reports a container that exits because it cannot write to its root file system.
 pub fn read_only_root(case: &Case<'_>) -> Option<Finding> {
     let failure = case.workload.measurement.as_ref()?.as_ref().err();
-    let failure = failure.filter(|failure| explains_failed_start(case.workload, failure))?;
+    let failure = failure.filter(|failure| is_cause(case.workload, failure))?;
     let message = format!("{} after it fails to write to a read-only file system", failure.reason);
     let finding = Finding { details: failure.log.clone(), ..case.finding(RULE, POD, message, Vec::new()) };
     let text =

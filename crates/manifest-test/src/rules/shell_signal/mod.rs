@@ -12,7 +12,7 @@ use squall_manifest_model::{ContainerRole, FirstProcess, Member};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "shell-signal",
-    problem: "A shell is PID 1, and keeps the stop signal from the program.",
+    problem: "A shell or a launcher such as npm keeps the stop signal from the program.",
     remedy: "Start the program with `exec`, or without a shell.",
     page: include_str!("page.md"),
     checks: &[Check::Rollout],
@@ -64,6 +64,43 @@ fn shell_signal(case: &Case<'_>, member: &Member) -> Option<Finding> {
     Some(finding.with_decision(text, Vec::from_iter(change)))
 }
 
+/// Reports a launcher whose shell exits on the stop signal, and so ends the container.
+fn launcher(case: &Case<'_>, member: &Member) -> Option<Finding> {
+    let FirstProcess::Launcher { name, is_package_script, last_command } = open_requests::launcher(case, member)?
+    else {
+        return None;
+    };
+    let shutdown = member.shutdown.as_ref()?;
+    let signal = &case.workload.inspections.get(&member.name)?.stop_signal;
+    let rollout = case
+        .behavior
+        .observations
+        .get(&Check::Rollout)
+        .filter(|_| matches!(member.role, ContainerRole::App | ContainerRole::Proxy));
+    let cut = rollout.map_or(0, |rollout| open_requests::cut_requests(case, rollout));
+    let is_proven = cut > 0 && (shutdown.is_certain() || case.workload.measured(&member.name).is_some());
+    let message =
+        format!("{name} starts the program in a shell, so the program is killed before it can handle {signal}");
+    let field = if member.container(case.workload).command.is_empty() { "/image" } else { "/command" };
+    let checks = Vec::from_iter((cut > 0).then_some(Check::Rollout));
+    let program = last_command.as_ref().map_or_else(|| "the program".to_owned(), |last| format!("`{last}`"));
+    let text = match is_package_script {
+        true => format!(
+            "Start {program} directly, in `command` or in the image's `CMD`. It then needs its own handler for {signal}, \
+             and {name} no longer sets variables or runs other scripts for it."
+        ),
+        false => format!("Put `exec` before {program}."),
+    };
+    let finding = case.finding(RULE, &container_edits::pointer(member, field), message, checks);
+    Some(
+        finding
+            .caused_by(&member.name)
+            .with_basis(&shutdown.basis)
+            .advice_if(!is_proven)
+            .with_decision(text, Vec::new()),
+    )
+}
+
 /// Returns the change that puts `exec` before the last command of a script in the manifest.
 fn insert_exec(case: &Case<'_>, member: &Member, last: &str) -> Option<Change> {
     ["/args", "/command"].into_iter().find_map(|field| {
@@ -76,5 +113,9 @@ fn insert_exec(case: &Case<'_>, member: &Member, last: &str) -> Option<Change> {
 }
 
 fn shells(case: &Case<'_>) -> Vec<Finding> {
-    case.workload.chain.members().filter_map(|member| shell_signal(case, member)).collect()
+    case.workload
+        .chain
+        .members()
+        .filter_map(|member| shell_signal(case, member).or_else(|| launcher(case, member)))
+        .collect()
 }

@@ -7,7 +7,7 @@ use crate::finding::Finding;
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
-use crate::rules::diagnosis::with_diagnosis;
+use crate::rules::diagnosis::{quote_log, with_diagnosis};
 use crate::rules::transition_findings;
 use crate::rules::upgrade_case::UpgradeCase;
 use squall_manifest_model::Workload;
@@ -44,9 +44,12 @@ fn stuck(case: &Case<'_>) -> Option<Finding> {
 fn stuck_transition(case: &UpgradeCase<'_>, index: usize, old: &Workload, new: &Workload) -> Option<Finding> {
     let obstacle = case.observation(index)?.stall.as_ref()?;
     let rollout = case.behaviors[index].observations.get(&Check::Rollout);
-    let blocker = obstacle.blocker.filter(|_| rollout.is_none_or(|rollout| rollout.stall.is_none()))?;
+    if (obstacle.blocker.is_none() && !new.runs_images) || rollout.is_some_and(|rollout| rollout.stall.is_some()) {
+        return None;
+    }
     let message = format!("the {} is stuck: {}", case.check, obstacle.state);
     let mut finding = transition_findings::failure(case, RULE, index, old, message);
     finding.details.extend(obstacle.diagnosis.iter().take(2).flat_map(|text| text.lines()).map(str::to_owned));
-    Some(finding.advice_if(blocker == Blocker::Unschedulable && !new.placement.is_conclusive))
+    finding.details.extend(quote_log(&obstacle.log));
+    Some(finding.advice_if(obstacle.blocker == Some(Blocker::Unschedulable) && !new.placement.is_conclusive))
 }
