@@ -1,6 +1,6 @@
 //! When each deploy tool applies an object, and whether it deletes the object once the manifests drop it.
 
-use crate::deploy_tool::DeployTool;
+use crate::deploy_tool::{DeployTool, Program, Settings};
 use crate::target::Document;
 
 const HELM_HOOK: &str = "helm.sh/hook";
@@ -37,49 +37,59 @@ impl Stage {
     pub const MAIN: Self = Self { phase: Phase::Main, wave: 0 };
 }
 
-impl DeployTool {
-    /// Returns the name of the tool in messages.
-    pub const fn title(self) -> &'static str {
-        match self {
-            Self::Kubectl => "kubectl apply",
-            Self::KubectlPrune => "kubectl apply --prune",
-            Self::Helm => "Helm",
-            Self::Argocd => "Argo CD",
-            Self::ArgocdNoPrune => "Argo CD without pruning",
-        }
-    }
+/// A run of a deploy tool. Only Helm tells them apart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Operation {
+    /// `helm install`.
+    Install,
+    /// `helm upgrade`.
+    Upgrade,
+    /// `helm rollback`.
+    Rollback,
+}
 
-    /// Whether the tool starts a stage only when the workloads of the earlier stages are available.
-    pub const fn waits_for_workloads(self) -> bool {
-        matches!(self, Self::Argocd | Self::ArgocdNoPrune)
+/// When a tool deletes a hook.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Cleanup {
+    /// Before it creates the hook again.
+    BeforeCreation,
+    /// After the hooks have succeeded.
+    Succeeded,
+    /// After the hook has failed.
+    Failed,
+}
+
+impl DeployTool {
+    /// Whether the tool starts a sync wave only when the workloads of the earlier ones are available.
+    pub fn waits_for_workloads(self) -> bool {
+        self.program == Program::Argocd
     }
 
     /// Whether the tool deletes the objects that the new version no longer has.
     pub const fn prunes(self) -> bool {
-        matches!(self, Self::KubectlPrune | Self::Helm | Self::Argocd)
+        self.has(Settings::PRUNE)
+    }
+
+    /// Whether the tool sends an object by server-side apply.
+    pub fn applies_server_side(self, object: &Document) -> bool {
+        self.sync_option(object, "ServerSideApply", Settings::SERVER_SIDE)
+            && !self.sync_option(object, "Replace", Settings::REPLACE)
     }
 
     /// Whether the tool treats an object as a hook, which it creates anew for each upgrade.
     pub fn is_hook(self, object: &Document) -> bool {
         let has = |annotation| !object.annotation(annotation).is_empty();
-        match self {
+        match self.program {
             _ if object.lender.is_some() => false,
-            Self::Kubectl | Self::KubectlPrune => false,
-            Self::Helm => has(HELM_HOOK),
-            Self::Argocd | Self::ArgocdNoPrune => has(HELM_HOOK) || has(ARGO_HOOK),
+            Program::Kubectl | Program::Flux => false,
+            Program::Helm => has(HELM_HOOK),
+            Program::Argocd => has(HELM_HOOK) || has(ARGO_HOOK),
         }
     }
 
     /// Whether an object is a definition that Helm installs from the directory `crds`, and never touches again.
     pub fn installs_once(self, object: &Document) -> bool {
-        let is_outside_release = match object.is_from_cluster() {
-            true => object.annotation("meta.helm.sh/release-name").is_empty(),
-            false => object.is_from_crds,
-        };
-        self == Self::Helm
-            && object.kind() == "CustomResourceDefinition"
-            && is_outside_release
-            && object.lender.is_none()
+        self.is_outside_release(object) && !self.has(Settings::UPDATE_DEFINITIONS)
     }
 
     /// Whether the tool updates an object in place, as a part of the release.
@@ -87,92 +97,141 @@ impl DeployTool {
         !self.is_hook(object) && !self.installs_once(object) && object.lender.is_none()
     }
 
+    /// Whether the tool leaves an object as it is if it exists already.
+    pub fn only_creates(self, object: &Document) -> bool {
+        self.installs_once(object)
+            || self.has_flux_mark(object, "ssa", "IfNotPresent")
+            || (self.has(Settings::KEEP_SECRETS) && !object.regenerated.is_empty() && !self.is_hook(object))
+    }
+
+    /// Returns the stages of an operation that apply an object, in order. A hook may have several.
+    pub fn stages(self, object: &Document, operation: Operation) -> Vec<Stage> {
+        let number = |annotation| object.annotation(annotation).parse::<i64>().ok();
+        let is_later = operation != Operation::Install;
+        let wave = match self.program {
+            // Another target deploys a borrowed object, and is assumed to do so in time.
+            _ if object.lender.is_some() => return vec![Stage::FIRST],
+            _ if object.is_install_only && is_later => return Vec::new(),
+            _ if self.has_flux_mark(object, "ssa", "Ignore") => return Vec::new(),
+            _ if self.has_flux_mark(object, "reconcile", "disabled") => return Vec::new(),
+            Program::Helm if self.is_outside_release(object) => {
+                let is_upgraded = operation == Operation::Upgrade && self.has(Settings::CREATE_DEFINITIONS);
+                return Vec::from_iter((is_upgraded || !is_later).then_some(Stage::FIRST));
+            }
+            Program::Helm if self.is_hook(object) => number(HELM_WEIGHT),
+            Program::Kubectl | Program::Flux | Program::Helm => None,
+            Program::Argocd => number(ARGO_WAVE).or_else(|| number(HELM_WEIGHT)),
+        };
+        let phases =
+            [Phase::Before, Phase::Main, Phase::After].into_iter().filter(|phase| match self.is_hook(object) {
+                true => self.runs_hook(object, operation, *phase),
+                false => *phase == Phase::Main,
+            });
+        phases.map(|phase| Stage { phase, wave: wave.unwrap_or(0) }).collect()
+    }
+
     /// Returns the first stage of an upgrade that applies an object; `None` if an upgrade leaves the object out.
     pub fn stage(self, object: &Document) -> Option<Stage> {
-        let number = |annotation| object.annotation(annotation).parse::<i64>().ok();
-        let first_listed = |annotation, events: &[(&str, Phase)]| {
-            events.iter().find(|(event, _)| object.lists(annotation, event)).map(|(_, phase)| *phase)
-        };
-        match self {
-            // Another target deploys a borrowed object, and is assumed to do so in time.
-            _ if object.lender.is_some() => Some(Stage::FIRST),
-            Self::Kubectl | Self::KubectlPrune => Some(Stage::MAIN),
-            Self::Helm if self.manages(object) => Some(Stage::MAIN),
-            Self::Helm => Some(Stage {
-                phase: first_listed(HELM_HOOK, &[("pre-upgrade", Phase::Before), ("post-upgrade", Phase::After)])?,
-                wave: number(HELM_WEIGHT).unwrap_or(0),
-            }),
-            Self::Argocd | Self::ArgocdNoPrune => {
-                let phase = if !self.is_hook(object) {
-                    Phase::Main
-                } else if object.annotation(ARGO_HOOK).is_empty() {
-                    // Argo CD does not tell an installation from an upgrade.
-                    let before = ["pre-install", "pre-upgrade"].map(|event| (event, Phase::Before));
-                    let after = ["post-install", "post-upgrade"].map(|event| (event, Phase::After));
-                    first_listed(HELM_HOOK, &[before, after].concat())?
-                } else {
-                    let events = [("PreSync", Phase::Before), ("Sync", Phase::Main), ("PostSync", Phase::After)];
-                    first_listed(ARGO_HOOK, &events)?
-                };
-                Some(Stage { phase, wave: number(ARGO_WAVE).or_else(|| number(HELM_WEIGHT)).unwrap_or(0) })
-            }
-        }
+        self.stages(object, Operation::Upgrade).first().copied()
     }
 
     /// Like [`Self::stage`], for the first installation.
     pub fn installation_stage(self, object: &Document) -> Option<Stage> {
-        if self != Self::Helm || !self.is_hook(object) {
-            return self.stage(object);
-        }
-        let events = [("pre-install", Phase::Before), ("post-install", Phase::After)];
-        let (_, phase) = events.into_iter().find(|(event, _)| object.lists(HELM_HOOK, event))?;
-        Some(Stage { phase, wave: object.annotation(HELM_WEIGHT).parse().unwrap_or(0) })
+        self.stages(object, Operation::Install).first().copied()
     }
 
     /// Returns the stage at whose end the tool deletes an object that the new version no longer has.
     pub fn deletion_stage(self, object: &Document) -> Stage {
-        match self == Self::Argocd && object.lists(ARGO_OPTIONS, "PruneLast=true") {
+        match self.prunes() && self.sync_option(object, "PruneLast", Settings::PRUNE_LAST) {
             true => Stage { phase: Phase::Main, wave: i64::MAX },
             false => self.stage(object).unwrap_or(Stage::MAIN),
         }
     }
 
-    /// Whether an annotation keeps the tool from deleting an object.
+    /// Whether the tool is kept from deleting an object.
     pub fn spares(self, object: &Document) -> bool {
-        match self {
-            Self::Kubectl | Self::KubectlPrune => object.lists("kustomize.toolkit.fluxcd.io/prune", "disabled"),
-            Self::Helm => object.lists("helm.sh/resource-policy", "keep"),
-            Self::Argocd | Self::ArgocdNoPrune => object.lists(ARGO_OPTIONS, "Prune=false"),
+        match self.program {
+            Program::Kubectl | Program::Flux => [("prune", "disabled"), ("reconcile", "disabled"), ("ssa", "Ignore")]
+                .iter()
+                .any(|(name, value)| self.has_flux_mark(object, name, value)),
+            Program::Helm => object.lists("helm.sh/resource-policy", "keep") || self.is_outside_release(object),
+            Program::Argocd => {
+                let has = |option| object.lists(ARGO_OPTIONS, option);
+                has("Prune=false") || has("Prune=confirm") || (self.has(Settings::SPARE) && !has("Prune=true"))
+            }
         }
     }
 
-    /// Whether an annotation lets the tool delete and create an object that it cannot update.
+    /// Whether the tool deletes and creates an object that it cannot update.
     pub fn forces(self, object: &Document) -> bool {
-        match self {
-            Self::Kubectl | Self::KubectlPrune => object.lists("kustomize.toolkit.fluxcd.io/force", "enabled"),
-            Self::Helm => false,
-            Self::Argocd | Self::ArgocdNoPrune => object.lists(ARGO_OPTIONS, "Force=true"),
-        }
+        self.sync_option(object, "Force", Settings::FORCE) || self.has_flux_mark(object, "force", "enabled")
     }
 
-    /// Whether an annotation makes the tool delete and create an object in every upgrade.
+    /// Whether the tool deletes and creates an object in every upgrade.
     pub fn always_recreates(self, object: &Document) -> bool {
-        self.waits_for_workloads() && self.forces(object) && object.lists(ARGO_OPTIONS, "Replace=true")
+        self.cleans_up(object, Cleanup::BeforeCreation)
+            || (self.forces(object) && self.sync_option(object, "Replace", Settings::REPLACE))
+    }
+
+    /// Whether an object is a hook that the tool deletes at some time.
+    pub fn cleans_up(self, object: &Document, time: Cleanup) -> bool {
+        let (helm, argo) = match time {
+            Cleanup::BeforeCreation => ("before-hook-creation", "BeforeHookCreation"),
+            Cleanup::Succeeded => ("hook-succeeded", "HookSucceeded"),
+            Cleanup::Failed => ("hook-failed", "HookFailed"),
+        };
+        let policies = [(HELM_DELETE_POLICY, helm), (ARGO_DELETE_POLICY, argo)];
+        let policies = if self.is_helm() { &policies[..1] } else { &policies };
+        let is_default =
+            time == Cleanup::BeforeCreation && policies.iter().all(|(name, _)| object.annotation(name).is_empty());
+        self.is_hook(object)
+            && !(self.is_helm() && object.kind() == "CustomResourceDefinition")
+            && (is_default || policies.iter().any(|(name, value)| object.lists(name, value)))
     }
 
     /// Whether an object still exists when the next upgrade starts.
     pub fn leaves_in_place(self, object: &Document) -> bool {
-        let is_cleaned_up =
-            object.lists(HELM_DELETE_POLICY, "hook-succeeded") || object.lists(ARGO_DELETE_POLICY, "HookSucceeded");
-        let expires = object.kind() == "Job"
-            && object.group() == "batch"
-            && !object.json["spec"]["ttlSecondsAfterFinished"].is_null();
-        !(expires || object.name().is_empty() || (self.is_hook(object) && is_cleaned_up))
+        !(object.expires() || self.cleans_up(object, Cleanup::Succeeded))
     }
 
-    /// Whether the tool fails to create a hook if the object exists already.
-    pub fn collides_with_old_hook(self, object: &Document) -> bool {
-        let has_policy = !object.annotation(HELM_DELETE_POLICY).is_empty();
-        self == Self::Helm && has_policy && !object.lists(HELM_DELETE_POLICY, "before-hook-creation")
+    fn runs_hook(self, hook: &Document, operation: Operation, phase: Phase) -> bool {
+        let (prefix, argo_event) = match phase {
+            Phase::Before => ("pre", "PreSync"),
+            Phase::Main => ("", "Sync"),
+            Phase::After => ("post", "PostSync"),
+        };
+        let lists = |event: &str| hook.lists(HELM_HOOK, &format!("{prefix}-{event}"));
+        match operation {
+            _ if !self.is_helm() && hook.annotation(ARGO_HOOK).is_empty() => lists("install") || lists("upgrade"),
+            _ if !self.is_helm() => hook.lists(ARGO_HOOK, argo_event),
+            Operation::Install => lists("install"),
+            Operation::Upgrade => lists("upgrade") && !self.has(Settings::NO_HOOKS),
+            Operation::Rollback => lists("rollback"),
+        }
+    }
+
+    fn is_outside_release(self, object: &Document) -> bool {
+        let is_from_crds = match object.is_from_cluster() {
+            true => object.annotation("meta.helm.sh/release-name").is_empty(),
+            false => object.is_from_crds,
+        };
+        self.is_helm() && object.kind() == "CustomResourceDefinition" && is_from_crds && object.lender.is_none()
+    }
+
+    /// Returns a setting, unless the object overrides it with a sync option of Argo CD.
+    fn sync_option(self, object: &Document, name: &str, setting: Settings) -> bool {
+        let is =
+            |value: bool| self.program == Program::Argocd && object.lists(ARGO_OPTIONS, &format!("{name}={value}"));
+        is(true) || (self.has(setting) && !is(false))
+    }
+
+    /// Whether an object has a label or an annotation for Flux. It shows that Flux deploys the object, even if the
+    /// `Kustomization` is in another repository.
+    fn has_flux_mark(self, object: &Document, name: &str, value: &str) -> bool {
+        let has = |map: &&str| {
+            let mark = &object.json["metadata"][map][format!("kustomize.toolkit.fluxcd.io/{name}")];
+            mark.as_str().is_some_and(|mark| mark.eq_ignore_ascii_case(value))
+        };
+        matches!(self.program, Program::Kubectl | Program::Flux) && ["labels", "annotations"].iter().any(has)
     }
 }

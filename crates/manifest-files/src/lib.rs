@@ -10,7 +10,9 @@
 pub mod base;
 pub mod boundary;
 pub mod change;
+pub mod customization;
 pub mod deploy_order;
+mod deploy_settings;
 pub mod deploy_tool;
 pub mod files;
 pub mod inline_yaml;

@@ -12,6 +12,7 @@ use squall_api::manifest;
 use squall_objects::ObjectId;
 
 use crate::boundary::Boundary;
+use crate::customization::Customization;
 use crate::deploy_tool::DeployTool;
 
 /// The namespace for objects that do not specify one, unless the user chooses another default.
@@ -36,12 +37,29 @@ pub struct Target {
     pub assumptions: Vec<String>,
     /// What the documents were rendered from, so that they can be rendered again with a fix.
     pub input: Input,
+    /// The settings with which Flux or Argo CD builds the documents.
+    pub customization: Option<Arc<Customization>>,
+    /// The absolute paths of the local charts that helmfile rendered for the target.
+    pub installed_charts: Vec<PathBuf>,
     /// The tool that deploys the documents.
     pub tool: DeployTool,
     /// The version to upgrade from or to.
     pub other_version: Option<OtherVersion>,
+    /// Why the chart cannot be rendered as an upgrade.
+    pub refusal: Option<Refusal>,
     /// The files and servers that rendering the target may reach.
     pub boundary: Boundary,
+}
+
+/// An error of a chart that only an upgrade has.
+#[derive(Debug, Clone)]
+pub struct Refusal {
+    /// The line of the template.
+    pub location: Location,
+    /// Helm's message.
+    pub message: String,
+    /// Whether the old version can be upgraded to itself with the same values.
+    pub is_caused_by_change: bool,
 }
 
 /// Another version of a target.
@@ -66,6 +84,17 @@ impl Target {
     /// Returns the documents without those that other targets deploy.
     pub fn own_documents(&self) -> impl Iterator<Item = &Document> {
         self.documents.iter().filter(|document| document.lender.is_none())
+    }
+
+    /// Returns the documents together with the delegated ones.
+    pub fn all_documents(&self) -> impl Iterator<Item = &Document> {
+        self.documents.iter().chain(&self.delegated)
+    }
+
+    /// Whether the documents were read from files, without any program.
+    #[must_use]
+    pub fn is_plain(&self) -> bool {
+        self.kind == TargetKind::Manifests && matches!(self.input, Input::Files)
     }
 
     /// Adds documents in front of the others.
@@ -102,6 +131,8 @@ pub enum Input {
     Overlay(PathBuf),
     /// A chart.
     Chart(Box<ChartInput>),
+    /// The output of a command, of helmfile or of an `ApplicationSet`, which no file has.
+    Generated,
 }
 
 /// A chart and its values.
@@ -119,6 +150,8 @@ pub struct ChartInput {
     pub release_object: Option<Document>,
     /// Helm's output, if the chart has no random or time-dependent value. Rendering it again would give the same text.
     pub stable_output: Option<Arc<str>>,
+    /// The objects that the chart renders. Its target may also have others.
+    pub objects: HashSet<ObjectId>,
 }
 
 /// The options that are passed to `helm template`.
@@ -132,8 +165,10 @@ pub struct HelmOptions {
     pub set_string: Vec<String>,
     /// Whether charts see `.Release.IsUpgrade`.
     pub is_upgrade: bool,
-    /// Whether the values are not validated, because a schema refers to something that Helm may not read.
+    /// Whether the values are not validated against the chart's schema.
     pub skips_schema: bool,
+    /// Whether the values files replace the chart's own `values.yaml`.
+    pub replaces_defaults: bool,
     /// The release name; `test` by default.
     pub release: Option<String>,
     /// The Kubernetes version that charts see; by default, the one that Squall's apiserver reports.
@@ -171,11 +206,52 @@ pub struct Document {
     pub position: SourceLocation,
     /// Whether the object is from the directory `crds` of a chart.
     pub is_from_crds: bool,
+    /// Whether the chart renders the object in an installation, but not in the upgrade that is tested.
+    pub is_install_only: bool,
+    /// The keys of a ConfigMap or a Secret whose values the chart generates anew in the upgrade that is tested.
+    pub regenerated: Vec<String>,
     /// If the object belongs to another target, and only applies to this one: the deploy tool of that other target.
     pub lender: Option<DeployTool>,
+    /// In an old version: what becomes of the object because the Flux or Argo CD object that deploys it changes.
+    pub disposal: Option<Disposal>,
+}
+
+/// What becomes of an object that loses its owner, such as a Flux `Kustomization`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Disposal {
+    /// The object stays in the cluster, even if the manifests drop it.
+    Orphaned,
+    /// The owner deletes the object, even if the manifests keep it.
+    Deleted(Arc<Deletion>),
+}
+
+/// A change that makes an owner delete objects.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Deletion {
+    /// The change, such as `removing or renaming Kustomization apps`.
+    pub cause: String,
+    /// Where the owner is defined.
+    pub location: Location,
+    /// What to deploy first, such as ``Kustomization apps with `prune: false` ``.
+    pub protection: String,
+    /// Whether the deletion needs nobody's help. Otherwise nothing in the tested paths prunes the removed owner.
+    pub is_automatic: bool,
 }
 
 impl Document {
+    /// Returns the change that makes the owner of the object delete it.
+    #[must_use]
+    pub fn deletion(&self) -> Option<&Deletion> {
+        let Some(Disposal::Deleted(deletion)) = &self.disposal else { return None };
+        self.lender.is_none().then_some(deletion)
+    }
+
+    /// Whether the object is an `Application` that an `ApplicationSet` generates.
+    #[must_use]
+    pub fn is_from_application_set(&self) -> bool {
+        self.text("/metadata/ownerReferences/0/kind") == "ApplicationSet"
+    }
+
     /// Returns the string at a JSON pointer; empty if there is none.
     #[must_use]
     pub fn text(&self, pointer: &str) -> &str {
@@ -246,6 +322,13 @@ impl Document {
     #[must_use]
     pub fn is_from_cluster(&self) -> bool {
         !manifest::meta(&self.json, "uid").is_empty()
+    }
+
+    /// Whether the object cannot be in the way of a later deploy, because it deletes itself or has a generated name.
+    #[must_use]
+    pub fn expires(&self) -> bool {
+        self.name().is_empty()
+            || (self.kind() == "Job" && self.group() == "batch" && self.has("/spec/ttlSecondsAfterFinished"))
     }
 
     /// Returns the kind and the name, for example `Deployment web`.

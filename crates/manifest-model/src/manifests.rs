@@ -26,6 +26,8 @@ pub struct Manifests {
     /// The indexes of the documents that have no effect, because a duplicate replaces them or because a controller
     /// generated them.
     pub superseded: BTreeSet<usize>,
+    /// The indexes of the documents that the deploy tool cannot apply.
+    pub refused: BTreeSet<usize>,
     /// The indexes of the documents that only provide the pod template of a Rollout, and keep no pods of their own.
     pub template_sources: BTreeSet<usize>,
     /// The problems found by static validation.
@@ -56,6 +58,8 @@ pub enum ProblemKind {
     Rejected,
     /// An object in a chart or in `kubectl get` output has an unknown field. Helm 3 drops such a field with a warning.
     IgnoredField,
+    /// Server-side apply, which the deploy tool uses, rejects an object. Its workload is still tested.
+    NotApplicable,
     /// Two documents define the same object differently.
     Conflict,
     /// Two documents define the same object identically.

@@ -34,7 +34,7 @@ pub fn needed_runs(transition: &Transition<'_>, findings: &[Finding]) -> (BTreeS
 /// `before` and `after` have the behavior of each old and of each new workload.
 pub fn mark(transition: &Transition<'_>, before: &[Behavior], after: &[Behavior], findings: &mut Vec<Finding>) {
     let known = old_findings(transition, before, after);
-    for finding in findings.iter_mut().filter(|finding| finding.status == Status::New) {
+    for finding in findings.iter_mut().filter(|finding| finding.status == Status::New && !finding.is_recurring) {
         let is_same_subject = |old: &Finding| match finding.workload {
             Some(new) => old.workload.is_some() && transition.predecessors.get(&new) == old.workload.as_ref(),
             None => old.workload.is_none() && old.object == finding.object,

@@ -42,6 +42,8 @@ pub struct Finding {
     pub guesses: Vec<Guess>,
     /// Whether the problem keeps the workload from working at all.
     pub is_fatal: bool,
+    /// Whether the tested deploy itself does the harm. It is then no excuse that the old version has the same cause.
+    pub is_recurring: bool,
     /// How to resolve the problem.
     pub remedy: Remedy,
     /// Whether the user has accepted the finding.
@@ -252,6 +254,7 @@ impl Finding {
             basis: None,
             guesses: Vec::new(),
             is_fatal: false,
+            is_recurring: false,
             remedy: Remedy::None,
             status: Status::New,
         }
@@ -267,6 +270,12 @@ impl Finding {
     #[must_use]
     pub fn fatal(self) -> Self {
         Self { is_fatal: true, ..self }
+    }
+
+    /// Records that the tested deploy itself does the harm.
+    #[must_use]
+    pub fn recurring(self) -> Self {
+        Self { is_recurring: true, ..self }
     }
 
     /// Records that the finding holds only under a `condition`, of which `fact` says how it is known.

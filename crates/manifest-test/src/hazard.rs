@@ -4,11 +4,16 @@
 //! compares a workload before and after a fix, whichever rule proposed it, and asks what the fixed workload newly
 //! depends on. If that is only guessed, the fix becomes a decision.
 
+use std::collections::BTreeMap;
+
 use squall_api::core::v1::Container;
 use squall_lab::scenario::WorkloadKind;
+use squall_manifest_files::change::Change;
 use squall_manifest_model::{Amounts, Evidence, Model, Setting, Strategy, Workload, probe_port, probes};
 
 use crate::finding::{Finding, Remedy};
+use crate::upgrade::Transition;
+use crate::upgrade::difference::field_path;
 
 /// Something that a fix needs, and that is not known to be true.
 #[derive(Debug, PartialEq, Eq)]
@@ -36,6 +41,36 @@ pub fn withhold_if_hazardous(finding: &mut Finding, original: &Model, fixed: &Mo
     if !sentences.is_empty() {
         let text = format!("{} {}", finding.rule.remedy(), sentences.join(" "));
         finding.remedy = Remedy::Decision { text, changes: fix.changes.clone() };
+    }
+}
+
+/// Turns a fix into a decision if the deploy tool cannot upgrade to it from the version without it, or cannot roll it
+/// back. `fixed` is the model with the fixes of all `findings`.
+pub fn withhold_if_rejected<'a>(findings: impl Iterator<Item = &'a mut Finding>, original: &Model, fixed: &Model) {
+    let (tool, deployed) = (original.target.tool, original.old_version().unwrap_or(original));
+    let [with, without] = [fixed, original].map(|model| Transition::new(deployed, model, tool, BTreeMap::new()));
+    let directions = [("apply", &with, &without), ("roll back", &with.reversed(), &without.reversed())];
+    for finding in findings {
+        let Remedy::Fix(fix) = &finding.remedy else { continue };
+        let mut changed = fix.changes.iter().filter_map(|change| match change {
+            Change::Set { document, .. } | Change::Remove { document, .. } | Change::Move { document, .. } => {
+                Some(&without.new.item(*document).key)
+            }
+            Change::Add(_) => None,
+        });
+        let problem = changed.find_map(|key| {
+            directions.iter().find_map(|(verb, with, without)| {
+                let rejection = with.rejections.get(key).filter(|_| !without.rejections.contains_key(key))?;
+                Some(format!(
+                    "cannot {verb} this change, because of `{}` of the live {key}",
+                    field_path(&rejection.field)
+                ))
+            })
+        });
+        if let Some(problem) = problem {
+            let text = format!("{} But {} {problem}.", finding.rule.remedy(), tool.title());
+            finding.remedy = Remedy::Decision { text, changes: fix.changes.clone() };
+        }
     }
 }
 

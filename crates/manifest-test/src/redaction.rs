@@ -69,7 +69,8 @@ impl SecretValues {
     pub fn redact_measurements(&self, measurements: &mut Measurements) {
         let failures = measurements.workloads.iter_mut().filter_map(|result| result.as_mut().err());
         let texts = failures.flat_map(|failure| failure.log.iter_mut().chain([&mut failure.reason]));
-        texts.chain(measurements.failed_jobs.iter_mut().map(|job| &mut job.reason)).for_each(|text| self.redact(text));
+        let of_jobs = measurements.failed_jobs.iter_mut().flat_map(|job| job.log.iter_mut().chain([&mut job.reason]));
+        texts.chain(of_jobs).for_each(|text| self.redact(text));
     }
 
     fn redact(&self, text: &mut String) {
@@ -99,7 +100,7 @@ mod tests {
         let old = with_secret("data: {password: aHVudGVyMg==}");
         let new =
             with_secret(r#"stringData: {a: swordfish, b: "line one\nswordfish2\n", user: postgres, tls: 'true'}"#);
-        let values = SecretValues::of([&upgraded(&old, &new, DeployTool::Helm)]);
+        let values = SecretValues::of([&upgraded(&old, &new, DeployTool::HELM)]);
         let mut text = "postgres://hunter2@db?tls=true aHVudGVyMg== swordfish2 c3dvcmRmaXNo, line one".to_owned();
         values.redact(&mut text);
         assert_eq!(text, "postgres://***@db?tls=true *** *** ***, ***");

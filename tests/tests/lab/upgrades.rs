@@ -80,3 +80,18 @@ async fn change_to_a_skipped_workload_is_not_a_pass() {
         assert_eq!(code, expected, "{report:#}");
     }
 }
+
+#[tokio::test]
+async fn harm_of_every_upgrade_fails_the_test_although_the_old_version_has_its_cause() {
+    let _serial = SERIAL.lock().await;
+    let hook = OLD.replace("{name: web}", "{name: web, annotations: {helm.sh/hook: 'post-install,post-upgrade'}}");
+    let autoscaled = OLD.replace("replicas: 2", "replicas: 1\n  strategy: {rollingUpdate: {maxUnavailable: 1}}")
+        + "---\n{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: web}, spec: {scaleTargetRef: \
+           {apiVersion: apps/v1, kind: Deployment, name: web}, minReplicas: 4, maxReplicas: 6}}";
+    for (old, finding) in [(hook, "renamed-workload new"), (autoscaled, "autoscaled new")] {
+        let new = old.replace("web:1", "web:2");
+        let (code, findings, report) = test_change(&old, &new, "--only upgrade --deploy-tool helm3").await.unwrap();
+        let has_outage = report["apps"][0]["rows"][0]["outageSeconds"].as_f64() > Some(0.0);
+        assert_eq!((code, findings, has_outage), (1, vec![finding.to_owned()], true), "{report:#}");
+    }
+}

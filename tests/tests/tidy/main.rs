@@ -145,7 +145,7 @@ fn no_import_cycles_between_the_files_of_squall_test() {
 }
 
 /// The code of `squall test` that reads, patches or writes objects and settings. `manifest-files` does nothing else.
-const JSON_CODE: [&str; 12] = [
+const JSON_CODE: [&str; 13] = [
     "manifest-model/src/reading",
     "manifest-model/src/object.rs",
     "manifest-model/src/fixtures.rs",
@@ -160,6 +160,7 @@ const JSON_CODE: [&str; 12] = [
     "manifest-test/src/report",
     // An upgrade patches each object of the old version.
     "manifest-test/src/upgrade/admission.rs",
+    "manifest-test/src/upgrade/apply.rs",
     "manifest-test/src/upgrade/difference.rs",
 ];
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use squall_manifest_files::deploy_tool::Settings;
 use squall_manifest_model::{Context, Model};
 use squall_objects::ObjectId;
 
@@ -49,7 +50,7 @@ impl Plan {
             new: version(&new, old.as_ref(), &hosts, neighbors),
             hosts,
             events: events.to_vec(),
-            always_waits: new.model.target.tool.waits_for_workloads(),
+            always_waits: new.model.target.tool.has(Settings::WAIT),
         })
     }
 

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use squall_api::manifest;
+
 use super::apps::View;
 use super::calls;
 use super::data::{self, claim_templates};
@@ -20,6 +22,7 @@ pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts) -> Vec<Failure>
         missing_credential(new),
         unknown_password(new, hosts),
         template_error(new),
+        old.and_then(|old| malformed_file(new, old)),
         read_only_root(new, old),
     ];
     all.into_iter()
@@ -218,6 +221,32 @@ fn template_error(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
+/// A YAML or JSON file that parses in the old version is not a template of the app's own.
+fn malformed_file(new: View<'_>, old: View<'_>) -> Option<Failure> {
+    let is_well_formed = |view: View<'_>, source, key: &str| {
+        let text = view.release.objects.get(source)?.content.data().get(key)?.text()?;
+        match key.rsplit_once('.')?.1 {
+            "json" => Some(serde_json::from_str::<serde::de::IgnoredAny>(&text).is_ok()),
+            "yaml" | "yml" => Some(manifest::located_documents_lenient(&text).1.is_empty()),
+            _ => None,
+        }
+    };
+    let (path, _) = new.settings().files.iter().find(|(path, source)| {
+        let key = path.rsplit('/').next().unwrap_or_default();
+        is_well_formed(new, *source, key) == Some(false)
+            && old.settings().files.get(*path).and_then(|source| is_well_formed(old, source, key)) == Some(true)
+    })?;
+    Concern {
+        outcome: Outcome::PodsStart,
+        key: path,
+        field: "/volumeMounts",
+        message: format!("the file {path} of container {} has a syntax error", new.container().name),
+        condition: "the app parses the file as it is",
+        hint: "Correct the indentation or the quotes in the rendered file.",
+    }
+    .about(new)
+}
+
 /// The old version could write anywhere, so it is no evidence that the program needs no temporary files.
 fn read_only_root(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     old.filter(|old| new.has_read_only_root() && !old.has_read_only_root() && new.member.mount_of("/tmp").is_none())?;
@@ -240,7 +269,12 @@ fn changed_credential(new: View<'_>, old: View<'_>) -> Option<Failure> {
     let differs = |it: &&Setting| {
         old.settings().counterpart(it).is_some_and(|old| old.value != it.value && old.is_known() && it.is_known())
     };
-    let setting = new.settings().all.iter().filter(|it| is_credential(it)).find(differs)?;
+    // The rule `regenerated-secret` reports a value that a chart generates.
+    let is_generated = |it: &Setting| {
+        let source = it.source.as_ref().and_then(|source| new.release.objects.get(source).filter(|_| it.is_secret()));
+        source.is_some_and(|secret| !new.release.model.document(secret.document).regenerated.is_empty())
+    };
+    let setting = new.settings().all.iter().filter(|it| is_credential(it) && !is_generated(it)).find(differs)?;
     let path = data::find(new, Some(old)).pop()?.path;
     Concern {
         outcome: Outcome::DataSurvives,

@@ -38,7 +38,20 @@ pub fn listening(new: View<'_>, old: Option<View<'_>>) -> BTreeMap<u16, bool> {
 pub fn expected(view: View<'_>) -> Ports {
     let of_siblings: Ports = view.siblings().flat_map(|other| &claimed(other) | &probed(other)).collect();
     let targets = targets(view).into_iter().filter(|port| view.member.is_main && !of_siblings.contains(port));
-    claimed(view).into_iter().chain(probed(view)).chain(defaults(view)).chain(targets).collect()
+    let called = probes(view.container()).flat_map(called_by);
+    claimed(view)
+        .into_iter()
+        .chain(probed(view))
+        .chain(defaults(view))
+        .chain(targets)
+        .chain(called.filter(|port| !of_siblings.contains(port)))
+        .collect()
+}
+
+/// Returns the local ports that the command of a probe names.
+fn called_by(probe: &Probe) -> impl Iterator<Item = u16> {
+    let words = probe.handler.exec.iter().flat_map(|exec| &exec.command).flat_map(|it| it.split([' ', '/', '"', '\'']));
+    words.filter_map(|word| word.split_once(':').filter(|(host, _)| is_local(host))?.1.parse().ok())
 }
 
 /// Returns what a probe does. `None` is a probe that Kubernetes cannot run.

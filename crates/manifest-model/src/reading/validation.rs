@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use squall_api::decode::{self, FieldValidation};
 use squall_api::field::Errors;
 use squall_api::pod_security::Policy;
-use squall_api::{Kind, manifest, meta};
+use squall_api::{Kind, apply, manifest, meta};
 use squall_manifest_files::quoted_input::without_quoted_input;
 use squall_manifest_files::target::{Document, Target, TargetKind};
 
@@ -188,6 +188,8 @@ fn accept(manifests: &mut Manifests, index: usize, kind: Kind) -> Result<(), Rej
     }
     let namespace = if kind.info().is_namespaced() { document.namespace_or(&manifests.target.namespace) } else { "" };
     let namespace = namespace.to_owned();
+    let tool = manifests.target.tool;
+    let is_server_side = tool.applies_server_side(document) && !is_from_cluster;
     if let Some(field) = decode::unknown_fields(kind, &json).into_iter().next() {
         let message =
             decode::from_json(kind, json.clone(), FieldValidation::Strict).err().map(|error| error.to_string());
@@ -195,7 +197,21 @@ fn accept(manifests: &mut Manifests, index: usize, kind: Kind) -> Result<(), Rej
         if !is_from_cluster && !is_chart && document.lender.is_none() {
             return Err(rejection);
         }
-        report(manifests, index, ProblemKind::IgnoredField, &Rejection::ignored_field(rejection.field));
+        if is_server_side {
+            let message = format!("server-side apply rejects the unknown field {:?}", rejection.field);
+            report(manifests, index, ProblemKind::NotApplicable, &Rejection { message, ..rejection });
+        } else {
+            report(manifests, index, ProblemKind::IgnoredField, &Rejection::ignored_field(rejection.field));
+        }
+    }
+    if (is_server_side || tool.is_helm())
+        && let Some(error) = apply::ambiguities(kind, None, &json).first()
+    {
+        let (problem, message) = match is_server_side {
+            true => (ProblemKind::NotApplicable, format!("server-side apply rejects {error}")),
+            false => (ProblemKind::IgnoredField, format!("Helm 4 and Flux would reject {error}")),
+        };
+        report(manifests, index, problem, &Rejection { field: ambiguous_field(kind, &json), message });
     }
     // Ignore the errors of a Job that was exported from a cluster. It has a server-generated selector, which validation
     // rejects in a new Job.
@@ -263,6 +279,18 @@ fn with_defaults(
 /// Returns the path of the innermost field that cannot be decoded by itself. The path in the decoder's error message is
 /// not enough, because it has no list indexes.
 fn undecodable_field(kind: Kind, json: &Value) -> String {
+    innermost_field(json, |part| decode::from_json(kind, part, FieldValidation::Ignore).is_err())
+}
+
+/// Returns the path of a list in which two items have the same key.
+fn ambiguous_field(kind: Kind, json: &Value) -> String {
+    innermost_field(json, |part| {
+        apply::ambiguities(kind, None, &part).iter().any(|it| it.contains("duplicate entries"))
+    })
+}
+
+/// Returns the path of the innermost field that has a problem without its siblings. Each list item gets a name.
+fn innermost_field(json: &Value, has_problem: impl Fn(Value) -> bool) -> String {
     let mut path: Vec<(String, bool)> = Vec::new();
     let mut current = json;
     loop {
@@ -271,10 +299,15 @@ fn undecodable_field(kind: Kind, json: &Value) -> String {
             fields.chain(items(current, "").enumerate().map(|(index, child)| (index.to_string(), child)));
         let is_item = current.is_array();
         let fails = |(name, child): &(String, &Value)| {
-            let wrap = |inner, name: &str, is_item| if is_item { json!([inner]) } else { json!({name: inner}) };
+            let wrap = |mut inner: Value, name: &str, is_item: bool| {
+                if let Some(fields) = inner.as_object_mut().filter(|_| is_item) {
+                    fields.entry("name").or_insert_with(|| name.into());
+                }
+                if is_item { json!([inner]) } else { json!({name: inner}) }
+            };
             let start = wrap((*child).clone(), name, is_item);
             let isolated = path.iter().rev().fold(start, |inner, (name, is_item)| wrap(inner, name, *is_item));
-            decode::from_json(kind, isolated, FieldValidation::Ignore).is_err()
+            has_problem(isolated)
         };
         let Some((name, child)) = children.find(fails) else { break };
         path.push((name, is_item));
@@ -302,4 +335,5 @@ pub fn report(manifests: &mut Manifests, index: usize, kind: ProblemKind, reject
     let location = document.location(&rejection.pointer());
     let problem = Problem { kind, object: document.title(), location, message: rejection.message.clone() };
     manifests.problems.push(problem);
+    manifests.refused.extend(matches!(kind, ProblemKind::Rejected | ProblemKind::NotApplicable).then_some(index));
 }

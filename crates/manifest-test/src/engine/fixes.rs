@@ -43,6 +43,8 @@ pub fn withhold_hazardous_fixes(targets: &mut [TargetOutcome], options: &Options
         let TargetOutcome { model, findings, .. } = &mut targets[target];
         // Verification reports a fix that makes a workload invalid.
         if fixed.workloads.len() == model.workloads.len() {
+            let judged = findings.iter_mut().enumerate().filter(|(index, _)| experiment.judged.contains(index));
+            hazard::withhold_if_rejected(judged.map(|(_, finding)| finding), model, &fixed);
             for index in experiment.judged {
                 hazard::withhold_if_hazardous(&mut findings[index], model, &fixed);
             }

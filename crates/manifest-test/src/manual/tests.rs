@@ -172,7 +172,10 @@ fn example_model(rule: Rule) -> Model {
     if let Some((_, diff)) = example(rule).split_once("```diff\n") {
         let [old, new] = ['-', '+']
             .map(|sign| diff.lines().filter_map(|line| line.strip_prefix([' ', sign])).collect::<Vec<_>>().join("\n"));
-        return upgraded(&old, &new, DeployTool::Helm);
+        let mut model = upgraded(&old, &new, DeployTool::HELM);
+        // Only Helm shows which values are generated.
+        model.target.documents.iter_mut().for_each(|document| document.regenerated = vec!["password".to_owned()]);
+        return model;
     }
     let (_, manifest) = example(rule).split_once("```yaml\n").unwrap();
     let model = Model::new(target(manifest.strip_suffix("```").unwrap()), &Context::default());

@@ -133,7 +133,7 @@ mod tests {
         ] {
             let reads = format!("{IMAGE}\n        envFrom: [{{secretRef: {{name: db}}}}]");
             let text = edited(&[[IMAGE, &reads], ["+", &secret("db", fields)]]);
-            let user = upgraded(&text.replace("CANARY", "CANARY-old"), &text, DeployTool::Helm);
+            let user = upgraded(&text.replace("CANARY", "CANARY-old"), &text, DeployTool::HELM);
             for check in Check::ALL {
                 let plan = plan(&user, *check);
                 let all = format!("{plan:?}");
@@ -150,7 +150,7 @@ mod tests {
             let changing = secret("changing", &format!("stringData: {{a: {value}}}"));
             edited(&[["+", &changing], ["+", &secret("same", "stringData: {a: b}")]])
         };
-        let plan = plan(&upgraded(&version("one"), &version("two"), DeployTool::Helm), Check::Upgrade);
+        let plan = plan(&upgraded(&version("one"), &version("two"), DeployTool::HELM), Check::Upgrade);
         let updates = plan.files.iter().filter(|(name, _)| !name.contains("install"));
         let objects = updates.flat_map(|(_, text)| manifest::documents(text).unwrap());
         let keys = objects.map(|object| ObjectId::of(&object, "")).filter(|key| key.is("Secret"));

@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use squall_lab::scenario::{Arm, Condition, Step};
-use squall_manifest_files::deploy_order::Stage;
+use squall_manifest_files::deploy_order::{Operation, Phase, Stage};
+use squall_manifest_files::target::Document;
 use squall_manifest_model::{Strategy, Workload};
 use squall_objects::ObjectId;
 
@@ -15,10 +16,13 @@ use super::arms::{Parts, Window, WorkloadArm};
 use super::batch::Batch;
 use super::objects::{ClusterManifests, append};
 use super::setup::Setup;
+use super::size::tested_replicas;
 use super::step::{
-    DEPLOYED, allow_failure, apply, apply_objects, arm, barrier, barrier_after, ctl, pause, rolled_out, started, wait,
+    DEPLOYED, allow_failure, apply, apply_objects, arm, barrier, barrier_after, ctl, pause, rolled_out, scale, started,
+    wait,
 };
 use super::steps::{AFTERMATH_SECONDS, Script, finish};
+use super::tasks::{self, Task};
 use super::upgrade_objects::{Adapted, Versions, hook_pod, keeps_address};
 use super::{clients, timing};
 use crate::check::Check;
@@ -26,6 +30,10 @@ use crate::upgrade::{Fate, Transition};
 
 /// How long a hook is assumed to run, in seconds.
 const HOOK_SECONDS: u64 = 10;
+/// How long an autoscaler may take to notice that its workload has too few pods, in seconds.
+const AUTOSCALER_SECONDS: u64 = 15;
+/// How long requests continue after a real task before the next stage begins, in seconds.
+const AFTER_TASK_SECONDS: u64 = 3;
 /// How long requests continue to a workload whose pods the upgrade does not replace, in seconds.
 const OBSERVATION_SECONDS: u64 = 10;
 
@@ -59,7 +67,9 @@ pub(super) fn parts(transition: &Transition<'_>, batch: &Batch, check: Check, se
     let cluster_scoped: BTreeMap<ObjectId, &Adapted> =
         in_namespace(&old, "").chain(in_namespace(&new, "")).map(|object| (object.key(), object)).collect();
     preparation.extend(builder.apply("cluster", cluster_scoped.into_values()));
-    let namespaces: BTreeSet<&str> = old.iter().chain(&new).map(|object| object.origin.namespace.as_str()).collect();
+    let tasks = [transition.old.model, transition.new.model].into_iter().flat_map(Task::running);
+    let mut namespaces: BTreeSet<&str> = tasks.map(|task| task.object.namespace.as_str()).collect();
+    namespaces.extend(old.iter().chain(&new).map(|object| object.origin.namespace.as_str()));
     let namespaces = namespaces.into_iter().filter(|namespace| !namespace.is_empty());
     let mut arms: Vec<Arm> =
         namespaces.map(|namespace| builder.namespace_arm(namespace, std::mem::take(&mut preparation))).collect();
@@ -116,7 +126,12 @@ impl Builder<'_> {
 
     fn namespace_arm(&mut self, namespace: &str, mut steps: Vec<Step>) -> Arm {
         steps.push(barrier("the cluster is prepared"));
-        steps.extend(self.apply(&format!("install-in-{namespace}"), in_namespace(self.deploys[0].from, namespace)));
+        let Deploy { transition, from, .. } = self.deploys[0];
+        let objects = from.iter().map(|object| &object.json);
+        let ordered = tasks::install(transition.old.model, namespace, objects, self.check.name(), &mut self.files);
+        steps.extend(
+            ordered.unwrap_or_else(|| self.apply(&format!("install-in-{namespace}"), in_namespace(from, namespace))),
+        );
         steps.push(barrier(DEPLOYED));
         for deploy in self.deploys {
             steps.push(barrier(deploy.check.name()));
@@ -124,13 +139,23 @@ impl Builder<'_> {
                 let updates =
                     || in_namespace(deploy.to, namespace).filter(|object| deploy.update_stage(object) == Some(stage));
                 let recreated = updates().filter(|object| deploy.transition.recreated.contains(&object.origin));
-                steps.extend(recreated.map(|object| delete(&object.json)));
-                steps.extend(self.apply(&format!("{}-{number}-in-{namespace}", deploy.check), updates()));
+                // Real clients look up the address of a new Service, but the load would keep the old one.
+                let keeps_service = |new: &Adapted| {
+                    let is_alike = |old: &Adapted| old.json["spec"]["clusterIP"] == new.json["spec"]["clusterIP"];
+                    new.origin.is("Service") && deploy.from.iter().any(|old| old.origin == new.origin && is_alike(old))
+                };
+                steps.extend(recreated.filter(|object| !keeps_service(object)).map(|object| delete(&object.json)));
+                let sent: Vec<Adapted> = updates().map(|object| deploy.as_sent(object)).collect();
+                steps.extend(self.apply(&format!("{}-{number}-in-{namespace}", deploy.check), sent.iter()));
                 let removed =
                     in_namespace(deploy.from, namespace).filter(|object| deploy.deletion_stage(object) == Some(stage));
                 steps.extend(removed.map(|object| delete(&object.json)));
                 steps.extend(deploy.run_hooks(stage, namespace));
-                let awaited = updates().filter(|_| deploy.transition.tool.waits_for_workloads());
+                let file = format!("{}.{}-{number}-in-{namespace}.tasks.yaml", self.check, deploy.check);
+                steps.extend(deploy.run_tasks(stage, namespace, file, &mut self.files));
+                // A workload reaches its full size only after its own arm has acted as the autoscaler.
+                let awaited = updates()
+                    .filter(|it| deploy.transition.tool.waits_for_workloads() && deploy.reset(&it.origin).is_none());
                 steps.extend(awaited.filter_map(|object| deploy.wait_for(&object.origin)));
                 steps.push(barrier(&format!("stage {number} of the {} is over", deploy.check)));
             }
@@ -150,6 +175,9 @@ impl Builder<'_> {
             steps.extend([barrier(deploy.check.name()), barrier_applied(deploy.check)]);
             let rollout = deploy.wait_for(&deploy.transition.new.of(to).key);
             let has_new_pods = rollout.is_some() && deploy.transition.replaces_pods(from, to);
+            if rollout.is_some() && deploy.reset(&deploy.transition.new.of(to).key).is_some() {
+                steps.extend([pause(AUTOSCALER_SECONDS), allow_failure(scale(to, tested_replicas(to)))]);
+            }
             steps.extend(rollout);
             // Wait for the old pods to exit, which would otherwise hide an outage of the rollback.
             if has_new_pods && deploy.check != self.check {
@@ -175,7 +203,26 @@ impl Deploy<'_> {
     fn stages(&self) -> BTreeSet<Stage> {
         let updates = self.to.iter().filter_map(|object| self.update_stage(object));
         let deletions = self.from.iter().filter_map(|object| self.deletion_stage(object));
-        updates.chain(deletions).chain(self.hooks().map(|(stage, _)| stage)).collect()
+        let tasks = self.tasks().filter_map(|task| self.stage_of(task.document));
+        updates.chain(deletions).chain(tasks).chain(self.hooks().map(|(stage, _)| stage)).collect()
+    }
+
+    /// Returns the first stage of this deploy that applies an object.
+    fn stage_of(&self, object: &Document) -> Option<Stage> {
+        let operation = if self.check == Check::Rollback { Operation::Rollback } else { Operation::Upgrade };
+        self.transition.tool.stages(object, operation).first().copied()
+    }
+
+    /// Returns the number of pods that the deploy leaves of an autoscaled workload, if it removes some.
+    fn reset(&self, key: &ObjectId) -> Option<i32> {
+        let (_, old, new) = self.transition.pairs().find(|(.., new)| self.transition.new.of(new).key == *key)?;
+        self.transition.resets_replicas(old, new).filter(|count| *count < tested_replicas(new))
+    }
+
+    fn as_sent(&self, object: &Adapted) -> Adapted {
+        let mut object = object.clone();
+        self.reset(&object.origin).into_iter().for_each(|count| object.json["spec"]["replicas"] = count.into());
+        object
     }
 
     fn is_reached(&self, stage: Stage) -> bool {
@@ -191,7 +238,8 @@ impl Deploy<'_> {
             _ if is_unchanged || transition.rejections.contains_key(&object.origin) => return None,
             // A task of real programs has run with the installation, and cannot be updated.
             Some(item) if item.is_task() && self.from.iter().any(|old| old.origin == object.origin) => return None,
-            Some(item) => transition.tool.stage(item)?,
+            Some(item) if transition.tool.only_creates(item) && transition.old.get(&item.key).is_some() => return None,
+            Some(item) => self.stage_of(item)?,
             None => Stage::FIRST,
         };
         Some(stage).filter(|stage| self.is_reached(*stage))
@@ -207,13 +255,45 @@ impl Deploy<'_> {
         (!is_replaced && transition.failing_stage().is_none_or(|failing| stage < failing)).then_some(stage)
     }
 
-    /// Returns the pods of the hooks that can affect requests. A rollback runs them only if it is an ordinary sync.
+    /// Returns the pods of the hooks that can affect requests.
     fn hooks(&self) -> impl Iterator<Item = (Stage, Value)> {
         let tool = self.transition.tool;
-        let runs_hooks = self.check == Check::Upgrade || tool.waits_for_workloads();
-        let hooks = self.transition.new.items().filter(move |item| runs_hooks && tool.is_hook(item) && item.is_task());
-        let pods = hooks.filter_map(move |hook| tool.stage(hook).zip(hook_pod(self.transition, hook)));
+
+        let hooks = self.transition.new.items().filter(move |item| tool.is_hook(item) && item.is_task());
+        let real = Task::running(self.transition.new.model);
+        let hooks = hooks.filter(move |hook| real.iter().all(|task| task.object.document != hook.index));
+        let pods = hooks.filter_map(move |hook| self.stage_of(hook).zip(hook_pod(self.transition, hook)));
         pods.filter(|(stage, _)| self.is_reached(*stage))
+    }
+
+    /// Returns the tasks with real images that this deploy starts.
+    fn tasks(&self) -> impl Iterator<Item = Task<'_>> {
+        let Transition { old, new, tool, .. } = self.transition;
+        Task::running(new.model).into_iter().filter(move |task| {
+            let key = &new.item(task.object.document).key;
+            let is_created = tool.is_hook(task.document)
+                || self.transition.recreated.contains(key)
+                || old.get(key).is_none_or(|old| !tool.leaves_in_place(old));
+            is_created && self.stage_of(task.document).is_some_and(|stage| self.is_reached(stage))
+        })
+    }
+
+    fn run_tasks(
+        &self,
+        stage: Stage,
+        namespace: &str,
+        file: String,
+        files: &mut BTreeMap<String, String>,
+    ) -> Vec<Step> {
+        let due: Vec<_> = self
+            .tasks()
+            .filter(|task| self.stage_of(task.document) == Some(stage) && task.object.namespace == namespace)
+            .collect();
+        let updated: Vec<_> =
+            self.transition.new.model.workloads.iter().filter(|_| stage.phase == Phase::After).collect();
+        let mut steps = tasks::run(&due, &updated, file, files);
+        steps.extend((!due.is_empty()).then(|| pause(AFTER_TASK_SECONDS)));
+        steps
     }
 
     fn run_hooks(&self, stage: Stage, namespace: &str) -> Vec<Step> {

@@ -7,7 +7,7 @@ use squall_manifest_model::{Model, Strategy};
 use squall_objects::ObjectId;
 use squall_objects::escape::visible;
 
-use super::data::ChangeReport;
+use super::data::{ChangeReport, DeployReport};
 use super::files::is_tested;
 use super::phrases::first_few;
 use super::skipped::{is_followed, skipped_report, unfinished};
@@ -32,6 +32,14 @@ pub fn change_report(outcome: &Outcome, skipped_inputs: &[Skipped]) -> Option<Ch
         let changed = changed_objects(&transition).filter(|_| !base.is_cluster);
         report.objects.extend(changed.map(|item| qualified(&item.key)));
         report.removed.extend(removed_workloads(&transition).map(|item| visible(&item.key.to_string())));
+        let rollback = (!transition.fails).then(|| transition.reversed());
+        let deploys = [Check::Upgrade, Check::Rollback].into_iter().zip([&transition].into_iter().chain(&rollback));
+        report.deploys.extend(deploys.map(|(check, deploy)| DeployReport {
+            target: visible(&model.target.name),
+            operation: check.name(),
+            succeeds: !deploy.fails,
+            objects: deploy.survivors.iter().map(|key| visible(&key.to_string())).collect(),
+        }));
     }
     // Against a cluster, whatever was skipped may well be unchanged.
     if !(base.is_cluster && outcome.targets.iter().any(is_tested)) {

@@ -231,6 +231,22 @@ pub struct ChangeReport {
     pub removed: Vec<String>,
     /// The entries of `skipped` that the change touches. With any of them, the test cannot pass.
     pub untested: Vec<SkippedReport>,
+    /// What the deploy tool does with each changed target.
+    pub deploys: Vec<DeployReport>,
+}
+
+/// The predicted result of one run of a deploy tool.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct DeployReport {
+    /// The name of the target.
+    pub target: String,
+    /// `upgrade`, or `rollback` after an upgrade that succeeds.
+    pub operation: &'static str,
+    /// Whether the tool reports success, provided that the programs in its hooks do.
+    pub succeeds: bool,
+    /// The objects of either version that exist afterwards, such as `Secret web`.
+    pub objects: Vec<String>,
 }
 
 /// A choice that the user has to make.

@@ -24,6 +24,11 @@ pub struct Case<'a> {
 }
 
 impl Case<'_> {
+    /// Whether the deploy tool sends the workload by server-side apply.
+    pub fn is_applied_server_side(&self) -> bool {
+        self.model.target.tool.applies_server_side(self.model.document(self.workload.object.document))
+    }
+
     /// Returns those of `checks` in which the workload showed a symptom with any seed, or `None` if there are no such checks.
     pub fn checks_showing(&self, symptom: Symptom, checks: &[Check]) -> Option<Vec<Check>> {
         let shows = |check: &Check| self.behavior.trials(*check).iter().any(|trial| symptom.measure(trial) > 0);

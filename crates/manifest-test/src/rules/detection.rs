@@ -64,6 +64,7 @@ impl Detection {
                 findings.extend(detect(&case));
             }
         }
+        findings.retain(|finding| finding.is_recurring || !transition.applies_nothing());
         findings
     }
 

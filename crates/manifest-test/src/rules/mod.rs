@@ -28,9 +28,13 @@ mod container_tests;
 #[cfg(test)]
 mod custom_kind_tests;
 #[cfg(test)]
+mod deploy_tool_tests;
+#[cfg(test)]
 mod edge_tests;
 #[cfg(test)]
 mod image_tests;
+#[cfg(test)]
+mod measurement_tests;
 #[cfg(test)]
 mod properties;
 #[cfg(test)]
@@ -87,6 +91,7 @@ registry! {
     service_change,
     policy_change,
     removed_config,
+    regenerated_secret,
     stale_config,
     no_rollback,
     missing_program,

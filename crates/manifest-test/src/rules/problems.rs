@@ -5,9 +5,15 @@ use squall_manifest_model::{Model, ProblemKind};
 use crate::finding::Finding;
 use crate::rule::Rule;
 
-/// Returns a finding for each problem of the kind `error`, and advice for each of the kind `advice`.
-pub fn findings(model: &Model, rule: Rule, [error, advice]: [ProblemKind; 2]) -> impl Iterator<Item = Finding> {
-    let problems = model.problems.iter().filter(move |problem| [error, advice].contains(&problem.kind));
+/// Returns a finding for each problem of the kinds `errors`, and advice for each of the kind `advice`.
+pub fn findings(
+    model: &Model,
+    rule: Rule,
+    errors: &[ProblemKind],
+    advice: ProblemKind,
+) -> impl Iterator<Item = Finding> {
+    let problems =
+        model.problems.iter().filter(move |problem| errors.contains(&problem.kind) || problem.kind == advice);
     problems.map(move |problem| {
         let mut lines = problem.message.lines().map(str::to_owned);
         let message = lines.next().unwrap_or_default();

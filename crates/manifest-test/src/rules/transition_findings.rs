@@ -33,7 +33,7 @@ pub fn needed_hooks(
 
 /// Whether a hook is a claim that the tool deletes and creates in each upgrade.
 pub fn is_recreated_claim(case: &UpgradeCase<'_>, hook: &Item<'_>) -> bool {
-    hook.key.is("PersistentVolumeClaim") && !case.transition.tool.collides_with_old_hook(hook)
+    hook.key.is("PersistentVolumeClaim") && case.transition.tool.always_recreates(hook)
 }
 
 /// Reports each workload that moves to another namespace, if `harm` describes what that does to the old workload.

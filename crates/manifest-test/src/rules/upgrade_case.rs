@@ -71,6 +71,12 @@ impl UpgradeCase<'_> {
         }
     }
 
+    /// Qualifies a finding that needs a hook of an earlier upgrade. The manifests do not show whether there was one.
+    pub fn if_upgraded_before(&self, mut finding: Finding) -> Finding {
+        finding.details.push("the first upgrade after an installation is not affected".to_owned());
+        finding.advice_if(!self.transition.is_version_bump)
+    }
+
     /// Returns a hint for a changed selector, if kustomize may have changed it although its line is the same.
     pub fn selector_hint(&self) -> Option<String> {
         let hint =

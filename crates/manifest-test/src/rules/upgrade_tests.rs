@@ -1,6 +1,6 @@
 //! Tests the variants of changes that the `cases` directories of the rules do not cover, without a simulation.
 
-use squall_manifest_files::deploy_tool::DeployTool::{self, Argocd, Helm, Kubectl, KubectlPrune};
+use squall_manifest_files::deploy_tool::DeployTool;
 
 use crate::check::Check;
 use crate::existing;
@@ -9,6 +9,11 @@ use crate::fixtures::{DATABASE, GOOD, edited, model, upgraded};
 use crate::observation::Behavior;
 use crate::rule::Rule;
 use crate::upgrade::Transition;
+
+const ARGOCD: DeployTool = DeployTool::ARGOCD;
+const HELM: DeployTool = DeployTool::HELM;
+const KUBECTL: DeployTool = DeployTool::KUBECTL;
+const KUBECTL_PRUNE: DeployTool = DeployTool::KUBECTL_PRUNE;
 
 fn findings(old: &str, new: &str, tool: DeployTool) -> Vec<Finding> {
     let model = upgraded(old, new, tool);
@@ -26,14 +31,14 @@ fn versions(text: &str) -> [String; 2] {
 
 /// Asserts the rules of a change. A question mark follows the rule of an advisory finding.
 #[track_caller]
-fn assert_rules(tool: DeployTool, text: &str, expected: &str) {
+pub fn assert_rules(tool: DeployTool, text: &str, expected: &str) {
     let [old, new] = versions(text);
     let found = findings(&old, &new, tool);
     let name = |one: &Finding| format!("{}{}", one.rule, if one.severity == Severity::Error { "" } else { "?" });
     assert_eq!(found.iter().map(name).collect::<Vec<_>>().join(" "), expected, "{text}\n{found:#?}");
 }
 
-fn object(kind: &str, metadata: &str, fields: &str) -> String {
+pub fn object(kind: &str, metadata: &str, fields: &str) -> String {
     let version = match kind {
         "Ingress" | "NetworkPolicy" => "networking.k8s.io/v1",
         "Job" => "batch/v1",
@@ -43,7 +48,7 @@ fn object(kind: &str, metadata: &str, fields: &str) -> String {
     format!("\n---\napiVersion: {version}\nkind: {kind}\nmetadata: {{{metadata}}}\n{fields}\n")
 }
 
-fn job(annotations: &str, container: &str) -> String {
+pub fn job(annotations: &str, container: &str) -> String {
     let pod = format!("{{restartPolicy: Never, containers: [{{name: a, image: 'shop/web:«1|2»', {container}}}]}}");
     object(
         "Job",
@@ -52,12 +57,12 @@ fn job(annotations: &str, container: &str) -> String {
     )
 }
 
-fn claim(metadata: &str, spec: &str, size: &str) -> String {
+pub fn claim(metadata: &str, spec: &str, size: &str) -> String {
     let spec = format!("spec: {{accessModes: [ReadWriteOnce], resources: {{requests: {{storage: {size}}}}}, {spec}}}");
     object("PersistentVolumeClaim", metadata, &spec)
 }
 
-fn with_container(field: &str) -> String {
+pub fn with_container(field: &str) -> String {
     edited(&[["        image:", &format!("        {field}\n        image:")]])
 }
 
@@ -76,7 +81,7 @@ fn database(claim_fields: &str) -> String {
 fn ordinary_changes_have_no_finding_with_any_tool() {
     let named_port =
         [["containerPort: 8080", "name: http, containerPort: «8080|9090»"], ["targetPort: 8080", "targetPort: http"]];
-    for tool in [Kubectl, KubectlPrune, Helm, Argocd] {
+    for tool in [KUBECTL, KUBECTL_PRUNE, HELM, ARGOCD] {
         for text in [
             GOOD.to_owned(),
             edited(&[["web:1", "web:«1|2»"], ["version: v1", "version: «v1|v2»"], ["replicas: 3", "replicas: «3|5»"]]),
@@ -113,17 +118,17 @@ fn immutable_fields_are_found_with_their_changed_value() {
             "stringData.password changes",
         ),
     ] {
-        assert_rules(Kubectl, &text, "immutable-field");
+        assert_rules(KUBECTL, &text, "immutable-field");
         let [old, new] = versions(&text);
-        assert_eq!(findings(&old, &new, Kubectl)[0].details, [detail]);
+        assert_eq!(findings(&old, &new, KUBECTL)[0].details, [detail]);
     }
     let running = |text: String| text.replacen("{name: db", "{name: db«, uid: u|»", 1);
-    assert_rules(Helm, &running(database("metadata: {name: data«, labels: {a: b}|»}")), "immutable-field");
-    assert_rules(Helm, &running(DATABASE.replace("postgres", "postgres«|:2»")), "");
-    assert_rules(Helm, &running(claim("name: db", "«storageClassName: a, volumeName: v|»", "1Gi")), "");
-    assert_rules(Helm, &job("helm.sh/hook: pre-upgrade", ""), "");
-    assert_rules(Argocd, &job("argocd.argoproj.io/sync-options: 'Force=true,Replace=true'", ""), "");
-    assert_rules(Kubectl, &job("", "").replacen("spec: {", "spec: {ttlSecondsAfterFinished: 60, ", 1), "");
+    assert_rules(HELM, &running(database("metadata: {name: data«, labels: {a: b}|»}")), "immutable-field");
+    assert_rules(HELM, &running(DATABASE.replace("postgres", "postgres«|:2»")), "");
+    assert_rules(HELM, &running(claim("name: db", "«storageClassName: a, volumeName: v|»", "1Gi")), "");
+    assert_rules(HELM, &job("helm.sh/hook: pre-upgrade", ""), "");
+    assert_rules(ARGOCD, &job("argocd.argoproj.io/sync-options: 'Force=true,Replace=true'", ""), "");
+    assert_rules(KUBECTL, &job("", "").replacen("spec: {", "spec: {ttlSecondsAfterFinished: 60, ", 1), "");
 }
 
 #[test]
@@ -131,19 +136,19 @@ fn service_must_fit_the_running_pods_and_keep_its_clients() {
     let selects = |labels: &str| GOOD.replace("selector: {app: web}", &format!("selector: {{app: web{labels}}}"));
     let new_version = selects(", version: v1").replace("version: v1", "version: «v1|v2»");
     assert_rules(
-        Kubectl,
+        KUBECTL,
         &new_version.replace("  minReadySeconds: 10", "  strategy: {type: Recreate}"),
         "service-change?",
     );
-    assert_rules(Kubectl, &selects("«|, version: v1»"), "");
+    assert_rules(KUBECTL, &selects("«|, version: v1»"), "");
     let renamed_port =
         [["containerPort:", "name: «web|http», containerPort:"], ["targetPort: 8080", "targetPort: «web|http»"]];
-    assert_rules(Kubectl, &edited(&renamed_port), "service-change");
-    assert_rules(Kubectl, &edited(&[["port: 80,", "port: «80|81»,"]]), "service-change?");
+    assert_rules(KUBECTL, &edited(&renamed_port), "service-change");
+    assert_rules(KUBECTL, &edited(&[["port: 80,", "port: «80|81»,"]]), "service-change?");
     let moved = DATABASE.replace("Service, metadata: {name: db}", "Service, metadata: {name: «db|postgres»}");
     let client = format!("{}---{moved}", with_container("args: ['«db|postgres»:5432']"));
-    assert_rules(Helm, &client, "service-change");
-    assert_rules(Kubectl, &client, "service-change?");
+    assert_rules(HELM, &client, "service-change");
+    assert_rules(KUBECTL, &client, "service-change?");
 }
 
 #[test]
@@ -152,12 +157,12 @@ fn configuration_must_outlast_the_pods_that_need_it() {
         let map = object("ConfigMap", &format!("name: {names}"), "data: {a: b}");
         with_container(&format!("envFrom: [{{configMapRef: {{name: {reference}}}}}]")) + &map
     };
-    assert_rules(Helm, &renamed("«a|b»", "a"), "removed-config");
-    assert_rules(Kubectl, &renamed("«a|b»", "«a|b»"), "removed-config?");
-    assert_rules(Helm, &renamed("«a|b»", "«a|b», optional: true"), "");
-    assert_rules(Argocd, &renamed("a-«5g7k2m9b4c|8h6t4d2f7m»", "a-«5g7k2m9b4c|8h6t4d2f7m»"), "removed-config?");
+    assert_rules(HELM, &renamed("«a|b»", "a"), "removed-config");
+    assert_rules(KUBECTL, &renamed("«a|b»", "«a|b»"), "removed-config?");
+    assert_rules(HELM, &renamed("«a|b»", "«a|b», optional: true"), "");
+    assert_rules(ARGOCD, &renamed("a-«5g7k2m9b4c|8h6t4d2f7m»", "a-«5g7k2m9b4c|8h6t4d2f7m»"), "removed-config?");
     let secret = object("Secret", "name: s", "data: {«a|b»: Yw==}");
-    assert_rules(Kubectl, &(with_volume("secret: {secretName: s}", "subPath: «a|b»") + &secret), "removed-config");
+    assert_rules(KUBECTL, &(with_volume("secret: {secretName: s}", "subPath: «a|b»") + &secret), "removed-config");
 }
 
 #[test]
@@ -173,7 +178,7 @@ fn changed_configuration_must_reach_the_pods() {
         (with_volume("configMap: {name: c}", "subPath: a"), "stale-config"),
         (with_volume("projected: {sources: [{configMap: {name: c, items: [{key: b, path: b}]}}]}", ""), ""),
     ] {
-        assert_rules(Kubectl, &(workload + &map), expected);
+        assert_rules(KUBECTL, &(workload + &map), expected);
     }
 }
 
@@ -183,14 +188,14 @@ fn renames_and_deletions_follow_the_tool() {
         "{name: web}",
         "{name: «web|shop», annotations: {argocd.argoproj.io/sync-options: PruneLast=true}}",
     ]]);
-    assert_rules(Helm, &renamed, "renamed-workload");
-    assert_rules(Helm, &format!("«{}", GOOD.replacen("---", "|»---", 1)), "renamed-workload");
-    assert_rules(Kubectl, &claim("name: «a|b»", "", "1Gi"), "lost-data?");
+    assert_rules(HELM, &renamed, "renamed-workload");
+    assert_rules(HELM, &format!("«{}", GOOD.replacen("---", "|»---", 1)), "renamed-workload");
+    assert_rules(KUBECTL, &claim("name: «a|b»", "", "1Gi"), "lost-data?");
     let set = database("metadata: {name: data}").replacen("{name: db}", "{name: «db|postgres»}", 1);
-    assert_rules(Helm, &set, "lost-data renamed-workload?");
-    assert_rules(Helm, &GOOD.replace("{name: web}", "{name: web, namespace: «a|b»}"), "renamed-workload");
-    assert_rules(Helm, &set.replace("«db|postgres»", "db, namespace: «a|b»"), "lost-data");
-    assert_rules(Helm, &edited(&[["replicas: 3", "replicas: «3|0»"]]), "service-change?");
+    assert_rules(HELM, &set, "lost-data renamed-workload?");
+    assert_rules(HELM, &GOOD.replace("{name: web}", "{name: web, namespace: «a|b»}"), "renamed-workload");
+    assert_rules(HELM, &set.replace("«db|postgres»", "db, namespace: «a|b»"), "lost-data");
+    assert_rules(HELM, &edited(&[["replicas: 3", "replicas: «3|0»"]]), "service-change?");
 }
 
 #[test]
@@ -200,24 +205,24 @@ fn hooks_and_waves_must_be_able_to_finish() {
         |annotations: &str| format!("«|{}»", object("Secret", &format!("name: s, annotations: {{{annotations}}}"), ""));
     let before = "helm.sh/hook: pre-upgrade";
     let wave = "argocd.argoproj.io/sync-wave: '1'";
-    assert_rules(Helm, &(job(before, reads) + &added(before)), "");
+    assert_rules(HELM, &(job(before, reads).replace("migrate", "update") + &added(before)), "");
     let temporary = added(&format!("{before}, helm.sh/hook-delete-policy: hook-succeeded"));
-    assert_rules(Helm, &(with_container(reads) + &temporary), "removed-config");
+    assert_rules(HELM, &(with_container(reads) + &temporary), "removed-config");
     let removed = format!("«{}|»", object("Secret", "name: s", ""));
-    assert_rules(Helm, &(job("helm.sh/hook: post-upgrade", reads) + &removed), "removed-config");
+    assert_rules(HELM, &(job("helm.sh/hook: post-upgrade", reads) + &removed), "removed-config");
     let hook_claim = claim(&format!("name: c, annotations: {{{before}}}"), "", "1Gi");
-    assert_rules(Helm, &(with_volume("persistentVolumeClaim: {claimName: c}", "") + &hook_claim), "lost-data");
+    assert_rules(HELM, &(with_volume("persistentVolumeClaim: {claimName: c}", "") + &hook_claim), "lost-data");
     assert_rules(
-        Helm,
+        HELM,
         &(job(before, reads) + &added(&format!("{before}, helm.sh/hook-weight: '5'"))),
         "blocked-upgrade",
     );
-    assert_rules(Argocd, &(job("argocd.argoproj.io/hook: PreSync", reads) + &added("")), "blocked-upgrade");
-    assert_rules(Argocd, &(with_container(&format!("«|{reads}»")) + &added(wave)), "blocked-upgrade");
-    assert_rules(Kubectl, &(with_container(&format!("«|{reads}»")) + &added(wave)), "");
-    assert_rules(Helm, &job(before, "args: [skills]}, {name: b, image: cloud-sql-proxy"), "blocked-upgrade");
-    assert_rules(Helm, &job(before, "}, {name: b, image: cloud-sql-proxy, args: [--quitquitquit]"), "");
-    assert_rules(Helm, &job(&format!("{before}, helm.sh/hook-delete-policy: hook-failed"), ""), "blocked-upgrade");
+    assert_rules(ARGOCD, &(job("argocd.argoproj.io/hook: PreSync", reads) + &added("")), "blocked-upgrade");
+    assert_rules(ARGOCD, &(with_container(&format!("«|{reads}»")) + &added(wave)), "blocked-upgrade");
+    assert_rules(KUBECTL, &(with_container(&format!("«|{reads}»")) + &added(wave)), "");
+    assert_rules(HELM, &job(before, "args: [skills]}, {name: b, image: cloud-sql-proxy"), "blocked-upgrade");
+    assert_rules(HELM, &job(before, "}, {name: b, image: cloud-sql-proxy, args: [--quitquitquit]"), "");
+    assert_rules(HELM, &job(&format!("{before}, helm.sh/hook-delete-policy: hook-failed"), ""), "blocked-upgrade?");
 }
 
 #[test]
@@ -230,7 +235,7 @@ fn only_workloads_that_a_change_can_affect_are_tested() {
         (GOOD.to_owned() + &quota, &[]),
     ] {
         let [old, new] = versions(&format!("{web}---\n{}", GOOD.replace("web", "cart")));
-        assert_eq!(Vec::from_iter(upgraded(&old, &new, Kubectl).upgrade.unwrap().unaffected), unaffected, "{web}");
+        assert_eq!(Vec::from_iter(upgraded(&old, &new, KUBECTL).upgrade.unwrap().unaffected), unaffected, "{web}");
     }
 }
 
@@ -238,8 +243,8 @@ fn only_workloads_that_a_change_can_affect_are_tested() {
 fn hook_that_has_always_hung_is_an_existing_finding() {
     for (proxy, status) in [("cloud-sql-proxy", Status::Existing), ("«busybox|cloud-sql-proxy»", Status::New)] {
         let [old, new] = versions(&job("helm.sh/hook: pre-upgrade", &format!("}}, {{name: b, image: {proxy}")));
-        let mut found = findings(&old, &new, Helm);
-        existing::mark(&Transition::of(&upgraded(&old, &new, Helm)).unwrap(), &[], &[], &mut found);
+        let mut found = findings(&old, &new, HELM);
+        existing::mark(&Transition::of(&upgraded(&old, &new, HELM)).unwrap(), &[], &[], &mut found);
         assert_eq!(found.iter().map(|finding| finding.status.clone()).collect::<Vec<_>>(), [status]);
     }
 }
@@ -254,7 +259,7 @@ fn policy_that_leaves_the_old_pods_is_advice_without_a_default_deny_policy() {
         )
     };
     let web = edited(&[["version: v1", "version: «v1|v2»"]]);
-    assert_rules(Helm, &format!("{web}{}", policy("version: «v1|v2»")), "policy-change?");
+    assert_rules(HELM, &format!("{web}{}", policy("version: «v1|v2»")), "policy-change?");
 }
 
 #[test]
@@ -266,13 +271,13 @@ fn routes_must_keep_their_backends_and_hosts() {
             object("Ingress", "name: web", &format!("spec: {{rules: [{{host: {host}, http: {{paths: [{path}]}}}}]}}"));
         GOOD.replace("Service\nmetadata: {name: web}", &format!("Service\nmetadata: {{name: {service}}}")) + &ingress
     };
-    assert_rules(Helm, &routed("«web|shop»", "a.test", "web"), "service-change? service-change");
-    assert_rules(Helm, &routed("«web|shop»", "a.test", "«web|shop»"), "service-change?");
-    assert_rules(Helm, &routed("web", "a.test", "«web|wbe»"), "service-change?");
-    assert_rules(Helm, &routed("web", "«a|b».test", "web"), "service-change?");
-    assert_rules(Helm, &routed("web", "a.test", "elsewhere"), "");
+    assert_rules(HELM, &routed("«web|shop»", "a.test", "web"), "service-change? service-change");
+    assert_rules(HELM, &routed("«web|shop»", "a.test", "«web|shop»"), "service-change?");
+    assert_rules(HELM, &routed("web", "a.test", "«web|wbe»"), "service-change?");
+    assert_rules(HELM, &routed("web", "«a|b».test", "web"), "service-change?");
+    assert_rules(HELM, &routed("web", "a.test", "elsewhere"), "");
     assert_rules(
-        Helm,
+        HELM,
         &edited(&[["spec: {selector: {app", "spec: {«type: LoadBalancer, |»selector: {app"]]),
         "service-change?",
     );
@@ -297,7 +302,7 @@ fn argo_cd_waves_and_options_decide_what_is_safe() {
         ("ConfigMap", configured("«c|d»"), "sync-options: PruneLast=true", ""),
         ("Deployment", configured("c"), "sync-options: 'Force=true,Replace=true'", "renamed-workload"),
     ] {
-        assert_rules(Argocd, &annotated(kind, &text, annotation), expected);
+        assert_rules(ARGOCD, &annotated(kind, &text, annotation), expected);
     }
 }
 
@@ -321,7 +326,7 @@ fn helm_neither_upgrades_nor_deletes_the_directory_crds() {
             version.target.documents[0].is_from_crds = is_from_crds == Some(true);
             version
         });
-        let found = super::of_transition(&Transition::new(&before, &after, Helm, [].into()), &[]);
+        let found = super::of_transition(&Transition::new(&before, &after, HELM, [].into()), &[]);
         assert_eq!(found.first().map(|finding| finding.rule), expected, "{old:?} to {new:?}");
     }
 }

@@ -2,11 +2,14 @@
 
 use serde_json::{Value, json};
 use squall_api::Kind;
+use squall_api::apply::OnConflict;
 use squall_api::decode::{self, FieldValidation};
 use squall_api::field::{Errors, FieldError};
+use squall_manifest_files::deploy_tool::{DeployTool, Settings};
 use squall_manifest_model::{items, text};
 use squall_objects::difference::changed_fields;
 
+use super::apply::{Conflict, LiveObject, Method};
 use super::difference::{json_of, overlay};
 use super::release::Item;
 
@@ -35,29 +38,67 @@ pub struct Rejection {
     pub field: String,
     /// The JSON pointers of the changed values in that field, and in other such fields.
     pub changes: Vec<String>,
+    pub reason: Reason,
+}
+
+/// What is wrong with the field of a [`Rejection`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Reason {
+    /// It may not change.
+    Immutable,
+    /// An autoscaler owns it.
+    Owned,
+    /// The manifest is valid, but not together with what the merge keeps of the live object. This is the server's error.
+    Leftover(String),
 }
 
 /// Returns why a cluster rejects an update of `old` to `new`; `None` if it accepts the update.
-pub fn reject(old: &Item<'_>, new: &Item<'_>) -> Option<Rejection> {
-    if json_of(old) == json_of(new) {
+pub fn reject(old: &Item<'_>, new: &Item<'_>, tool: DeployTool) -> Option<Rejection> {
+    if json_of(old) == json_of(new) && old.scaled_to.is_none() {
         return None;
     }
-    let (stored, updated) = as_stored(old, new);
+    let (stored, mut updated) = as_stored(old, new);
     if new.key.is("CustomResourceDefinition") {
         return rejection(&stored, &updated, frozen_definition_fields(&stored, &updated));
     }
     let kind = old.object.and(new.object)?.kind;
     // An object lacks what a server generates, such as the selector of a Job. Such errors occur without a change too.
     let unrelated = validate(kind, &updated, &updated);
+    let is_related = |error: &&FieldError| unrelated.iter().all(|other| other.to_string() != error.to_string());
+    match merged_spec(kind, old, new, tool) {
+        Err(Conflict(field)) => return Some(Rejection { changes: Vec::new(), field, reason: Reason::Owned }),
+        Ok(spec) => spec.into_iter().for_each(|spec| updated["spec"] = spec),
+    }
+    without_claim_headers(&mut updated);
     let errors = validate(kind, &stored, &updated);
-    let errors = errors.iter().filter(|error| unrelated.iter().all(|other| other.to_string() != error.to_string()));
-    rejection(&stored, &updated, errors.flat_map(fields_of).collect())
+    let first = errors.iter().find(is_related)?;
+    if validate(kind, &updated, &updated).iter().any(|error| error.to_string() == first.to_string()) {
+        let field = fields_of(first).pop()?;
+        let changes = changed_fields(&stored, &updated, field.rsplit_once('/')?.0);
+        return Some(Rejection { field, changes, reason: Reason::Leftover(first.to_string()) });
+    }
+    rejection(&stored, &updated, errors.iter().filter(is_related).flat_map(fields_of).collect())
+}
+
+/// Returns the `spec` that results from applying `new` to the live object of `old`. Returns `None` if the object has no
+/// `spec`, or if the manifest of `old` is unknown.
+fn merged_spec(kind: Kind, old: &Item<'_>, new: &Item<'_>, tool: DeployTool) -> Result<Option<Value>, Conflict> {
+    let method = match tool.applies_server_side(new) {
+        true => Method::ServerSide(OnConflict::of(tool.has(Settings::TAKE_FIELDS))),
+        false => Method::ClientSide,
+    };
+    let is_needed = !old.is_from_cluster() && (old.json["spec"] != new.json["spec"] || old.scaled_to.is_some());
+    let Some(mut live) = is_needed.then(|| LiveObject::create(kind, &old.json, method)).flatten() else {
+        return Ok(None);
+    };
+    old.scaled_to.into_iter().for_each(|replicas| live.scale(replicas));
+    Ok(live.merge(&new.json)?.and_then(|mut merged| merged.get_mut("spec").map(Value::take)))
 }
 
 fn rejection(stored: &Value, updated: &Value, fields: Vec<String>) -> Option<Rejection> {
     let changes_in = |field: &String| changed_fields(stored, updated, field);
     let field = fields.iter().find(|field| !changes_in(field).is_empty()).or(fields.first())?.clone();
-    Some(Rejection { field, changes: fields.iter().flat_map(changes_in).collect() })
+    Some(Rejection { field, changes: fields.iter().flat_map(changes_in).collect(), reason: Reason::Immutable })
 }
 
 /// Returns the object as a cluster has it before and after the update.
@@ -89,15 +130,16 @@ fn as_stored(old: &Item<'_>, new: &Item<'_>) -> (Value, Value) {
         "Secret" if old.data().is_empty() || new.data().is_empty() => {
             [&mut stored, &mut updated].into_iter().for_each(|secret| remove(secret, &["data", "stringData"]));
         }
-        // Kubernetes ignores these fields when it compares claim templates.
-        "StatefulSet" => {
-            let lists = [&mut stored, &mut updated].map(|set| set.pointer_mut("/spec/volumeClaimTemplates"));
-            let claims = lists.into_iter().flatten().filter_map(Value::as_array_mut).flatten();
-            claims.for_each(|claim| remove(claim, &["apiVersion", "kind", "status"]));
-        }
+        "StatefulSet" => [&mut stored, &mut updated].into_iter().for_each(without_claim_headers),
         _ => {}
     }
     (stored, updated)
+}
+
+/// Removes the fields that Kubernetes ignores when it compares claim templates.
+fn without_claim_headers(set: &mut Value) {
+    let claims = set.pointer_mut("/spec/volumeClaimTemplates").and_then(Value::as_array_mut).into_iter().flatten();
+    claims.for_each(|claim| remove(claim, &["apiVersion", "kind", "status"]));
 }
 
 fn remove(object: &mut Value, names: &[&str]) {

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, HashMap};
 use std::ops::Deref;
 
 use squall_api::labels::Labels;
+use squall_manifest_files::deploy_tool::DeployTool;
 use squall_manifest_files::target::Document;
-use squall_manifest_model::{Content, Data, Model, Object, Pods, Service, Workload};
+use squall_manifest_model::{Content, Data, Details, Model, Object, Pods, Service, Workload};
 use squall_objects::ObjectId;
 pub use squall_objects::ObjectId as Key;
 
@@ -21,6 +22,8 @@ pub struct Item<'a> {
     pub content: &'a Content,
     /// The validated object, if the kind is built in and a cluster accepts it.
     pub object: Option<&'a Object>,
+    /// The number of replicas to which an autoscaler takes the workload even without load, if the manifest has another.
+    pub scaled_to: Option<i32>,
 }
 
 /// The objects of one version.
@@ -31,6 +34,8 @@ pub struct Release<'a> {
     all: Vec<Item<'a>>,
     /// The documents that define each object. A chart may define an object both as a hook and as an ordinary object.
     definitions: BTreeMap<ObjectId, Vec<usize>>,
+    /// The documents that define a kind.
+    kinds: Vec<usize>,
 }
 
 impl Deref for Item<'_> {
@@ -77,13 +82,19 @@ impl<'a> Item<'a> {
 impl<'a> Release<'a> {
     pub fn new(model: &'a Model) -> Self {
         let objects: HashMap<usize, &Object> = model.objects.iter().map(|object| (object.document, object)).collect();
-        let mut release = Self { model, all: Vec::new(), definitions: BTreeMap::new() };
+        let mut release = Self { model, all: Vec::new(), definitions: BTreeMap::new(), kinds: Vec::new() };
         for (index, document) in model.target.documents.iter().enumerate() {
             let key = document.id(&model.target.namespace);
             let object = objects.get(&index).copied().filter(|object| key.is(object.kind_name()));
             release.definitions.entry(key.clone()).or_default().push(index);
-            release.all.push(Item { key, index, document, content: model.content(index), object });
+            release.all.push(Item { key, index, document, content: model.content(index), object, scaled_to: None });
         }
+        for workload in &model.workloads {
+            let declared = workload.declared_replicas.unwrap_or(1);
+            let scaled = workload.autoscaler.as_ref().map(|it| declared.max(it.min).min(it.max));
+            release.all[workload.object.document].scaled_to = scaled.filter(|scaled| *scaled != declared);
+        }
+        release.kinds = release.items().filter(|it| it.content.definition().is_some()).map(|it| it.index).collect();
         release.definitions.retain(|_, indexes| indexes.iter().any(|index| !model.superseded.contains(index)));
         release
     }
@@ -91,6 +102,25 @@ impl<'a> Release<'a> {
     /// Returns each object once, in the order of the documents.
     pub fn items(&self) -> impl Iterator<Item = &Item<'a>> {
         self.all.iter().filter(|item| !self.model.superseded.contains(&item.index))
+    }
+
+    /// Returns what a tool may send: every hook, and the last ordinary definition of each object.
+    pub fn sent_by(&self, tool: DeployTool) -> impl Iterator<Item = &Item<'a>> {
+        self.all.iter().filter(move |item| {
+            let Some(indexes) = self.definitions.get(&item.key) else { return false };
+            tool.is_hook(item) || indexes.iter().rfind(|index| !tool.is_hook(&self.all[**index])) == Some(&item.index)
+        })
+    }
+
+    /// Returns the CustomResourceDefinitions.
+    pub fn kind_definitions(&self) -> impl Iterator<Item = &Item<'a>> {
+        self.kinds.iter().map(|index| &self.all[*index])
+    }
+
+    /// Whether a custom object, such as an ExternalSecret, stands for a Secret.
+    pub fn generates_secret(&self, key: &ObjectId) -> bool {
+        let generates_it = |item: &Item<'_>| matches!(&item.content.details, Details::SecretGenerator(names) if names.contains(&key.name));
+        key.is("Secret") && self.items().any(generates_it)
     }
 
     /// Returns the last definition of an object.

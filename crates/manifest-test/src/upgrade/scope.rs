@@ -147,7 +147,8 @@ fn affected_workloads(transition: &Transition<'_>) -> BTreeSet<usize> {
         let workload = &new.model.workloads[*index];
         transition.predecessor(*index).is_none_or(|before| !has_same_field(&before.object, &workload.object, ""))
             || related[*index].iter().any(|key| changed.contains(key))
-            || namespaces.contains("")
+            || transition.recreated.contains(&new.of(workload).key)
+|| namespaces.contains("")
             || namespaces.contains(workload.object.namespace.as_str())
             || new.model.quota_namespaces.contains(&workload.object.namespace)
             || workload.services.iter().any(|service| new.model.services[*service].selects_untested)
@@ -182,6 +183,7 @@ fn changes_structure(transition: &Transition<'_>, old: &Workload, new: &Workload
     let key = &transition.new.of(new).key;
     *key != transition.old.of(old).key
         || transition.rejections.contains_key(key)
+        || transition.recreated.contains(key)
         || before.len() != after.len()
         || before.zip(after).any(|(old, new)| !has_same_field(old, new, "/spec"))
 }

@@ -1,14 +1,14 @@
 //! The step from one version of a target to another: what a deploy tool updates, fails to update, and deletes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::ops::Deref;
 
-use squall_manifest_files::deploy_order::Stage;
-use squall_manifest_files::deploy_tool::DeployTool;
-use squall_manifest_files::target::OtherVersion;
+use squall_manifest_files::deploy_order::{Operation, Stage};
+use squall_manifest_files::deploy_tool::{DeployTool, Program, Settings};
+use squall_manifest_files::target::{Disposal, OtherVersion};
 use squall_manifest_model::{Model, Workload};
-use squall_objects::ObjectId;
 
-use super::admission::{self, Rejection};
+use super::deploy::{Cluster, Deploy};
 use super::difference::{has_same_field, keeps_running_field};
 use super::release::{Item, Release};
 
@@ -22,10 +22,15 @@ pub struct Transition<'a> {
     pub is_version_bump: bool,
     /// For the index of each new workload, the index of the old workload that it updates or replaces.
     pub predecessors: BTreeMap<usize, usize>,
-    /// The updates that a cluster rejects.
-    pub rejections: BTreeMap<ObjectId, Rejection>,
-    /// The objects that the tool deletes and creates instead of updating them.
-    pub recreated: BTreeSet<ObjectId>,
+    deploy: Deploy,
+}
+
+impl Deref for Transition<'_> {
+    type Target = Deploy;
+
+    fn deref(&self) -> &Deploy {
+        &self.deploy
+    }
 }
 
 /// What becomes of an object of the old version.
@@ -53,38 +58,57 @@ impl<'a> Transition<'a> {
     /// Returns the step between any two models.
     pub fn new(old: &'a Model, new: &'a Model, tool: DeployTool, predecessors: BTreeMap<usize, usize>) -> Self {
         let (old, new) = (Release::new(old), Release::new(new));
-        let mut rejections = BTreeMap::new();
-        let mut recreated = BTreeSet::new();
-        for item in new.items().filter(|item| tool.manages(item)) {
-            let before = old.get(&item.key).filter(|before| tool.leaves_in_place(before));
-            match before.and_then(|before| admission::reject(before, item)) {
-                Some(_) if tool.forces(item) => drop(recreated.insert(item.key.clone())),
-                Some(rejection) => drop(rejections.insert(item.key.clone(), rejection)),
-                None if tool.always_recreates(item) && before.is_some() => drop(recreated.insert(item.key.clone())),
-                None => {}
-            }
-        }
-        Self { old, new, tool, is_version_bump: false, predecessors, rejections, recreated }
+        let is_installed = old.items().next().is_some();
+        let operation = if is_installed { Operation::Upgrade } else { Operation::Install };
+        let deploy = Cluster::with(tool, &old).deploy(operation, &new);
+        Self { old, new, tool, is_version_bump: false, predecessors, deploy }
     }
 
     /// Returns the rollback.
     pub fn reversed(&self) -> Self {
-        let successors = self.predecessors.iter().map(|(new, old)| (*old, *new)).collect();
-        let reversed = Self::new(self.new.model, self.old.model, self.tool, successors);
-        Self { is_version_bump: self.is_version_bump, ..reversed }
+        let predecessors = self.predecessors.iter().map(|(new, old)| (*old, *new)).collect();
+        let deploy = self.after_upgrade_to(&self.new).deploy(Operation::Rollback, &self.old);
+        let (old, new) = (Release::new(self.new.model), Release::new(self.old.model));
+        Self { old, new, tool: self.tool, is_version_bump: self.is_version_bump, predecessors, deploy }
+    }
+
+    /// Returns the result of the upgrade if the old version came from an upgrade too, which leaves other hooks behind.
+    pub fn after_earlier_upgrade(&self) -> Deploy {
+        self.after_upgrade_to(&self.old).deploy(Operation::Upgrade, &self.new)
+    }
+
+    fn after_upgrade_to<'r>(&'r self, release: &'r Release<'a>) -> Cluster<'r, 'a> {
+        let mut cluster = Cluster::with(self.tool, &self.old);
+        cluster.deploy(Operation::Upgrade, release);
+        cluster
+    }
+
+    /// Whether the tool finds a rejection in a dry run, and then changes nothing.
+    pub fn applies_nothing(&self) -> bool {
+        self.tool.program == Program::Flux && !self.rejections.is_empty()
+    }
+
+    /// Returns the number of replicas to which the tool sets a workload back, if its autoscaler keeps it above that.
+    pub fn resets_replicas(&self, old: &Workload, new: &Workload) -> Option<i32> {
+        let (before, after) = (self.old.of(old), self.new.of(new));
+        let is_applied = !self.tool.has(Settings::KEEP_REPLICAS) && !self.rejections.contains_key(&after.key);
+        new.declared_replicas.filter(|count| is_applied && before.scaled_to.min(after.scaled_to) > Some(*count))
     }
 
     /// Returns what becomes of an object of the old version.
     pub fn fate(&self, old: &Item<'_>) -> Fate {
         let definitions = self.new.definitions(&old.key);
         // Helm deletes an object that leaves the release, even if it returns as a hook or in the directory `crds`.
-        let leaves_release = self.tool == DeployTool::Helm
+        let leaves_release = self.tool.is_helm()
             && self.tool.manages(old)
             && definitions.iter().all(|new| self.tool.stage(new) < Some(Stage::MAIN));
         let tool = self.tool_of(old);
         if !definitions.is_empty() && !leaves_release {
             Fate::Continued
-        } else if !(tool.manages(old) || old.document.lender.is_some()) || tool.spares(old) {
+        } else if !(tool.manages(old) || old.document.lender.is_some())
+            || tool.spares(old)
+            || old.disposal == Some(Disposal::Orphaned)
+        {
             Fate::Spared
         } else if tool.prunes() {
             Fate::Deleted
@@ -106,6 +130,9 @@ impl<'a> Transition<'a> {
     /// Returns the stage in which the cluster first rejects an object. The tool applies the other objects of that
     /// stage, but then stops without deleting anything.
     pub fn failing_stage(&self) -> Option<Stage> {
+        if self.applies_nothing() {
+            return Some(Stage::FIRST);
+        }
         self.rejections.keys().filter_map(|key| self.tool.stage(self.new.get(key)?)).min()
     }
 
@@ -129,6 +156,8 @@ impl<'a> Transition<'a> {
     pub fn replaces_pods(&self, old: &Workload, new: &Workload) -> bool {
         let item = self.old.of(old);
         let is_same = if item.is_from_cluster() { keeps_running_field } else { has_same_field };
-        !is_same(&old.object, &new.object, "/spec/template") || item.key != self.new.of(new).key
+        !is_same(&old.object, &new.object, "/spec/template")
+            || item.key != self.new.of(new).key
+            || self.recreated.contains(&item.key)
     }
 }

@@ -101,11 +101,18 @@ impl Case {
             if name == image::DECLARATION {
                 let archive = image::archive(text).with_context(|| format!("building the image of {name}"))?;
                 fs::write(dir.path().join(image::ARCHIVE), archive)?;
+            } else if text.contains("{{") {
+                let chart = dir.path().join(name);
+                fs::create_dir_all(chart.join("templates"))?;
+                fs::write(chart.join("Chart.yaml"), "apiVersion: v2\nname: case\nversion: 1.0.0\n")?;
+                fs::write(chart.join("templates/all.yaml"), text)?;
             } else {
                 fs::write(dir.path().join(name), text)?;
             }
         }
+        let path = format!("{}/../target/tools:{}", env!("CARGO_MANIFEST_DIR"), std::env::var("PATH")?);
         let ctl = Ctl::in_dir(dir.path())?
+            .with_env("PATH", &path)
             .with_env("SQUALL_IMAGE_CACHE", &cache.path().join("images").to_string_lossy())
             .with_env("SQUALL_IMAGE_ENGINES", "")
             .with_env("SQUALL_OFFLINE", "true");

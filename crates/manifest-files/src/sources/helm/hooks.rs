@@ -5,13 +5,14 @@ use crate::target::Document;
 /// When Helm applies an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Phase {
+    Rollback,
     Definitions,
     Before { weight: i64 },
     Release,
     After { weight: i64 },
 }
 
-/// Removes the hooks that run in neither an installation nor an upgrade. Sorts the remaining objects in the order in
+/// Removes the hooks that run in no installation, upgrade or rollback. Sorts the remaining objects in the order in
 /// which Helm applies them.
 pub fn arrange(documents: &mut Vec<Document>) {
     documents.retain(|document| phase(document).is_some());
@@ -26,8 +27,10 @@ fn phase(document: &Document) -> Option<Phase> {
         Some(if document.kind() == "CustomResourceDefinition" { Phase::Definitions } else { Phase::Release })
     } else if runs_on(&["pre-install", "pre-upgrade"]) {
         Some(Phase::Before { weight })
+    } else if runs_on(&["post-install", "post-upgrade"]) {
+        Some(Phase::After { weight })
     } else {
-        runs_on(&["post-install", "post-upgrade"]).then_some(Phase::After { weight })
+        runs_on(&["pre-rollback", "post-rollback"]).then_some(Phase::Rollback)
     }
 }
 
@@ -38,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_hooks_of_installations_and_upgrades_remain() {
+    fn only_hooks_of_deploys_remain() {
         let hook = |events: &str| Document {
             json: json!({"metadata": {"name": events, "annotations": {"helm.sh/hook": events}}}),
             ..Document::default()
@@ -48,6 +51,6 @@ mod tests {
         let mut documents = events.map(hook).to_vec();
         arrange(&mut documents);
         let names: Vec<&str> = documents.iter().map(Document::name).collect();
-        assert_eq!(names, ["pre-delete, pre-upgrade", "", "post-install"]);
+        assert_eq!(names, ["pre-delete,post-rollback", "pre-delete, pre-upgrade", "", "post-install"]);
     }
 }

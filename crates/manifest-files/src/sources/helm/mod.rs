@@ -1,6 +1,8 @@
 //! Renders a chart as an installation would, with `helm template`.
 
+mod actions;
 mod again;
+mod circumstances;
 mod command;
 mod copy;
 mod failure;
@@ -9,17 +11,23 @@ mod next;
 mod origin;
 mod output;
 mod parts;
+mod pseudonyms;
 mod pull;
 mod release;
 mod render;
 mod schema;
+mod upgrade;
+mod version;
 mod volatile;
 
 pub use again::ChartRenderer;
 pub use command::{check_values_files, check_values_source};
 pub use copy::CHART_FILE;
 pub use failure::violates_schema;
+pub use hooks::arrange;
+pub use origin::is_in_crds;
 pub use parts::ChartParts;
 pub use pull::RemoteChart;
 pub use render::{is_archive, is_chart, render};
-pub use volatile::{REVISION, renumber_jobs, stabilize};
+pub use upgrade::render_pair;
+pub use volatile::stabilize;

@@ -2,43 +2,51 @@
 
 use std::path::Path;
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{anyhow, ensure};
 use serde_json::Value;
 use squall_api::{encoding, manifest};
 
+use super::upgrade::{Upgrade, differs_from_installation};
 use super::{output, volatile};
-use crate::sources::background;
+
 use crate::sources::contents::Contents;
 use crate::sources::request::Request;
 use crate::sources::workspace::Workspace;
-use crate::target::{Document, Target};
+use crate::target::{Document, Input, Target};
 
 /// A version constraint that every version meets.
 const ANY_VERSION: &str = ">=0.0.0-0";
 
 /// Renders the next version of the chart whose files are `contents`.
 pub async fn render(contents: &Contents, request: &Request, workspace: &Workspace) -> anyhow::Result<Vec<Document>> {
-    let copy = workspace.directory()?;
-    let (mut contents, directory) = (contents.clone(), copy.clone());
-    background::run(move || {
-        raise_versions(&mut contents)?;
-        contents.write(&directory).context("copying the chart")
-    })
-    .await??;
-    let rendered = output::documents(&copy, request).await;
-    std::fs::remove_dir_all(&copy).context("removing the copy of the chart")?;
-    rendered
+    output::of_contents(with_next_versions(contents)?, request, workspace).await
 }
 
 /// Returns the next version of `target`, whose chart has the files `contents`. `early` is the result of [`render`], if that
 /// has run already.
 pub async fn target(
-    target: &Target,
+    target: &mut Target,
     contents: &Contents,
     early: Option<anyhow::Result<Vec<Document>>>,
     request: &Request,
     workspace: &Workspace,
 ) -> anyhow::Result<Target> {
+    if let Input::Chart(input) = &target.input
+        && differs_from_installation(target, contents)
+    {
+        let upgrade = Upgrade { target, input, contents: with_next_versions(contents)?, installed: target, workspace };
+        match upgrade.render().await {
+            Ok([mut next, _]) => {
+                ensure!(next.documents.len() == target.documents.len(), "that version has other objects");
+                next.documents.iter_mut().for_each(|document| document.symbolic = None);
+                return Ok(next);
+            }
+            Err(error) => match upgrade.refusal(error).await {
+                Ok(refusal) => target.refusal = Some(refusal),
+                Err(error) => target.assumptions.push(format!("the chart keeps its generated values: {error:#}")),
+            },
+        }
+    }
     let rendered = match early {
         Some(rendered) => rendered?,
         None => render(contents, request, workspace).await?,
@@ -52,13 +60,12 @@ pub async fn target(
         document.symbolic = None;
     }
     volatile::stabilize(target, &mut next).await?;
-    if contents.mentions(volatile::REVISION) {
-        volatile::renumber_jobs(&mut next, 2);
-    }
+
     Ok(next)
 }
 
-fn raise_versions(contents: &mut Contents) -> anyhow::Result<()> {
+fn with_next_versions(contents: &Contents) -> anyhow::Result<Contents> {
+    let mut contents = contents.clone();
     for (path, bytes) in contents.files.iter_mut().filter(|(path, _)| is_definition(path)) {
         let parsed = encoding::text(bytes.clone()).ok().and_then(|text| manifest::parse(&text).ok());
         let mut definition = parsed.ok_or_else(|| anyhow!("{} cannot be read", path.display()))?;
@@ -74,7 +81,7 @@ fn raise_versions(contents: &mut Contents) -> anyhow::Result<()> {
         }
         *bytes = definition.to_string().into_bytes();
     }
-    Ok(())
+    Ok(contents)
 }
 
 /// Returns whether a file defines the chart or one of its subcharts.

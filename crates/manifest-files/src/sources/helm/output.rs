@@ -1,19 +1,40 @@
 //! Reads additional renderings of a chart, which are only compared with the first one and so need no locations.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
+use anyhow::Context;
+
 use super::origin::Origins;
-use super::{command, hooks};
+use super::{circumstances, command, hooks};
 use crate::boundary::Boundary;
 use crate::sources::background;
+use crate::sources::contents::Contents;
 use crate::sources::request::Request;
+use crate::sources::workspace::Workspace;
 use crate::target::{Document, Target};
 
 /// Renders a chart, and returns its objects in the order in which Helm applies them.
 pub async fn documents(chart: &Path, request: &Request) -> anyhow::Result<Vec<Document>> {
     let output = command::template(chart, command::release(&request.helm), request).output().await?;
     background::run(move || parse(&output)).await
+}
+
+/// Like [`documents`], for a chart in memory.
+pub async fn of_contents(chart: Contents, request: &Request, workspace: &Workspace) -> anyhow::Result<Vec<Document>> {
+    let copy = workspace.directory()?;
+    let directory = copy.clone();
+    background::run(move || chart.write(&directory)).await?.context("copying the chart")?;
+    let rendered = documents(&copy, request).await;
+    std::fs::remove_dir_all(&copy).context("removing the copy of the chart")?;
+    rendered
+}
+
+/// Like [`of_contents`], at a later time. Every generated value then differs from that of an earlier rendering.
+pub async fn later(chart: &Contents, request: &Request, workspace: &Workspace) -> anyhow::Result<Vec<Document>> {
+    let mut chart = chart.clone();
+    circumstances::advance_clock(&mut chart);
+    of_contents(chart, request, workspace).await
 }
 
 /// Returns whether the output for an upgrade has an object or a hook that the output for an installation lacks, or
@@ -24,6 +45,17 @@ pub fn has_other_objects(installation: &str, upgrade: &str) -> bool {
     let upgraded: BTreeSet<String> = parse(upgrade).iter().map(describe).collect();
     !upgraded.is_subset(&installed.iter().map(describe).collect())
         || installed.iter().any(|document| document.kind() == "Job" && !upgraded.contains(&describe(document)))
+}
+
+/// Gives the Secrets of an upgrade the content that they have in an installation, which the chart could not look up.
+pub fn restore_secrets(documents: &mut [Document], installation: &str) {
+    let secrets = parse(installation).into_iter().filter(|it| it.kind() == "Secret");
+    let mut installed: HashMap<_, _> = secrets.map(|it| (it.json["metadata"].clone(), it.json)).collect();
+    for secret in documents.iter_mut().filter(|it| it.kind() == "Secret") {
+        if let Some(json) = installed.remove(&secret.json["metadata"]) {
+            secret.json = json;
+        }
+    }
 }
 
 fn parse(output: &str) -> Vec<Document> {

@@ -1,5 +1,6 @@
 //! Turns a chart into a target.
 
+use std::collections::HashSet;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -8,13 +9,13 @@ use futures_util::future::OptionFuture;
 
 use super::copy::{CHART_FILE, ChartCopy};
 use super::origin::Origins;
-use super::{command, failure, hooks, next, output, release, schema, volatile};
+use super::{command, failure, hooks, next, output, pseudonyms, release, schema, upgrade, version, volatile};
 use crate::deploy_tool::DeployTool;
 use crate::sources::contents::Contents;
 use crate::sources::entry::Entry;
 use crate::sources::rendered::Rendered;
 use crate::sources::request::{Request, Role};
-use crate::sources::tool::Outcome;
+use crate::sources::tool::{Network, Outcome};
 use crate::sources::workspace::Workspace;
 use crate::sources::{background, paths};
 use crate::target::{ChartInput, Document, Input, Location, OtherVersion, ReadError, Skipped, Target, TargetKind};
@@ -40,7 +41,7 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
         name: name.clone(),
         kind: TargetKind::Chart { release: command::release(&request.helm).to_owned() },
         namespace: request.default_namespace().to_owned(),
-        tool: request.tool.unwrap_or(DeployTool::Helm),
+        tool: request.tool.unwrap_or(DeployTool::HELM),
         boundary: request.boundary.clone(),
         ..Target::default()
     };
@@ -48,8 +49,8 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
         target.errors.push(ReadError { location, message: format!("helm cannot render {name}:\n{cause}") });
         Rendered::Target(Box::new(target))
     };
-    let (path, boundary, directory) = (chart.path.clone(), request.boundary.clone(), workspace.directory()?);
-    let copy = match background::run(move || ChartCopy::make(&path, &boundary, &directory)).await? {
+    let (path, options, directory) = (chart.path.clone(), request.clone(), workspace.directory()?);
+    let copy = match background::run(move || ChartCopy::make(&path, &options, &directory)).await? {
         Ok(copy) if copy.is_library && !chart.is_named => return Ok(Rendered::Nothing),
         Ok(copy) if copy.is_library => return Ok(Rendered::Skipped(skipped(failure::LIBRARY.to_owned()))),
         Ok(copy) => copy,
@@ -67,22 +68,26 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
     }
     // Only Helm itself tells a chart that it is being upgraded.
     let tells_apart = |contents: &Contents| contents.mentions(".IsUpgrade") || contents.mentions(".IsInstall");
-    let is_told = target.tool == DeployTool::Helm && copy.unpacked.as_ref().is_ok_and(tells_apart);
+    let is_told = role != Role::Old && target.tool.is_helm() && copy.unpacked.as_ref().is_ok_and(tells_apart);
     let upgrade = is_told.then(|| as_upgrade(&request));
-    // The next version can be rendered at the same time unless it depends on the choice between the two.
-    let early = copy.unpacked.as_ref().ok().filter(|_| role == Role::Only && !is_told);
+    // The next version can be rendered at the same time unless it depends on this one.
+    let early =
+        copy.unpacked.as_ref().ok().filter(|it| role == Role::Only && !upgrade::differs_from_installation(&target, it));
     let early = OptionFuture::from(early.map(|contents| next::render(contents, &request, workspace)));
-    let (renderings, early) = tokio::join!(Renderings::make(&copy.path, &request, upgrade, role), early);
+    let tool = version::resolve(target.tool, Network::unless_offline(request.boundary.is_offline));
+    let (renderings, early, tool) = tokio::join!(Renderings::make(&copy.path, &request, upgrade, role), early, tool);
+    target.tool = tool;
     let renderings = renderings?;
     let stable_output = copy.unpacked.as_ref().ok().and_then(|contents| renderings.stable_output(contents, &request));
-    let Renderings { outcome, marked, is_upgrade } = renderings;
-    request.helm.is_upgrade = is_upgrade;
+    let Renderings { outcome, marked, installation } = renderings;
+    request.helm.is_upgrade = installation.is_some();
     target.input = Input::Chart(Box::new(ChartInput {
         path: chart.path.clone(),
         copy: copy.path.clone(),
         options: request.helm.clone(),
         manifest_files: copy.manifest_files(&chart.path),
         release_object: None,
+        objects: HashSet::new(),
         stable_output,
     }));
     let mut origins = Origins::new(chart.path.clone(), definition, request.boundary.clone());
@@ -94,20 +99,20 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
                     release::add_expressions(&mut target.documents, &marked);
                 }
                 hooks::arrange(&mut target.documents);
+                installation
+                    .iter()
+                    .for_each(|installation| output::restore_secrets(&mut target.documents, installation));
                 target
             };
             let mut target = background::run(read).await?;
             if given.tool.is_none() && target.documents.iter().any(is_hook_only_for_argo) {
-                let request = Request { tool: Some(DeployTool::Argocd), ..given.clone() };
+                let request = Request { tool: Some(DeployTool::ARGOCD), ..given.clone() };
                 return Box::pin(render(chart, &request, role, workspace)).await;
             }
+            complete(&mut target, &copy, &request, workspace).await;
             if role == Role::Only {
-                match async { next::target(&target, &copy.unpacked?, early, &request, workspace).await }.await {
-                    Ok(next) => target.other_version = Some(OtherVersion::Next(Arc::new(next))),
-                    Err(error) => target
-                        .assumptions
-                        .push(format!("the upgrade to the next chart version is not tested: {error:#}")),
-                }
+                let next = async { next::target(&mut target, &copy.unpacked?, early, &request, workspace).await }.await;
+                set_next_version(&mut target, next);
             }
             Rendered::Target(Box::new(target))
         }
@@ -128,10 +133,33 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
     })
 }
 
+/// Gives the random values of a rendered chart their pseudonyms, and records the resulting objects.
+async fn complete(target: &mut Target, copy: &ChartCopy, request: &Request, workspace: &Workspace) {
+    if let Some(contents) = copy.unpacked.as_ref().ok().filter(|contents| volatile::is_generating(contents)) {
+        match output::later(contents, request, workspace).await {
+            Ok(again) => pseudonyms::assign(&mut target.documents, &again, 1),
+            Err(error) => target.assumptions.push(format!("random values may differ between tests: {error:#}")),
+        }
+    }
+    let objects = target.ids().collect();
+    if let Input::Chart(input) = &mut target.input {
+        input.objects = objects;
+    }
+}
+
+fn set_next_version(target: &mut Target, next: anyhow::Result<Target>) {
+    match next {
+        Ok(next) => target.other_version = Some(OtherVersion::Next(Arc::new(next))),
+        Err(error) => {
+            target.assumptions.push(format!("the upgrade to the next chart version is not tested: {error:#}"))
+        }
+    }
+}
+
 /// Returns whether an object is a hook of Argo CD that Helm would treat as an ordinary object. Its chart is then
 /// written for Argo CD.
 fn is_hook_only_for_argo(document: &Document) -> bool {
-    DeployTool::Argocd.is_hook(document) && !DeployTool::Helm.is_hook(document)
+    DeployTool::ARGOCD.is_hook(document) && !DeployTool::HELM.is_hook(document)
 }
 
 /// Returns whether a chart cannot be read because a file is missing, on which Helm fails too.
@@ -144,8 +172,8 @@ struct Renderings {
     outcome: Outcome,
     /// The output with the release name [`release::MARKER`].
     marked: Option<String>,
-    /// Whether the chart was rendered as an upgrade.
-    is_upgrade: bool,
+    /// The output for an installation, if `outcome` is that for an upgrade.
+    installation: Option<String>,
 }
 
 impl Renderings {
@@ -160,14 +188,14 @@ impl Renderings {
             try_template(chart, name, upgrade.as_ref()),
         );
         if let (Outcome::Succeeded(installed), Some(upgraded)) = (&outcome, upgraded) {
-            let installed = installed.clone();
+            let (installed, installation) = (installed.clone(), Some(installed.clone()));
             let choose = move || output::has_other_objects(&installed, &upgraded).then_some(upgraded);
             if let Some(upgraded) = background::run(choose).await? {
                 let marked = try_template(chart, release::MARKER, upgrade.as_ref().filter(|_| gets_fixes)).await;
-                return Ok(Self { outcome: Outcome::Succeeded(upgraded), marked, is_upgrade: true });
+                return Ok(Self { outcome: Outcome::Succeeded(upgraded), marked, installation });
             }
         }
-        Ok(Self { outcome, marked, is_upgrade: false })
+        Ok(Self { outcome, marked, installation: None })
     }
 
     /// Returns the output if every rendering with the same values repeats it.

@@ -1,7 +1,7 @@
 //! Keeps random and time-dependent values from looking like a change.
 //!
-//! A value is *volatile* if it differs between two renderings of one chart, such as a generated password. On a real
-//! cluster, charts usually keep such a value with `lookup`. The other version therefore gets the same value.
+//! A value is *volatile* if it differs between two renderings of one chart, such as a generated password. Two
+//! versions that differ only in such values are the same version.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -9,15 +9,16 @@ use anyhow::Context;
 use serde_json::Value;
 use squall_objects::ObjectId;
 
-use super::output;
-use crate::deploy_tool::DeployTool;
+use super::{circumstances, output};
+
 use crate::sources::contents::Contents;
 use crate::sources::identity::have_same_objects;
 use crate::sources::request::Request;
 use crate::target::{Document, Input, Target};
 
-/// The number of a release's revision in a template. It is always 1 in `helm template`.
-pub const REVISION: &str = ".Release.Revision";
+/// The template functions whose result differs from call to call.
+const GENERATORS: &str = "bcrypt encryptAES genCA genPrivateKey genSelfSignedCert genSignedCert htpasswd now randAlpha \
+                          randAlphaNum randAscii randBytes randInt randNumeric shuffle uuidv4";
 /// Parts of the names of the template functions that may read the clock. `tpl` does if a value says so. A chart may also
 /// contain these texts by chance.
 const CLOCK_FUNCTIONS: [&str; 6] = ["now", " ago", "date ", "Date", "dateIn", "tpl "];
@@ -45,16 +46,13 @@ pub async fn stabilize(target: &Target, other: &mut Target) -> anyhow::Result<()
     Ok(())
 }
 
-/// Gives the Jobs that are named after the first revision of a Helm release the number of another revision.
-pub fn renumber_jobs(target: &mut Target, revision: u32) {
-    for job in target.documents.iter_mut().filter(|it| it.kind() == "Job" && target.tool == DeployTool::Helm) {
-        if let Some(stem) = job.name().strip_suffix("-1") {
-            job.json["metadata"]["name"] = format!("{stem}-{revision}").into();
-        }
-    }
+/// Whether a chart calls a function that generates a value.
+pub fn is_generating(contents: &Contents) -> bool {
+    circumstances::calls(contents, &Vec::from_iter(GENERATORS.split(' ')))
 }
 
-fn copy_volatile(target: &Target, repeated: &Target, other: &mut Target) {
+/// Gives `other` the values in which `target` differs from a second rendering.
+pub fn copy_volatile(target: &Target, repeated: &Target, other: &mut Target) {
     let original = other.documents.clone();
     let in_other = counterparts(target, other);
     let mut has_new_configuration = false;
@@ -84,7 +82,7 @@ fn copy_volatile(target: &Target, repeated: &Target, other: &mut Target) {
 
 /// Returns, for each document of `target`, its index in `other`. Documents without a namesake are matched in order
 /// within their kind, because their names may be random.
-fn counterparts(target: &Target, other: &Target) -> Vec<Option<usize>> {
+pub fn counterparts(target: &Target, other: &Target) -> Vec<Option<usize>> {
     let mut by_id: HashMap<ObjectId, VecDeque<usize>> = HashMap::new();
     for (index, id) in other.ids().enumerate() {
         by_id.entry(id).or_default().push_back(index);

@@ -5,7 +5,8 @@ use crate::finding::{Finding, Symptom};
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
-use crate::rules::upgrade_case::UpgradeCase;
+use crate::rules::upgrade_case::{UpgradeCase, stops_first};
+use squall_manifest_files::deploy_tool::Settings;
 use squall_objects::escape::shell_word;
 
 pub const RULE: Rule = Rule(&Declaration {
@@ -15,17 +16,22 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Upgrade, Check::Autoscaler],
     proof: Proof::PatternAndRun,
+    supersedes: &["lost-requests"],
     example_of: &[Check::Autoscaler],
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] = &[Detector::Workload(autoscaled), Detector::Upgrade(removed_replicas)];
+pub const DETECTORS: &[Detector] =
+    &[Detector::Workload(autoscaled), Detector::Upgrade(removed_replicas), Detector::Upgrade(reset)];
 
 /// Reports an autoscaled workload whose manifest sets `replicas`. Applying the manifest removes the pods that the
 /// autoscaler has added.
 fn autoscaled(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let declared = workload.declared_replicas.filter(|_| workload.autoscaler.is_some())?;
+    if case.model.target.tool.has(Settings::KEEP_REPLICAS) {
+        return None;
+    }
     let checks = case.checks_showing(Symptom::Shrunk, &[Check::Autoscaler])?;
     let message = format!("each apply takes away the pods that the autoscaler has added, and leaves {declared}");
     let text = format!(
@@ -36,6 +42,23 @@ fn autoscaled(case: &Case<'_>) -> Option<Finding> {
         shell_word(&workload.object.name),
     );
     Some(case.finding(RULE, "/spec/replicas", message, checks).with_decision(text, Vec::new()))
+}
+
+/// Reports an upgrade that leaves a workload without a ready pod, because it sets `replicas` back.
+fn reset(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let transition = case.transition;
+    let findings = transition.pairs().filter(|(.., new)| !stops_first(new)).filter_map(|(index, old, new)| {
+        let count = transition.resets_replicas(old, new)?;
+        case.observation(index).filter(|it| !it.outage.is_zero() || it.had_no_ready_pod)?;
+        let message = format!(
+            "the upgrade sets `replicas` back to {count}, and the rollout may then remove every pod{}",
+            case.outage(Some(index))
+        );
+        let finding = case.finding(RULE, transition.new.of(new), "/spec/replicas", Some(index), message);
+        let text = "Set `maxUnavailable: 0` now. Then hand `replicas` over to the autoscaler, and remove it.";
+        Some(finding.caused_by("reset").recurring().with_decision(text, Vec::new()))
+    });
+    findings.collect()
 }
 
 /// Reports an upgrade that removes `replicas`, and with it more pods than its author may expect.

@@ -2,7 +2,7 @@
 
 use squall_api::core::v1::{Container, PodTemplateSpec};
 use squall_api::metav1::v1::ObjectMeta;
-use squall_manifest_files::deploy_order::Stage;
+use squall_manifest_files::deploy_order::Phase;
 use squall_manifest_model::knowledge::{COMMANDS, ProxyKind, proxies};
 use squall_manifest_model::repository_name;
 
@@ -11,6 +11,7 @@ use crate::finding::Finding;
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::UpgradeCase;
+use crate::upgrade::deploy::{Deploy, Obstacle};
 use crate::upgrade::needs::Need;
 use crate::upgrade::release::{Item, Key};
 
@@ -25,27 +26,42 @@ pub const RULE: Rule = Rule(&Declaration {
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] = &[Detector::Upgrade(stages)];
+pub const DETECTORS: &[Detector] = &[Detector::Upgrade(refusal), Detector::Upgrade(stages)];
 
 /// An object that the tool waits for.
 struct Awaited<'a> {
     case: &'a UpgradeCase<'a>,
     item: &'a Item<'a>,
-    stage: Stage,
+}
+
+/// Reports a chart that fails when it is rendered as an upgrade.
+fn refusal(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let findings = case.transition.new.model.target.refusal.iter().map(|refusal| {
+        let message = "the upgrade fails, because the chart cannot be rendered over the installed release".to_owned();
+        let finding = Finding::new(RULE, String::new(), refusal.location.clone(), message).caused_by("template");
+        let text = "Do what the message asks for. If you pass more values when you upgrade, pass them to the test too.";
+        Finding { details: vec![refusal.message.clone()], checks: vec![case.check], ..finding }
+            .advice_if(!refusal.is_caused_by_change)
+            .with_decision(text, Vec::new())
+    });
+    findings.collect()
 }
 
 /// Reports each hook, and each workload in a sync wave, that cannot finish.
 fn stages(case: &UpgradeCase<'_>) -> Vec<Finding> {
-    let tool = case.transition.tool;
-    let findings = case.transition.new.items().filter_map(|item| {
-        let awaited = Awaited { case, item, stage: tool.stage(item)? };
+    let transition = case.transition;
+    let tool = transition.tool;
+    // The check `application` tests the hooks of a first installation.
+    let is_upgrade = transition.old.items().next().is_some() || !tool.is_helm();
+    let later = transition.after_earlier_upgrade();
+    let findings = transition.new.sent_by(tool).filter(|item| tool.stage(item).is_some()).filter_map(|item| {
+        let awaited = Awaited { case, item };
         let is_task = item.is_task() && (tool.is_hook(item) || (tool.waits_for_workloads() && item.key.is("Job")));
-        awaited.name_taken().or_else(|| match is_task {
-            true => (awaited.missing_object()).or_else(|| awaited.endless_proxy()).or_else(|| awaited.volume_in_use()),
-            false => {
-                awaited.missing_object().filter(|_| tool.waits_for_workloads() && case.workload_of(item).is_some())
-            }
-        })
+        let obstacle =
+            awaited.obstacle(transition).or_else(|| Some(case.if_upgraded_before(awaited.obstacle(&later)?)));
+        obstacle
+            .filter(|_| is_upgrade)
+            .or_else(|| is_task.then(|| awaited.endless_proxy().or_else(|| awaited.volume_in_use()))?)
     });
     findings.collect()
 }
@@ -60,47 +76,61 @@ impl Awaited<'_> {
         if self.case.transition.tool.is_hook(self.item) { "the hook" } else { "the sync wave" }
     }
 
-    fn name_taken(&self) -> Option<Finding> {
-        let tool = self.case.transition.tool;
-        let old = self.case.transition.old.get(&self.item.key)?;
-        (tool.is_hook(self.item) && tool.collides_with_old_hook(self.item) && tool.leaves_in_place(old)).then(|| {
-            let message = "the upgrade fails, because this hook still exists from the previous release".to_owned();
-            let advice = "Add `before-hook-creation` to the deletion policy.";
-            self.finding("/metadata/annotations/helm.sh~1hook-delete-policy", "exists", message, advice)
-        })
+    fn obstacle(&self, deploy: &Deploy) -> Option<Finding> {
+        let (transition, key) = (self.case.transition, &self.item.key);
+        // With server-side apply, Helm tries to update an old hook. `immutable-field` reports that for the first upgrade.
+        let is_reported = transition.rejections.contains_key(key) && transition.old.get(key).is_some();
+        if deploy.rejections.contains_key(key) && !is_reported && transition.tool.is_hook(self.item) {
+            return Some(self.name_taken());
+        }
+        deploy.obstacles.iter().filter(|(index, _)| *index == self.item.index).find_map(
+            |(_, obstacle)| match obstacle {
+                Obstacle::Exists => Some(self.name_taken()),
+                Obstacle::Lacks(need) => self.missing_object(need),
+                Obstacle::Invalid | Obstacle::UnknownKind | Obstacle::Foreign | Obstacle::Unrecorded => None,
+            },
+        )
     }
 
-    /// Whether the manifests define an object, but it or the entry is missing at the time of this stage.
-    fn comes_too_late(&self, object: &Key, entry: Option<&str>) -> bool {
+    fn name_taken(&self) -> Finding {
+        let message = "the upgrade fails, because this hook still exists from the previous release".to_owned();
+        let advice = "Add `before-hook-creation` to the deletion policy.";
+        self.finding("/metadata/annotations/helm.sh~1hook-delete-policy", "exists", message, advice).recurring()
+    }
+
+    fn missing_object(&self, need: &Need) -> Option<Finding> {
         let transition = self.case.transition;
-        let tool = transition.tool;
-        // A controller fills an object without data.
-        let has_entry =
-            |item: &&Item<'_>| entry.is_none_or(|key| item.data().is_empty() || item.data().contains_key(key));
-        let exists =
-            transition.old.definitions(object).into_iter().filter(has_entry).any(|old| tool.leaves_in_place(old));
-        let providers: Vec<&Item<'_>> = transition.new.definitions(object);
-        let is_in_time = |new: &Item<'_>| tool.stage(new).is_some_and(|stage| stage <= self.stage);
-        // A new target is installed, which runs other hooks than an upgrade does.
-        let is_installed = transition.old.items().next().is_some() || tool.waits_for_workloads();
-        is_installed && !exists && !providers.is_empty() && !providers.into_iter().filter(has_entry).any(is_in_time)
-    }
-
-    fn missing_object(&self) -> Option<Finding> {
-        let is_missing = |need: &Need| !need.is_optional && self.comes_too_late(&need.object, need.key.as_deref());
-        let need = self.item.needs().into_iter().find(is_missing)?;
+        let (tool, object) = (transition.tool, &need.object);
+        let (stage, provider) = (tool.stage(self.item)?, transition.new.get(object));
         let entry = need.key.as_ref().map(|key| format!("the key `{key}` of ")).unwrap_or_default();
-        let message = format!(
-            "{} hangs: its pod needs {entry}{}, which does not exist yet when it runs",
-            self.subject(),
-            need.object
-        );
-        let advice = format!(
-            "Use two releases: add {entry}{} in this one, and use it here in the next. Or apply a separate copy in an \
-             earlier hook or wave.",
-            need.object
-        );
-        Some(self.finding(&need.pointer, &need.object.to_string(), message, &advice))
+        let lacks_key = |it: &Item<'_>| need.key.as_ref().is_some_and(|key| !it.data().contains_key(key));
+        let is_removed =
+            |old: &Item<'_>| transition.removes(old) || (!lacks_key(old) && provider.is_some_and(lacks_key));
+        // `removed-config` reports this.
+        if stage.phase > Phase::Before && transition.old.get(object).is_some_and(is_removed) {
+            return None;
+        }
+        let hook_stage = provider.filter(|it| tool.is_hook(it) && !lacks_key(it)).and_then(|it| tool.stage(it));
+        let (state, advice) = match hook_stage {
+            Some(other) if other == stage && object.name > self.item.key.name => (
+                "does not exist yet",
+                format!("Give {object} a lower `helm.sh/hook-weight`. Helm runs hooks of equal weight by name."),
+            ),
+            Some(other) if other <= stage => {
+                ("is deleted already", format!("Make {object} a hook of the later event too, with a lower weight."))
+            }
+            Some(_) | None => (
+                "does not exist yet",
+                format!(
+                    "Use two releases: add {entry}{object} in this one, and use it here in the next. Or apply a \
+                     separate copy in an earlier hook or wave."
+                ),
+            ),
+        };
+        let message = format!("{} hangs: its pod needs {entry}{object}, which {state} when it runs", self.subject());
+        let finding = self.finding(&need.pointer, &object.to_string(), message, &advice);
+        // Argo CD can sync single objects by hand, so an old version with the same problem may well be deployed.
+        Some(if tool.is_helm() { finding.recurring() } else { finding })
     }
 
     fn endless_proxy(&self) -> Option<Finding> {

@@ -20,5 +20,5 @@ pub const DETECTORS: &[Detector] = &[Detector::Target(duplicates)];
 
 /// Reports the objects that are defined twice. Two equal definitions are only advice.
 fn duplicates(model: &Model) -> Vec<Finding> {
-    problems::findings(model, RULE, [ProblemKind::Conflict, ProblemKind::Repetition]).collect()
+    problems::findings(model, RULE, &[ProblemKind::Conflict], ProblemKind::Repetition).collect()
 }

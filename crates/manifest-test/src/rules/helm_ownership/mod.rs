@@ -5,8 +5,8 @@ use crate::finding::Finding;
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::UpgradeCase;
-use crate::upgrade::release::Item;
-use squall_manifest_files::deploy_tool::DeployTool;
+use crate::upgrade::deploy::{Deploy, Obstacle};
+use squall_manifest_files::deploy_tool::Settings;
 use squall_manifest_files::target::TargetKind;
 use squall_manifest_model::KindDefinition;
 use squall_objects::escape::shell_word;
@@ -21,21 +21,21 @@ pub const RULE: Rule = Rule(&Declaration {
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] = &[Detector::Upgrade(foreign_objects), Detector::Upgrade(missing_definitions)];
+pub const DETECTORS: &[Detector] =
+    &[Detector::Upgrade(foreign_objects), Detector::Upgrade(missing_definitions), Detector::Upgrade(same_release)];
 
 /// Reports the objects that move from a hook or from the directory `crds` into the release. They share one finding.
 fn foreign_objects(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let later = || Some(case.if_upgraded_before(foreign(case, &case.transition.after_earlier_upgrade())?));
+    Vec::from_iter(foreign(case, case.transition).or_else(later))
+}
+
+fn foreign(case: &UpgradeCase<'_>, deploy: &Deploy) -> Option<Finding> {
     let transition = case.transition;
     let tool = transition.tool;
-    let is_foreign = |new: &&Item<'_>| {
-        let mut old = transition.old.definitions(&new.key);
-        old.retain(|old| old.document.lender.is_none());
-        let is_adoptable =
-            |old: &&Item<'_>| tool.manages(old) || !old.annotation("meta.helm.sh/release-name").is_empty();
-        tool.manages(new) && old.iter().any(|old| tool.leaves_in_place(old)) && !old.iter().any(is_adoptable)
-    };
-    let mut foreign = transition.new.items().filter(is_foreign);
-    let Some(first) = foreign.next().filter(|_| tool == DeployTool::Helm) else { return Vec::new() };
+    let foreign = deploy.obstacles.iter().filter(|(_, obstacle)| matches!(obstacle, Obstacle::Foreign));
+    let mut foreign = foreign.map(|(index, _)| transition.new.item(*index));
+    let first = foreign.next()?;
     let was_hook = transition.old.get(&first.key).is_some_and(|old| tool.is_hook(old));
     let origin = if was_hook { "as a hook" } else { "from the directory `crds`" };
     let message = format!("the upgrade fails: Helm created this object {origin}, and refuses to take it over");
@@ -49,7 +49,36 @@ fn foreign_objects(case: &UpgradeCase<'_>) -> Vec<Finding> {
     );
     let details = foreign.map(|other| format!("likewise {}", other.key)).collect();
     let finding = Finding { details, ..case.finding(RULE, first, "/metadata", None, message) };
-    vec![finding.caused_by("foreign").with_decision(text, Vec::new())]
+    Some(finding.caused_by("foreign").with_decision(text, Vec::new()))
+}
+
+/// Reports the objects that Helm cannot add together with another object of the same upgrade.
+fn same_release(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let transition = case.transition;
+    let obstacles = transition.obstacles.iter().filter(|_| transition.old.items().next().is_some());
+    let findings = obstacles.filter_map(|(index, obstacle)| {
+        let item = transition.new.item(*index);
+        let is_in_crds = || {
+            let mut definitions = transition.new.kind_definitions().filter(|it| transition.tool.installs_once(it));
+            definitions.any(|it| it.content.definition().is_some_and(|it| it.kind == item.key.kind))
+        };
+        let (problem, text) = match obstacle {
+            Obstacle::Unrecorded => (
+                "a hook creates this object first, and Helm does not take it over",
+                "Give the hook another name, or the deletion policy `hook-succeeded`.",
+            ),
+            Obstacle::UnknownKind if !is_in_crds() => (
+                "Helm needs the definition of this kind before it applies anything",
+                "Use two releases: add the definition in this one, and the object in the next.",
+            ),
+            Obstacle::UnknownKind | Obstacle::Invalid | Obstacle::Foreign | Obstacle::Exists | Obstacle::Lacks(_) => {
+                return None;
+            }
+        };
+        let finding = case.finding(RULE, item, "/kind", None, format!("the upgrade fails: {problem}"));
+        Some(finding.caused_by("order").with_decision(text, Vec::new()))
+    });
+    findings.collect()
 }
 
 /// Reports the kinds and versions that only the new directory `crds` defines. They share one finding.
@@ -60,6 +89,9 @@ fn missing_definitions(case: &UpgradeCase<'_>) -> Vec<Finding> {
     for new in transition.new.items().filter(|new| is_installed && transition.tool.installs_once(new)) {
         let Some(KindDefinition { kind, api_versions }) = new.content.definition() else { continue };
         let known = transition.old.get(&new.key).and_then(|old| old.content.definition());
+        if known.is_none() && transition.tool.has(Settings::CREATE_DEFINITIONS) {
+            continue;
+        }
         for version in api_versions.iter().filter(|version| known.is_none_or(|old| !old.api_versions.contains(version)))
         {
             let user =

@@ -5,7 +5,7 @@ use crate::finding::Finding;
 use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::{UpgradeCase, changed_line, describe_changes};
-use crate::upgrade::admission::Rejection;
+use crate::upgrade::admission::{Reason, Rejection};
 use crate::upgrade::difference::field_path;
 use crate::upgrade::release::Item;
 
@@ -31,20 +31,34 @@ fn rejected_updates(case: &UpgradeCase<'_>) -> Vec<Finding> {
         let rejection = transition.rejections.get(&new.key)?;
         let old = transition.old.get(&new.key)?;
         let problem = describe(rejection);
-        let (message, alternative) = match transition.is_version_bump {
-            true => (
-                format!("every upgrade fails: {problem}, but it changes with the chart's version"),
-                "Keep the version out of this field. For a release that is installed already",
-            ),
-            false => (format!("the upgrade fails: {problem}"), "Keep the old value. If it has to change"),
-        };
+        let (message, alternative) =
+            match transition.is_version_bump && rejection.reason == Reason::Immutable && new.regenerated.is_empty() {
+                true => (
+                    format!("every upgrade fails: {problem}, but it changes with the chart's version"),
+                    "Keep the version out of this field. For a release that is installed already",
+                ),
+                false => (format!("the upgrade fails: {problem}"), "Keep the old value. If it has to change"),
+            };
         let steps = safe_steps(new, rejection);
-        let text = match new.is_task() {
-            true => format!("It can run only once under one name, so {steps}."),
-            false => format!("{alternative}, {steps}."),
+        let text = match rejection.reason {
+            Reason::Owned => "Remove `replicas` from the manifest.".to_owned(),
+            Reason::Leftover(_) => format!(
+                "Use two releases. Write out the current value of `{}` in the first, so that the tool owns it. Make \
+                 this change in the second.",
+                field_path(&rejection.field)
+            ),
+            Reason::Immutable if !new.regenerated.is_empty() => {
+                "Do not generate its values anew in an upgrade.".to_owned()
+            }
+            Reason::Immutable if transition.tool.is_hook(new) => {
+                "Add `before-hook-creation` to the deletion policy.".to_owned()
+            }
+            Reason::Immutable if new.is_task() => format!("It can run only once under one name, so {steps}."),
+            Reason::Immutable => format!("{alternative}, {steps}."),
         };
-        let pointer = changed_line(new, &rejection.changes);
-        let finding = case.finding(RULE, new, pointer, case.workload_of(new), message);
+        let pointer =
+            if rejection.changes.is_empty() { &rejection.field } else { changed_line(new, &rejection.changes) };
+        let finding = case.finding(RULE, new, pointer, case.workload_of(new), message).recurring();
         let mut finding = Finding { details: describe_changes(old, new, &rejection.changes), ..finding };
         finding.details.extend(case.selector_hint().filter(|_| rejection.field == "/spec/selector"));
         Some(finding.caused_by(field_path(&rejection.field)).with_decision(text, Vec::new()))
@@ -54,6 +68,13 @@ fn rejected_updates(case: &UpgradeCase<'_>) -> Vec<Finding> {
 
 /// Says what a cluster does not allow.
 pub fn describe(rejection: &Rejection) -> String {
+    match &rejection.reason {
+        Reason::Owned => {
+            return "server-side apply conflicts with the autoscaler, which owns `spec.replicas`".to_owned();
+        }
+        Reason::Leftover(error) => return format!("a default of the live object stays, which gives \"{error}\""),
+        Reason::Immutable => {}
+    }
     match rejection.field.as_str() {
         "/spec/versions" => "a version in which objects are stored cannot be removed".to_owned(),
         "/immutable" => "an immutable object cannot become mutable".to_owned(),

@@ -6,6 +6,7 @@ use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::{UpgradeCase, changed_line, describe_changes, stops_first};
 use crate::rules::{immutable_field, service_change};
+use crate::upgrade::deploy::Obstacle;
 use crate::upgrade::difference::changed_fields;
 use crate::upgrade::release::Key;
 use squall_manifest_files::deploy_tool::DeployTool;
@@ -35,6 +36,22 @@ fn obstacles(case: &UpgradeCase<'_>, findings: &[Finding]) -> Vec<Finding> {
         let text = "Release this change alone, so that later changes can be rolled back without it.";
         obstacles.extend(finding(case, key, &rejection.field, None, message, text));
     }
+    for (index, obstacle) in rollback.obstacles.iter().filter(|_| !transition.fails) {
+        let problem = match obstacle {
+            Obstacle::Exists => "this hook exists already".to_owned(),
+            Obstacle::Unrecorded => {
+                "the object has left the release but still exists, which Helm before 4.2 rejects".to_owned()
+            }
+            Obstacle::Lacks(need) => {
+                format!("its pod needs {}, which is missing or incomplete when it runs", need.object)
+            }
+            Obstacle::Invalid | Obstacle::UnknownKind | Obstacle::Foreign => continue,
+        };
+        let item = rollback.new.item(*index);
+        let finding = case.finding(RULE, item, "/metadata/name", None, format!("a rollback fails: {problem}"));
+        let text = "Release this change alone, so that later changes can be rolled back without it.";
+        obstacles.push(finding.caused_by(item.key.to_string()).advice_if(true).with_decision(text, Vec::new()));
+    }
     for cutoff in service_change::cutoffs(&rollback) {
         if stops_first(&transition.new.model.workloads[cutoff.workload]) {
             continue;
@@ -49,7 +66,7 @@ fn obstacles(case: &UpgradeCase<'_>, findings: &[Finding]) -> Vec<Finding> {
         let key = &transition.new.item(cutoff.old.object.document).key;
         obstacles.extend(finding(case, key, pointer, workload, message, text));
     }
-    for (index, old, new) in transition.pairs().filter(|_| transition.tool == DeployTool::Kubectl) {
+    for (index, old, new) in transition.pairs().filter(|_| transition.tool == DeployTool::KUBECTL) {
         if old.fields.keeps_history && !new.fields.keeps_history {
             let message = "`kubectl rollout undo` fails, because no old revision is kept".to_owned();
             let text = "Keep at least one revision, or roll back by applying the old manifests.";

@@ -5,6 +5,7 @@ use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::problems;
+use crate::rules::upgrade_case::UpgradeCase;
 use squall_manifest_model::{Model, ProblemKind, ROLLOUT_HASH_LABEL};
 
 pub const RULE: Rule = Rule(&Declaration {
@@ -17,7 +18,8 @@ pub const RULE: Rule = Rule(&Declaration {
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] = &[Detector::Target(rejected_objects), Detector::Workload(services)];
+pub const DETECTORS: &[Detector] =
+    &[Detector::Target(rejected_objects), Detector::Workload(services), Detector::Upgrade(in_next_version)];
 
 /// Reports a Service of the strategy that does not exist, or that does not select the Rollout's pods.
 fn services(case: &Case<'_>) -> Option<Finding> {
@@ -43,8 +45,23 @@ fn services(case: &Case<'_>) -> Option<Finding> {
     })
 }
 
+/// Reports the objects that are invalid only when their chart is rendered as an upgrade.
+fn in_next_version(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let (old, new) = (case.transition.old.model, case.transition.new.model);
+    let is_new = |finding: &Finding| finding.fails() && old.problems.iter().all(|it| it.location != finding.location);
+    let findings = rejected_objects(new).into_iter().filter(|it| case.transition.is_version_bump && is_new(it));
+    findings
+        .map(|it| Finding { message: format!("in an upgrade, {}", it.message), checks: vec![case.check], ..it })
+        .collect()
+}
+
 /// Reports the files that cannot be read, the objects that a cluster rejects, and the fields that it ignores.
 fn rejected_objects(model: &Model) -> Vec<Finding> {
-    let findings = problems::findings(model, RULE, [ProblemKind::Rejected, ProblemKind::IgnoredField]);
+    let findings = problems::findings(
+        model,
+        RULE,
+        &[ProblemKind::Rejected, ProblemKind::NotApplicable],
+        ProblemKind::IgnoredField,
+    );
     findings.map(|finding| Finding { cause: finding.message.clone(), ..finding }).collect()
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use squall_manifest_files::deploy_order::Phase;
-use squall_manifest_model::Details;
 
 use crate::check::Check;
 use crate::finding::Finding;
@@ -12,8 +11,7 @@ use crate::rules::detector::Detector;
 use crate::rules::transition_findings;
 use crate::rules::upgrade_case::{UpgradeCase, changes_after, stops_first};
 use crate::upgrade::needs::{self, Need};
-use crate::upgrade::release::{Item, Key};
-use crate::upgrade::transition::Transition;
+use crate::upgrade::release::Key;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "removed-config",
@@ -26,7 +24,12 @@ pub const RULE: Rule = Rule(&Declaration {
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] = &[Detector::Upgrade(deleted_hooks), Detector::Upgrade(removed)];
+pub const DETECTORS: &[Detector] = &[
+    Detector::Upgrade(deleted_hooks),
+    Detector::Upgrade(removed),
+    Detector::Upgrade(not_applied),
+    Detector::Upgrade(recreated_accounts),
+];
 
 /// The least length of the hash at the end of a generated name.
 const MIN_HASH_LEN: usize = 8;
@@ -73,7 +76,7 @@ fn removal(case: &UpgradeCase<'_>, need: &Need, workload: Option<usize>, consequ
     let transition = case.transition;
     let is_required = !need.is_optional && !need.object.is("PersistentVolumeClaim");
     let old = transition.old.get(&need.object).filter(|_| is_required)?;
-    let finding = if transition.removes(old) && !is_generated_by_controller(transition, &old.key) {
+    let finding = if transition.removes(old) && !transition.new.generates_secret(&old.key) {
         let message = format!("{} it, but {consequence}", case.deletes(old));
         case.if_deleted(old, case.finding(RULE, old, "/metadata/name", workload, message))
     } else {
@@ -93,19 +96,48 @@ fn removal(case: &UpgradeCase<'_>, need: &Need, workload: Option<usize>, consequ
     Some(finding.caused_by(if transition.is_version_bump { old.key.kind.clone() } else { old.key.to_string() }))
 }
 
-/// Whether a new custom object, such as an ExternalSecret, stands for a removed Secret.
-fn is_generated_by_controller(transition: &Transition<'_>, key: &Key) -> bool {
-    let generates_it =
-        |item: &Item<'_>| matches!(&item.content.details, Details::SecretGenerator(names) if names.contains(&key.name));
-    key.is("Secret") && transition.new.items().any(generates_it)
-}
-
 /// Whether a name ends in a hexadecimal hash, or in one of kustomize, which has no vowels.
 fn has_hash_suffix(key: &Key) -> bool {
     let suffix = key.name.rsplit('-').next().unwrap_or_default();
     suffix.len() >= MIN_HASH_LEN
         && suffix.contains(char::is_alphabetic)
         && (suffix.chars().all(|c| c.is_ascii_hexdigit()) || !suffix.contains(['a', 'e', 'i', 'o', 'u']))
+}
+
+/// Reports an object or a key that new pods need, and that only an installation would add.
+fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let transition = case.transition;
+    let findings = transition.pairs().filter_map(|(index, _, workload)| {
+        needs::of_workload(workload).iter().filter(|need| !need.is_optional).find_map(|need| {
+            let [new] = transition.new.definitions(&need.object)[..] else { return None };
+            let is_skipped = transition.tool.stage(new).is_none() && transition.tool.installation_stage(new).is_some();
+            let what = match (transition.old.get(&need.object), &need.key) {
+                (None, _) => "it".to_owned(),
+                (Some(old), Some(key)) if !old.data().is_empty() && !old.data().contains_key(key) => {
+                    format!("the key `{key}`")
+                }
+                (Some(_), _) => return None,
+            };
+            let message =
+                format!("only an installation adds {what}, so the new pods of {} cannot start", workload.object.name);
+            let finding = case.finding(RULE, new, "/metadata/annotations", Some(index), message);
+            let text = "Apply it in upgrades too, and keep its existing values with `lookup`.";
+            is_skipped.then(|| finding.caused_by(new.key.to_string()).with_decision(text, Vec::new()))
+        })
+    });
+    findings.collect()
+}
+
+/// Reports a ServiceAccount that is a hook. A token is valid only for the object that it was issued for.
+fn recreated_accounts(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let tool = case.transition.tool;
+    let findings = transition_findings::needed_hooks(case, RULE, |hook, name| {
+        (hook.key.is("ServiceAccount") && case.transition.recreated.contains(&hook.key) && tool.leaves_in_place(hook))
+            .then(|| {
+                format!("{} creates this hook anew, so the running pods of {name} lose their API access", tool.title())
+            })
+    });
+    findings.into_iter().map(|finding| finding.recurring().advice_if(true)).collect()
 }
 
 /// Reports a hook that a workload needs, and that the tool deletes after the hook has run.

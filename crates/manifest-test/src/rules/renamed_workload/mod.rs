@@ -49,12 +49,23 @@ fn replaced(case: &UpgradeCase<'_>) -> Vec<Finding> {
         if !(is_recreated || (fate == Fate::Deleted && !waits)) {
             return None;
         }
+        if tool.is_hook(new) && is_recreated {
+            let message = format!(
+                "it is a hook, so {} deletes all its pods in each upgrade{}",
+                tool.title(),
+                case.outage(Some(index))
+            );
+            let finding = case.finding(RULE, new, "/metadata/annotations/helm.sh~1hook", Some(index), message);
+            let text = "Remove the hook annotations, and let an init container wait for what has to come first.";
+            let is_harmless = before.entry.is_none() || stops_first(before);
+            return Some(finding.caused_by("hook").recurring().advice_if(is_harmless).with_decision(text, Vec::new()));
+        }
         let cause =
             if is_recreated { "it is replaced by force".to_owned() } else { format!("it replaces {}", old.key) };
         let outage = case.outage(Some(index));
         let message = format!("{cause}: {} deletes the old pods before the new ones are ready{outage}", tool.title());
         let text = if is_recreated {
-            "Remove the annotation that forces the replacement."
+            "Remove the setting that forces the replacement."
         } else if claims(before).is_empty() {
             "Keep the old name and kind. Otherwise use two releases: add the new workload beside the old one, and \
              remove the old one in the next release."

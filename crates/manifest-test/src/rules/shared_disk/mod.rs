@@ -99,6 +99,13 @@ fn may_select_one_node(workload: &Workload) -> bool {
 }
 
 fn recreate(case: &Case<'_>, finding: Finding) -> Finding {
+    if case.is_applied_server_side() {
+        let text = "Set `maxSurge: 0` and `maxUnavailable: 1`. That stops the old pod first, so each rollout costs an \
+                    outage until the new pod is ready. Server-side apply accepts the strategy Recreate only after a \
+                    release with both fields. A ReadWriteMany volume avoids the outage.";
+        let change = case.set("/spec/strategy/rollingUpdate", json!({"maxSurge": 0, "maxUnavailable": 1}));
+        return finding.with_decision(text, vec![change]);
+    }
     let text = "Use the strategy Recreate, or keep RollingUpdate with `maxUnavailable: 1`. Both stop the old pod \
                 first, so each rollout costs an outage until the new pod is ready. A ReadWriteMany volume avoids that.";
     finding.with_decision(text, vec![case.set("/spec/strategy", json!({"type": "Recreate"}))])

@@ -22,7 +22,7 @@ pub const RULE: Rule = Rule(&Declaration {
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] = &[Detector::Upgrade(stale)];
+pub const DETECTORS: &[Detector] = &[Detector::Upgrade(stale), Detector::Upgrade(early_hooks)];
 
 /// Reports each workload that keeps its pods although its configuration changes.
 fn stale(case: &UpgradeCase<'_>) -> Vec<Finding> {
@@ -56,6 +56,25 @@ fn stale(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
+/// Reports each hook that runs before its configuration changes. `blocked-upgrade` reports one that cannot start.
+fn early_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let (transition, tool) = (case.transition, case.transition.tool);
+    let is_tested = !transition.is_version_bump && !transition.fails;
+    let hooks = transition.new.items().filter(|item| is_tested && item.is_task() && tool.is_hook(item));
+    let findings = hooks.filter_map(|hook| {
+        let stage = tool.stage(hook)?;
+        let is_later =
+            |need: &&Need| transition.new.definitions(&need.object).iter().all(|it| tool.stage(it) > Some(stage));
+        let needs = hook.needs();
+        let ChangedEntry { item, key, .. } =
+            needs.iter().filter(is_later).find_map(|need| changed_entry(transition, need))?;
+        let message = format!("`{key}` changes only after the hook {} has run with the old content", hook.key.name);
+        let finding = case.finding(RULE, item, &item.data_pointer(key), None, message).caused_by(hook.key.to_string());
+        Some(finding.advice_if(true).with_decision("Give the hook a copy of its own, as an earlier hook.", Vec::new()))
+    });
+    findings.collect()
+}
+
 /// An entry of a ConfigMap or a Secret that differs between the versions.
 struct ChangedEntry<'a> {
     item: &'a Item<'a>,
@@ -73,6 +92,7 @@ fn changed_entry<'a>(transition: &'a Transition<'_>, need: &Need) -> Option<Chan
         return None;
     }
     let keys = after.keys().chain(before.keys()).filter(|key| need.key.as_deref().is_none_or(|read| read == *key));
+    let keys = keys.filter(|key| new.regenerated.iter().all(|other| other != key));
     let changed = keys.filter(|key| before.get(key).map(|it| &it.written) != after.get(key).map(|it| &it.written));
     let entries = changed.map(|key| ChangedEntry {
         item: new,
@@ -93,7 +113,7 @@ fn is_restarted_otherwise(item: &Item<'_>, workload: &Workload) -> bool {
             name.ends_with("/ignore") || name.ends_with("/exclude") || ["", "false"].contains(&value.as_str());
         INFRASTRUCTURE.reloader_annotations.occurs_in(name) && !is_opt_out
     };
-    // `helm template` renders `.Release.Revision` as 1 in both versions.
+    // `helm template` renders `.Release.Revision` as 1 in a comparison with a cluster.
     let mut pod = workload.template.metadata.annotations.iter().chain(&workload.template.metadata.labels);
     let has_revision = pod.any(|(name, value)| name.to_lowercase().contains("revision") && value == "1");
     annotations.any(asks_for_restart) || has_revision

@@ -5,6 +5,7 @@ use crate::finding::Finding;
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
+use serde_json::json;
 use squall_manifest_model::{Amounts, Strategy};
 
 pub const RULE: Rule = Rule(&Declaration {
@@ -57,7 +58,12 @@ fn strategy(case: &Case<'_>) -> Option<Finding> {
     Some(match value {
         Some(value) => {
             let trade_off = "the old and the new version run side by side for a while, and must be compatible";
-            finding.with_fix(vec![case.set(pointer, value)], symptom, Some(trade_off))
+            // Server-side apply does not remove a default, so a rollback to `Recreate` needs these to be written out.
+            let defaults =
+                case.set("/spec/strategy/rollingUpdate", json!({"maxSurge": "25%", "maxUnavailable": "25%"}));
+            let mut changes = vec![case.set(pointer, value)];
+            changes.extend((is_recreate && case.is_applied_server_side()).then_some(defaults));
+            finding.with_fix(changes, symptom, Some(trade_off))
         }
         None => finding.advice_if(case.has_exclusive_volume()).with_decision(
             "Avoiding the outage needs an old and a new pod side by side. Check that its volumes, host ports, \

@@ -1,0 +1,112 @@
+//! Gives `helm template` what only a real upgrade has: a cluster for `lookup`, a later revision, and a later time.
+//!
+//! A copy of the chart gets a template with the installed objects, and its calls of `lookup` go to that template. Helm
+//! therefore needs no connection, and the chart cannot reach a real cluster.
+
+use std::fmt::Write;
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+use squall_api::Kind;
+use squall_api::decode::{self, FieldValidation};
+
+use super::actions::Replacement;
+use crate::sources::contents::Contents;
+use crate::target::{Document, Target, TargetKind};
+
+/// The error with which a chart fails if it looks up an object that is not known. The name and a semicolon follow.
+pub const FOREIGN_LOOKUP: &str = "squall: lookup outside the release: ";
+const LOOKUP: Replacement<'_> =
+    Replacement { function: "lookup", head: "list", tail: " | include `squall.lookup` | fromJson " };
+/// A year, a month, a day, an hour, a minute and half a minute, so that each part of a timestamp changes.
+const CLOCK_STEP_SECONDS: u32 = (365 + 31 + 1) * 86_400 + 3_690;
+
+/// Whether a chart may render an upgrade differently from an installation.
+pub fn matter_to(chart: &Contents) -> bool {
+    calls(chart, &["lookup"]) || [".IsUpgrade", ".IsInstall", ".Revision"].iter().any(|word| chart.mentions(word))
+}
+
+/// Whether a chart calls one of some functions.
+pub fn calls(chart: &Contents, functions: &[&str]) -> bool {
+    let mut texts = chart.files.values().filter_map(|bytes| str::from_utf8(bytes).ok());
+    let is_called = |text: &str, function| Replacement { function, head: "", tail: "" }.apply(text).len() < text.len();
+    texts.any(|text| functions.iter().any(|function| text.contains(function) && is_called(text, function)))
+}
+
+/// Moves the clock of a chart forward.
+pub fn advance_clock(chart: &mut Contents) {
+    let head = &format!("(now | dateModify `{CLOCK_STEP_SECONDS}s`)");
+    replace(chart, &Replacement { function: "now", head, tail: "" });
+}
+
+/// Makes a chart the second revision of a release. With `known`, a lookup of any other name fails.
+pub fn follow(chart: &mut Contents, installed: &Target, known: Option<&[String]>) {
+    let mut template = "{{ $_ := set .Release `Revision` 2 }}".to_owned();
+    if calls(chart, &["lookup"]) {
+        replace(chart, &LOOKUP);
+        template.push_str(&lookup_template(installed, known));
+    }
+    // Helm renders the deepest template first, and all charts share `.Release`.
+    let depth = chart.files.keys().map(|path| path.iter().count()).max().unwrap_or(0);
+    let directories: PathBuf = std::iter::repeat_n("z", depth).collect();
+    chart.files.insert(Path::new("templates").join(directories).join("squall.yaml"), template.into_bytes());
+}
+
+/// The default values count too, because `tpl` can render them.
+fn replace(chart: &mut Contents, replacement: &Replacement<'_>) {
+    let is_source = |path: &Path| path.ends_with("values.yaml") || path.iter().any(|name| name == "templates");
+    for (_, bytes) in chart.files.iter_mut().filter(|(path, _)| is_source(path)) {
+        if let Some(text) = str::from_utf8(bytes).ok().filter(|text| text.contains(replacement.function)) {
+            *bytes = replacement.apply(text).into_bytes();
+        }
+    }
+}
+
+fn lookup_template(installed: &Target, known: Option<&[String]>) -> String {
+    let tool = installed.tool;
+    let exists = |it: &&Document| tool.installation_stage(it).is_some() && tool.leaves_in_place(it);
+    let mut rows = String::new();
+    for document in installed.documents.iter().filter(exists) {
+        let id = document.id(&installed.namespace);
+        let object = as_stored(document, installed).to_string();
+        // A JSON string is also a string of a template.
+        let _ = write!(rows, " (list {} {} {} {})", json!(id.kind), json!(id.namespace), json!(id.name), json!(object));
+    }
+    let guard = known.map(|known| {
+        let names = Vec::from_iter(known.iter().map(|name| json!(name).to_string())).join(" ");
+        let fail = format!("fail (print `{FOREIGN_LOOKUP}` $name `;`)");
+        format!("{{{{ if not (has $name (list {names})) }}}}{{{{ {fail} }}}}{{{{ end }}}}")
+    });
+    [
+        "{{ define `squall.lookup` }}{{ $found := list }}{{ $name := index . 3 }}",
+        &guard.unwrap_or_default(),
+        "{{ range list",
+        &rows,
+        " }}{{ $inScope := or (not (index . 1)) (eq (index . 1) (index $ 2)) (not (or $name (index $ 2))) }}",
+        "{{ if and $inScope (eq (index . 0) (index $ 1)) (eq $name `` (index . 2)) }}",
+        "{{ $found = append $found (index . 3) }}{{ end }}{{ end }}",
+        "{{ if not $name }}{\"items\":[{{ join `,` $found }}]}{{ else if $found }}{{ last $found }}{{ else }}{}{{ end }}",
+        "{{ end }}",
+    ]
+    .concat()
+}
+
+/// Returns an object with what Helm and a server add to it.
+fn as_stored(document: &Document, target: &Target) -> Value {
+    let mut json = document.json.clone();
+    // Schemas could exceed Helm's limit for the size of a file.
+    let versions = json.pointer_mut("/spec/versions").and_then(Value::as_array_mut).into_iter().flatten();
+    versions.filter_map(Value::as_object_mut).for_each(|version| drop(version.remove("schema")));
+    let kind = Kind::of_manifest(document.text("/apiVersion"), document.kind());
+    let decoded = kind.and_then(|kind| decode::from_json(kind, json.clone(), FieldValidation::Ignore).ok());
+    let Some(mut object) = decoded.map(|decoded| decoded.object) else { return json };
+    object.set_defaults();
+    let metadata = object.meta_mut();
+    metadata.namespace = document.id(&target.namespace).namespace;
+    if let (TargetKind::Chart { release }, true) = (&target.kind, target.tool.manages(document)) {
+        metadata.labels.insert("app.kubernetes.io/managed-by".to_owned(), "Helm".to_owned());
+        metadata.annotations.insert("meta.helm.sh/release-name".to_owned(), release.clone());
+        metadata.annotations.insert("meta.helm.sh/release-namespace".to_owned(), target.namespace.clone());
+    }
+    object.to_json()
+}

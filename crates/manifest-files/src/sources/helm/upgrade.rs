@@ -1,0 +1,210 @@
+//! Renders a chart as its deploy tool does when another version is installed.
+//!
+//! Helm lets the chart look up the installed objects. Argo CD renders without a cluster. With both, whatever the chart
+//! generates and does not look up is new in each upgrade.
+
+use std::collections::HashSet;
+use std::path::Path;
+
+use anyhow::{Context, bail};
+use futures_util::future::OptionFuture;
+
+use super::origin::Origins;
+use super::{circumstances, copy, failure, output, pseudonyms, volatile};
+use crate::sources::contents::Contents;
+use crate::sources::identity::have_same_objects;
+use crate::sources::paths;
+use crate::sources::request::Request;
+use crate::sources::workspace::Workspace;
+use crate::target::{ChartInput, Document, Input, Location, Refusal, Target};
+
+/// The fields of a ConfigMap or a Secret that have its entries.
+const DATA_FIELDS: [&str; 2] = ["data", "stringData"];
+/// The most lookups outside a release that are ruled out as the cause of an error. Each takes one rendering.
+const MAX_FOREIGN_LOOKUPS: usize = 8;
+
+/// The upgrade of a release to a chart.
+pub struct Upgrade<'a> {
+    /// The chart, as rendered by itself.
+    pub target: &'a Target,
+    pub input: &'a ChartInput,
+    pub contents: Contents,
+    pub installed: &'a Target,
+    pub workspace: &'a Workspace,
+}
+
+/// Gives `new` the objects that an upgrade from `old` renders. If deploying `old` again would do the same, the versions
+/// get the same objects instead.
+pub async fn render_pair(new: &mut Target, old: &mut Target, workspace: &Workspace) -> anyhow::Result<()> {
+    let (Input::Chart(after), Input::Chart(before)) = (&new.input, &old.input) else {
+        return volatile::stabilize(new, old).await;
+    };
+    if after.copy == before.copy {
+        return Ok(());
+    }
+    let (contents, old_contents) = (Contents::read_copy(&after.copy)?, Contents::read_copy(&before.copy)?);
+    let upgrade = Upgrade { target: new, input: after, contents, installed: old, workspace };
+    let repetition = Upgrade { target: old, input: before, contents: old_contents, installed: old, workspace };
+    if !(differs_from_installation(new, &upgrade.contents) || differs_from_installation(old, &repetition.contents)) {
+        return volatile::stabilize(new, old).await;
+    }
+    match tokio::join!(upgrade.render(), repetition.render()) {
+        (Ok(upgraded), Ok(repeated)) if has_same_effect(&upgraded, &repeated[0]) => {
+            old.documents.clone_from(&new.documents);
+        }
+        (Ok([upgraded, _]), _) => *new = upgraded,
+        (Err(error), repeated) => {
+            let refusal = upgrade.refusal(error).await;
+            let refusal = refusal.map(|it| Refusal { is_caused_by_change: repeated.is_ok(), ..it });
+            volatile::stabilize(new, old).await?;
+            new.refusal = Some(refusal?);
+        }
+    }
+    Ok(())
+}
+
+/// Whether the upgrade to a chart needs a rendering of its own.
+pub fn differs_from_installation(target: &Target, contents: &Contents) -> bool {
+    volatile::is_generating(contents) || (target.tool.is_helm() && circumstances::matter_to(contents))
+}
+
+fn has_same_effect([upgraded, again]: &[Target; 2], repeated: &Target) -> bool {
+    let mut repeated = repeated.clone();
+    volatile::copy_volatile(upgraded, again, &mut repeated);
+    let marks = |target: &Target| -> HashSet<_> {
+        target.documents.iter().map(|it| (it.title(), it.is_install_only, it.regenerated.clone())).collect()
+    };
+    have_same_objects(upgraded, &repeated) && marks(upgraded) == marks(&repeated)
+}
+
+impl Upgrade<'_> {
+    /// Returns the target with the objects of the upgrade, and a second one with other generated values. The documents
+    /// keep their indexes, and further ones follow.
+    pub async fn render(&self) -> anyhow::Result<[Target; 2]> {
+        let (chart, request) = self.prepare(None);
+        let again = volatile::is_generating(&chart).then(|| output::later(&chart, &request, self.workspace));
+        let (documents, again) =
+            tokio::join!(output::of_contents(chart.clone(), &request, self.workspace), OptionFuture::from(again));
+        let mut documents = documents?;
+        let again = again.transpose()?.unwrap_or_else(|| documents.clone());
+        for (document, again) in documents.iter_mut().zip(&again) {
+            let entries = DATA_FIELDS.iter().flat_map(|field| {
+                let entries = document.json[field].as_object().into_iter().flatten();
+                entries.filter(move |(key, value)| again.json[field][key] != **value)
+            });
+            document.regenerated = entries.map(|(key, _)| key.clone()).collect();
+        }
+        pseudonyms::assign(&mut documents, &again, 2);
+        Ok([documents, again].map(|documents| self.with_documents(documents)))
+    }
+
+    /// Interprets an error of [`Self::render`]. Fails unless a real upgrade has the error too.
+    pub async fn refusal(&self, error: anyhow::Error) -> anyhow::Result<Refusal> {
+        let message = error.to_string();
+        // Any other error may come from a field that only a real cluster fills, such as a status.
+        if !(message.contains("execution error at") || message.contains("expected string")) {
+            return Err(error).context("rendering it as an upgrade");
+        }
+        if self.may_need_foreign_object(&message).await {
+            bail!("its upgrade looks up an object that the manifests lack");
+        }
+        let definition = self.definition();
+        let location = match failure::position(&message).filter(|_| self.input.path.is_dir()) {
+            Some(position) => {
+                Origins::new(self.input.path.clone(), definition.file.into(), self.target.boundary.clone())
+                    .locate(&position)
+            }
+            None => definition,
+        };
+        let message = message.split("Use --debug flag").next().unwrap_or_default();
+        let message = Vec::from_iter(message.split_whitespace()).join(" ");
+        Ok(Refusal { location, message, is_caused_by_change: false })
+    }
+
+    /// Whether the object whose template has an error looks up something that only the user's cluster may have.
+    async fn may_need_foreign_object(&self, error: &str) -> bool {
+        let mut known = Vec::from_iter(self.target.ids().chain(self.installed.ids()).map(|id| id.name));
+        for _ in 0..MAX_FOREIGN_LOOKUPS {
+            let (chart, request) = self.prepare(Some(&known));
+            let Err(guarded) = output::of_contents(chart, &request, self.workspace).await else { break };
+            let guarded = guarded.to_string();
+            let Some((_, name)) = guarded.split_once(circumstances::FOREIGN_LOOKUP) else { return false };
+            if self.failing_document(&guarded) == self.failing_document(error) {
+                break;
+            }
+            known.extend(name.split(';').next().map(str::to_owned));
+        }
+        true
+    }
+
+    /// Returns the template that an error names, and the number of objects before the error's line.
+    fn failing_document(&self, error: &str) -> Option<(String, usize)> {
+        let failure::Position { source, line } = failure::position(error)?;
+        let template = self.contents.files.get(Path::new(source.split_once('/')?.1));
+        let lines = template.into_iter().flat_map(|bytes| bytes.split(|byte| *byte == b'\n'));
+        let mut has_object = false;
+        let ends_object = |line: &&[u8]| {
+            has_object |= line.starts_with(b"kind:");
+            line.starts_with(b"---") && std::mem::take(&mut has_object)
+        };
+        Some((source, lines.take(line?.try_into().ok()?).filter(ends_object).count()))
+    }
+
+    fn prepare(&self, known: Option<&[String]>) -> (Contents, Request) {
+        let mut chart = self.contents.clone();
+        let mut request = Request::repeating(self.target, self.input.options.clone());
+        circumstances::advance_clock(&mut chart);
+        if self.target.tool.is_helm() {
+            circumstances::follow(&mut chart, self.installed, known);
+            request.helm.is_upgrade = true;
+        }
+        (chart, request)
+    }
+
+    /// Returns the target with the objects of another rendering.
+    fn with_documents(&self, mut documents: Vec<Document>) -> Target {
+        let mut target = self.target.clone();
+        let (tool, namespace) = (target.tool, &self.target.namespace);
+        let delegated: HashSet<_> = target.delegated.iter().map(|it| it.id(namespace)).collect();
+        documents.retain(|it| !delegated.contains(&it.id(namespace)));
+        let rendered = Target { documents, namespace: namespace.clone(), ..Target::default() };
+        // Objects from outside the chart come first.
+        let start = target.ids().take_while(|id| !self.input.objects.contains(id)).count();
+        let foreign: Vec<Document> = target.documents.drain(..start).collect();
+        let indexes = volatile::counterparts(&target, &rendered);
+        let mut remaining: Vec<Option<Document>> = rendered.documents.into_iter().map(Some).collect();
+        for (document, index) in target.documents.iter_mut().zip(indexes) {
+            match index.and_then(|index| remaining[index].take()) {
+                Some(rendered) => (document.json, document.regenerated) = (rendered.json, rendered.regenerated),
+                None => document.is_install_only = true,
+            }
+            // Generated values that the upgrade does not apply are no change.
+            let has_unused_values = (document.is_install_only || !document.regenerated.is_empty())
+                && (tool.stage(document).is_none() || tool.only_creates(document));
+            let is_same = |it: &&Document| it.name() == document.name() && it.id(namespace) == document.id(namespace);
+            if has_unused_values && let Some(installed) = self.installed.documents.iter().find(is_same) {
+                for field in DATA_FIELDS {
+                    for (key, value) in
+                        document.json.get_mut(field).and_then(|it| it.as_object_mut()).into_iter().flatten()
+                    {
+                        installed.json[field].get(key).into_iter().for_each(|old| value.clone_from(old));
+                    }
+                }
+                document.regenerated.clear();
+            }
+        }
+        let file = self.definition().file;
+        target.documents.extend(remaining.into_iter().flatten().map(|it| Document { file: file.clone(), ..it }));
+        target.prepend(&foreign);
+        target
+    }
+
+    fn definition(&self) -> Location {
+        let path = &self.input.path;
+        match &self.input.release_object {
+            _ if path.is_dir() => paths::first_line(&path.join(copy::CHART_FILE)),
+            Some(object) => object.location(""),
+            None => paths::first_line(path),
+        }
+    }
+}

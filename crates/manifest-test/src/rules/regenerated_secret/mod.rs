@@ -1,0 +1,94 @@
+//! The rule `regenerated-secret`.
+
+use squall_api::core::v1::EnvVar;
+use squall_manifest_model::Workload;
+
+use crate::check::Check;
+use crate::finding::Finding;
+use crate::rule::{Declaration, Proof, Rule};
+use crate::rules::detector::Detector;
+use crate::rules::upgrade_case::{UpgradeCase, claims};
+use crate::upgrade::needs::{self, Need};
+use crate::upgrade::{Item, Transition};
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "regenerated-secret",
+    problem: "An upgrade replaces a generated password or key that is still in use.",
+    remedy: "Keep the value with `lookup`, or supply it from outside the chart.",
+    page: include_str!("page.md"),
+    checks: &[Check::Upgrade],
+    proof: Proof::Manifests,
+    ..Declaration::STABLE
+});
+
+pub const DETECTORS: &[Detector] = &[Detector::Upgrade(regenerated)];
+
+/// Reports the most harmful key of each Secret or ConfigMap whose values the upgrade generates anew.
+fn regenerated(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let transition = case.transition;
+    let is_replaced =
+        |item: &&Item<'_>| transition.tool.stage(item).is_some() && !transition.rejections.contains_key(&item.key);
+    let findings = transition.new.items().filter(is_replaced).filter_map(|secret| {
+        secret.regenerated.iter().filter_map(|key| of_key(case, secret, key)).min_by_key(|finding| finding.severity)
+    });
+    findings.map(|finding| finding.advice_if(transition.is_version_bump)).collect()
+}
+
+fn of_key(case: &UpgradeCase<'_>, secret: &Item<'_>, key: &str) -> Option<Finding> {
+    let transition = case.transition;
+    let readers = transition.pairs().filter(|(_, old, new)| gets_other_value(transition, old, new, secret, key));
+    let (restarted, kept): (Vec<_>, Vec<_>) = readers.partition(|(_, old, new)| transition.replaces_pods(old, new));
+    let [restarted, kept] = [restarted, kept].map(|pairs| Vec::from_iter(pairs.into_iter().map(|(_, old, _)| old)));
+    let is_certificate = secret.data().get(key)?.text().is_some_and(|text| text.contains("-----BEGIN "));
+    let stores = kept.iter().chain(&restarted).filter(|old| !claims(old).is_empty() && !is_certificate);
+    let name = |workload: &Workload| workload.object.name.clone();
+    let (harm, is_certain) = match (stores.max_by_key(|old| old.is_back_end), restarted.first(), kept.first()) {
+        (Some(store), ..) => {
+            (format!("{} and its volume were set up with the old one", name(store)), store.is_back_end)
+        }
+        (None, Some(one), Some(other)) => {
+            (format!("{} restarts with it while {} keeps the old one", name(one), name(other)), !is_certificate)
+        }
+        (None, None, Some(one)) => (format!("the pods of {} were started with the old one", name(one)), false),
+        // A ConfigMap may have a random value only in order to restart pods.
+        (None, _, None) if !secret.key.is("Secret") => return None,
+        (None, Some(one), None) => (format!("the old pods and the clients of {} have the old one", name(one)), false),
+        (None, None, None) => {
+            transition
+                .old
+                .get(&secret.key)
+                .filter(|old| old.data().contains_key(key) && transition.tool.leaves_in_place(old))?;
+            ("whatever has read it before has the old one".to_owned(), false)
+        }
+    };
+    let message = format!("the upgrade generates a new value for `{key}`, but {harm}");
+    let text = match transition.tool.is_helm() {
+        true => {
+            "Read the installed value with `lookup`, and generate one only if there is none. Or pass the installed \
+                 value in the chart's values."
+        }
+        false => {
+            "The chart is rendered without a cluster, so `lookup` finds nothing. Put the installed value into a \
+                  Secret outside the chart, and refer to that."
+        }
+    };
+    let finding = case.finding(RULE, secret, &secret.data_pointer(key), None, message);
+    Some(finding.caused_by(key).advice_if(!is_certain || !secret.key.is("Secret")).with_decision(text, Vec::new()))
+}
+
+/// Whether a workload reads a key that takes the place of an older value, under the same name or in the same variable.
+fn gets_other_value(transition: &Transition<'_>, old: &Workload, new: &Workload, secret: &Item<'_>, key: &str) -> bool {
+    let is_read = |need: &Need| need.object == secret.key && need.key.as_deref().is_none_or(|read| read == key);
+    let has_key = |variable: &&EnvVar| {
+        let source = variable.value_from.as_ref().and_then(|source| source.secret_key_ref.as_ref());
+        source.is_some_and(|source| source.key == key)
+    };
+    let was_set = |name: &str| variables(old).any(|variable| variable.name == name);
+    needs::of_workload(new).iter().any(is_read)
+        && (transition.old.get(&secret.key).is_some_and(|old| old.data().contains_key(key))
+            || variables(new).filter(has_key).any(|variable| was_set(&variable.name)))
+}
+
+fn variables(workload: &Workload) -> impl Iterator<Item = &EnvVar> {
+    workload.running_containers().flat_map(|container| &container.env)
+}

@@ -1,0 +1,1 @@
+../compare-apiserver/programs.py
