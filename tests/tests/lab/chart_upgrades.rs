@@ -36,6 +36,10 @@ async fn lookup_finds_the_old_version_unless_argo_cd_renders_the_chart() {
     let demanded =
         secret("b", &format!("dig `data` `b` (ternary `` `YQ==` .Release.IsUpgrade) {LOOKUP} | required `lost`"));
     let external = demanded.replace("`db`", "`elsewhere`");
+    let defining = "apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nmetadata: {name: kilns.a.test}\n\
+        spec: {group: a.test, scope: Namespaced, names: {kind: Kiln, plural: kilns}, versions: [{name: v1, served: true, \
+        storage: true, schema: {openAPIV3Schema: {type: object}}}]}\n\
+        {{ if not (or .Release.IsInstall (.Capabilities.APIVersions.Has `a.test/v1/Kiln`)) }}{{ fail `no` }}{{ end }}".to_owned();
     let unrelated = format!(
         "apiVersion: v1\nkind: ConfigMap\nmetadata: {{name: c}} # {{{{ lookup `v1` `Node` `` `` }}}}\n---\n{demanded}"
     );
@@ -47,6 +51,7 @@ async fn lookup_finds_the_old_version_unless_argo_cd_renders_the_chart() {
         ([&demanded, &demanded], "", ""),
         ([&String::new(), &demanded], "", "error blocked-upgrade"),
         ([&String::new(), &unrelated], "", "error blocked-upgrade"),
+        ([&defining, &defining], "", ""),
         ([&external, &external], "", ""),
     ] {
         let [old, new] =

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use squall_api::manifest;
+use squall_manifest_model::repository_name;
 
 use super::apps::View;
 use super::calls;
@@ -23,6 +24,7 @@ pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts) -> Vec<Failure>
         unknown_password(new, hosts),
         template_error(new),
         old.and_then(|old| malformed_file(new, old)),
+        old.and_then(|old| foreign_flags(new, old)),
         read_only_root(new, old),
     ];
     all.into_iter()
@@ -221,13 +223,15 @@ fn template_error(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
-/// A YAML or JSON file that parses in the old version is not a template of the app's own.
+/// A file that parses in the old version is not a template of the app's own.
 fn malformed_file(new: View<'_>, old: View<'_>) -> Option<Failure> {
     let is_well_formed = |view: View<'_>, source, key: &str| {
         let text = view.release.objects.get(source)?.content.data().get(key)?.text()?;
         match key.rsplit_once('.')?.1 {
             "json" => Some(serde_json::from_str::<serde::de::IgnoredAny>(&text).is_ok()),
             "yaml" | "yml" => Some(manifest::located_documents_lenient(&text).1.is_empty()),
+            // Both allow nothing before their opening tag.
+            "php" | "xml" => Some(text.starts_with("<?") || !text.trim_start().starts_with("<?")),
             _ => None,
         }
     };
@@ -243,6 +247,23 @@ fn malformed_file(new: View<'_>, old: View<'_>) -> Option<Failure> {
         message: format!("the file {path} of container {} has a syntax error", new.container().name),
         condition: "the app parses the file as it is",
         hint: "Correct the indentation or the quotes in the rendered file.",
+    }
+    .about(new)
+}
+
+/// The old version is the evidence for the flags of its own image only.
+fn foreign_flags(new: View<'_>, old: View<'_>) -> Option<Failure> {
+    let [before, after] = [old, new].map(|view| repository_name(&view.container().image));
+    let is_other = !before.contains(after) && !after.contains(before) && new.container().command.is_empty();
+    let arguments = Some(&new.container().args).filter(|arguments| is_other && **arguments == old.container().args)?;
+    let flag = arguments.first().filter(|it| it.starts_with("--"))?.split(['=', ' ']).next()?;
+    Concern {
+        outcome: Outcome::PodsStart,
+        key: "flags",
+        field: "/args",
+        message: format!("container {} runs {after} with the flags of {before}, such as {flag}", new.container().name),
+        condition: "the new image has other flags",
+        hint: "Compare the arguments with the documentation of the new image.",
     }
     .about(new)
 }

@@ -95,8 +95,14 @@ pub fn awaits_migration(new: View<'_>, old: Option<View<'_>>) -> Option<Weight> 
                         .installation_stage(document)
                         .is_some_and(|it| it.phase == Phase::After)
             };
-            (old.is_none() && new.container().readiness_probe.is_some() && new.release.apps.iter().any(is_setup))
-                .then(|| Weight::only_if("the app is not ready before that Job has run"))
+            // An app's own program that waits in an init container knows more than whether a port is open.
+            let waits = new.app.members.iter().any(|it| {
+                it.is_init && it.container.image == new.container().image && it.command_line().contains("wait")
+            });
+            ((old.is_none() || waits)
+                && new.container().readiness_probe.is_some()
+                && new.release.apps.iter().any(is_setup))
+            .then(|| Weight::only_if("the app is not ready before that Job has run"))
         }
     }
 }

@@ -12,6 +12,7 @@ use squall_api::decode::{self, FieldValidation};
 
 use super::actions::Replacement;
 use crate::sources::contents::Contents;
+use crate::sources::workload::items;
 use crate::target::{Document, Target, TargetKind};
 
 /// The error with which a chart fails if it looks up an object that is not known. The name and a semicolon follow.
@@ -31,6 +32,15 @@ pub fn calls(chart: &Contents, functions: &[&str]) -> bool {
     let mut texts = chart.files.values().filter_map(|bytes| str::from_utf8(bytes).ok());
     let is_called = |text: &str, function| Replacement { function, head: "", tail: "" }.apply(text).len() < text.len();
     texts.any(|text| functions.iter().any(|function| text.contains(function) && is_called(text, function)))
+}
+
+/// Returns what the definitions of an installed version add to `.Capabilities.APIVersions`.
+pub fn defined_api_versions(installed: &Target) -> impl Iterator<Item = String> {
+    installed.documents.iter().filter(|it| it.kind() == "CustomResourceDefinition").flat_map(|definition| {
+        let (group, kind) = (definition.text("/spec/group"), definition.text("/spec/names/kind"));
+        let versions = items(&definition.json, "/spec/versions").iter().filter_map(|version| version["name"].as_str());
+        versions.flat_map(move |version| [format!("{group}/{version}"), format!("{group}/{version}/{kind}")])
+    })
 }
 
 /// Moves the clock of a chart forward.

@@ -151,7 +151,7 @@ fn set_next_version(target: &mut Target, next: anyhow::Result<Target>) {
     match next {
         Ok(next) => target.other_version = Some(OtherVersion::Next(Arc::new(next))),
         Err(error) => {
-            target.assumptions.push(format!("the upgrade to the next chart version is not tested: {error:#}"))
+            target.assumptions.push(format!("the upgrade to the next chart version is not tested: {error:#}"));
         }
     }
 }

@@ -154,6 +154,7 @@ impl Upgrade<'_> {
         let mut chart = self.contents.clone();
         let mut request = Request::repeating(self.target, self.input.options.clone());
         circumstances::advance_clock(&mut chart);
+        request.helm.api_versions.extend(circumstances::defined_api_versions(self.installed));
         if self.target.tool.is_helm() {
             circumstances::follow(&mut chart, self.installed, known);
             request.helm.is_upgrade = true;

@@ -23,13 +23,19 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Upgrade(regenerated)];
 
+/// The number of keys that a finding describes besides the first.
+const MAX_FURTHER_KEYS: usize = 4;
+
 /// Reports the most harmful key of each Secret or ConfigMap whose values the upgrade generates anew.
 fn regenerated(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let is_replaced =
         |item: &&Item<'_>| transition.tool.stage(item).is_some() && !transition.rejections.contains_key(&item.key);
     let findings = transition.new.items().filter(is_replaced).filter_map(|secret| {
-        secret.regenerated.iter().filter_map(|key| of_key(case, secret, key)).min_by_key(|finding| finding.severity)
+        let mut all = Vec::from_iter(secret.regenerated.iter().filter_map(|key| of_key(case, secret, key)));
+        all.sort_by_key(|finding| finding.severity);
+        let details = all.iter().skip(1).map(|other| other.message.clone()).take(MAX_FURTHER_KEYS).collect();
+        Some(Finding { details, ..all.into_iter().next()? })
     });
     findings.map(|finding| finding.advice_if(transition.is_version_bump)).collect()
 }
