@@ -16,6 +16,7 @@ release() { object helm.toolkit.fluxcd.io/v2 HelmRelease "$1" "chart: {spec: {ch
 claim() { object v1 PersistentVolumeClaim "$1" 'accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}'; }
 # A bare pod is listed by its name and is not simulated, which keeps the cases fast.
 pod() { object v1 Pod "$1" "containers: [{name: a, image: 'web:1'}]"; }
+job() { object batch/v1 Job "$1" "template: {spec: {restartPolicy: Never, containers: [{name: a, image: a, args: ['$2']}]}}"; }
 overlay() { put "$1/kustomization.yaml" "{resources: [all.yaml], $3}"; put "$1/all.yaml" "$2"; }
 # The name of the chart's pod shows the values.
 chart() {

@@ -24,3 +24,10 @@ change --allow-commands; has 'error lost-data: Helm deletes'
 ## An included helmfile is no target of its own
 mkdir apps; mv chart helmfile.yaml web.yaml.gotmpl apps; put helmfile.yaml 'helmfiles: [apps/helmfile.yaml]'
 run --allow-commands; has 'name: web-default-one'; lacks '"name":"apps/helmfile.yaml"'
+
+## A Job may get a new name in each deploy, and a Secret a new value
+put chart/templates/all.yaml "$(job '{{ .Release.Name }}-{{ .Release.Revision }}' '{{ .Values.a }}')" \
+    "$(job '{{ .Release.Name }}-{{ randAlpha 9 | lower }}' '{{ .Values.a }}')" \
+    $'apiVersion: v1\nkind: Secret\nmetadata: {name: db}\nstringData: {password: {{ randAlpha 9 }} }'
+commit; sed -i s/one/two/ web.yaml.gotmpl
+change --allow-commands; has 'advice regenerated-secret'; lacks immutable-field

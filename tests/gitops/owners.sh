@@ -71,3 +71,7 @@ change; lost
 ## A file that cannot be read removes no owner
 put sync/a.yaml "$(kustomization web 'path: web, prune: true')"; commit; echo '  [' >>sync/a.yaml
 change; has 'exit 1'; lacks lost-data
+
+## A HelmRelease whose release gets another name
+rm -r root; chart "$(claim files)"
+renamed "$(release web '' 'releaseName: before')"; lost 'PersistentVolumeClaim files'

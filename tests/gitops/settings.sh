@@ -109,3 +109,12 @@ put sync/a.yaml "$(kustomization a 'path: web, namePrefix: a-, postBuild: {subst
 run --only rollout; has 'error pre-stop'
 squall test . --offline --only rollout --fix --fail-on never >&2
 run --only rollout; has 'exit 0'
+
+## A variable from a Secret is not printed, however long it is
+overlay web "$(job migrate '${PASSWORD}')"
+for padding in '' "$(printf '%0100d' 0)"; do
+    put sync/a.yaml "$(kustomization web 'path: web, postBuild: {substituteFrom: [{kind: Secret, name: vars}]}')" \
+        "{apiVersion: v1, kind: Secret, metadata: {name: vars}, stringData: {PASSWORD: canary-one$padding}}"
+    commit; sed -i s/canary-one/canary-two/ sync/a.yaml
+    change; result=$(cat ../json); has immutable-field; lacks canary
+done

@@ -47,6 +47,10 @@ pub struct Target {
     pub other_version: Option<OtherVersion>,
     /// Why the chart cannot be rendered as an upgrade.
     pub refusal: Option<Refusal>,
+    /// Whether the chart looks up something that only the user's cluster can answer.
+    pub has_unknown_lookups: bool,
+    /// The Secrets of other targets whose values were substituted into the documents.
+    pub substituted_secrets: Vec<Document>,
     /// The files and servers that rendering the target may reach.
     pub boundary: Boundary,
 }
@@ -208,6 +212,8 @@ pub struct Document {
     pub is_from_crds: bool,
     /// Whether the chart renders the object in an installation, but not in the upgrade that is tested.
     pub is_install_only: bool,
+    /// Whether the real object has another name in each deploy, although both versions show the same one.
+    pub is_renamed_each_time: bool,
     /// The keys of a ConfigMap or a Secret whose values the chart generates anew in the upgrade that is tested.
     pub regenerated: Vec<String>,
     /// If the object belongs to another target, and only applies to this one: the deploy tool of that other target.
@@ -328,6 +334,7 @@ impl Document {
     #[must_use]
     pub fn expires(&self) -> bool {
         self.name().is_empty()
+            || self.is_renamed_each_time
             || (self.kind() == "Job" && self.group() == "batch" && self.has("/spec/ttlSecondsAfterFinished"))
     }
 

@@ -26,6 +26,7 @@ use crate::observation::Behavior;
 use crate::options::Options;
 use crate::plan::{Batch, Setup, Variant};
 use crate::project::Ignore;
+use crate::redaction::SecretValues;
 use crate::rule::Proof;
 use crate::runner::{Progress, ProgressCallback, Purpose, ReportedRuns, Runner};
 use crate::schedule::{self, Job, SeedLimits, Subject, merge};
@@ -148,6 +149,8 @@ async fn test_wave(mut models: Vec<Model>, options: &Options, runner: &mut Runne
     for TargetOutcome { model, application, findings, .. } in &mut outcome.targets {
         rules::add_failures(model, &application.failures, findings);
         applications::trace_other_errors(model, options, findings).await;
+        let secrets = SecretValues::of([&*model]);
+        findings.iter_mut().for_each(|finding| secrets.redact_details(&mut finding.details));
         findings.iter_mut().for_each(|finding| Ignore::apply(&options.ignores, model, finding));
     }
     let warnings = fixes::verify(&mut outcome.targets, options, runner).await;

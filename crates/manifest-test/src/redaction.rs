@@ -1,5 +1,5 @@
-//! Finds the values of Secrets in text that Squall prints but did not write: the logs of real containers, and the lines
-//! of files around an edit.
+//! Finds the values of Secrets in text that Squall prints but did not write: the logs of real containers, the fields
+//! that a finding quotes, and the lines of files around an edit.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -29,7 +29,7 @@ impl SecretValues {
             });
             let names = names.collect::<Vec<_>>().join("\n");
             let secrets = documents.iter().filter(|document| document.kind() == "Secret");
-            for text in secrets.flat_map(secret_forms) {
+            for text in secrets.chain(&model.target.substituted_secrets).flat_map(secret_forms) {
                 // A line that ends in a colon is only a key of a YAML file.
                 let lines = text.lines().map(str::trim).filter(|line| !line.ends_with(':'));
                 all.extend(
@@ -71,6 +71,21 @@ impl SecretValues {
         let texts = failures.flat_map(|failure| failure.log.iter_mut().chain([&mut failure.reason]));
         let of_jobs = measurements.failed_jobs.iter_mut().flat_map(|job| job.log.iter_mut().chain([&mut job.reason]));
         texts.chain(of_jobs).for_each(|text| self.redact(text));
+    }
+
+    /// Redacts the values that a finding quotes, also one that is cut short.
+    pub fn redact_details(&self, details: &mut [String]) {
+        for text in details {
+            self.redact(text);
+            let without_start = |part: &str| {
+                let is_start = |rest: &str| rest.len() >= MIN_VALUE_LEN && self.0.iter().any(|it| it.starts_with(rest));
+                let cut = part.strip_suffix('…')?;
+                let (start, _) = cut.char_indices().find(|(start, _)| is_start(&cut[*start..]))?;
+                Some(format!("{}{REDACTED}", &cut[..start]))
+            };
+            *text =
+                text.split_inclusive('…').map(|part| without_start(part).unwrap_or_else(|| part.to_owned())).collect();
+        }
     }
 
     fn redact(&self, text: &mut String) {

@@ -36,6 +36,12 @@ async fn lookup_finds_the_old_version_unless_argo_cd_renders_the_chart() {
     let demanded =
         secret("b", &format!("dig `data` `b` (ternary `` `YQ==` .Release.IsUpgrade) {LOOKUP} | required `lost`"));
     let external = demanded.replace("`db`", "`elsewhere`");
+    let late = format!("{{{{ if .Release.IsUpgrade }}}}\n{demanded}\n{{{{ end }}}}");
+    let capitals = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: 'a-{{ randAlpha 30 }}'}".to_owned();
+    let in_namespace = secret(
+        "a",
+        "ternary (randAlphaNum 12) `YQ==` (and .Release.IsUpgrade (not (lookup `v1` `Namespace` `` `default`)))",
+    );
     let defining = "apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nmetadata: {name: kilns.a.test}\n\
         spec: {group: a.test, scope: Namespaced, names: {kind: Kiln, plural: kilns}, versions: [{name: v1, served: true, \
         storage: true, schema: {openAPIV3Schema: {type: object}}}]}\n\
@@ -52,6 +58,9 @@ async fn lookup_finds_the_old_version_unless_argo_cd_renders_the_chart() {
         ([&String::new(), &demanded], "", "error blocked-upgrade"),
         ([&String::new(), &unrelated], "", "error blocked-upgrade"),
         ([&defining, &defining], "", ""),
+        ([&String::new(), &capitals], "", "error refused"),
+        ([&in_namespace, &in_namespace], "", ""),
+        ([&String::new(), &late], "", "error blocked-upgrade"),
         ([&external, &external], "", ""),
     ] {
         let [old, new] =

@@ -61,6 +61,7 @@ fn server_side_apply_keeps_defaults_and_respects_owners() {
         (with_strategy("«|type: Recreate»"), ["", "immutable-field", "immutable-field"]),
         (with_strategy("«type: Recreate|»"), ["", "no-rollback?", "no-rollback?"]),
         (with_strategy("«rollingUpdate: {maxSurge: 0, maxUnavailable: 1}|type: Recreate»"), ["", "", ""]),
+        (object("Service", "name: s", "spec: {«clusterIP: None, |»ports: [{port: 80}]}"), ["", "", ""]),
         (format!("{GOOD}{scaler}"), ["", "immutable-field", ""]),
     ] {
         for (tool, expected) in [DeployTool::HELM_3, DeployTool::HELM_4, DeployTool::FLUX].into_iter().zip(expected) {

@@ -57,6 +57,7 @@ pub struct Cluster<'r, 'a> {
 struct Run<'c, 'r, 'a> {
     cluster: &'c mut Cluster<'r, 'a>,
     tool: DeployTool,
+    operation: Operation,
     release: &'r Release<'a>,
     /// The objects to apply in each stage.
     stages: BTreeMap<Stage, Vec<&'r Item<'a>>>,
@@ -85,9 +86,9 @@ impl<'r, 'a> Cluster<'r, 'a> {
             tool.stages(item, operation).into_iter().for_each(|stage| stages.entry(stage).or_default().push(item));
         }
         let initial = self.objects.keys().cloned().collect();
-        let mut run = Run { cluster: self, tool, release, stages, initial, result: Deploy::default() };
+        let mut run = Run { cluster: self, tool, operation, release, stages, initial, result: Deploy::default() };
         if tool.is_helm() {
-            run.helm(operation);
+            run.helm();
         } else {
             run.sync();
         }
@@ -102,7 +103,8 @@ impl<'r, 'a> Cluster<'r, 'a> {
 
 impl<'r, 'a> Run<'_, 'r, 'a> {
     /// Follows `pkg/action` of Helm.
-    fn helm(&mut self, operation: Operation) {
+    fn helm(&mut self) {
+        let operation = self.operation;
         self.stages.remove(&Stage::FIRST).into_iter().flatten().for_each(|item| self.apply(item));
         let objects = self.stages.remove(&Stage::MAIN).unwrap_or_default();
         let mut recorded: BTreeSet<&ObjectId> = self.previous_objects().iter().map(|item| &item.key).collect();
@@ -201,7 +203,11 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
             return self.record(item, Obstacle::Invalid);
         }
         let updated = live.filter(|_| item.lender.is_none() && !item.name().is_empty());
-        match updated.and_then(|live| admission::reject(live, item, self.tool)) {
+        // A Service stays headless if an upgrade only drops `clusterIP`, so its rollback changes nothing.
+        let is_real = |it: &Rejection| {
+            self.operation != Operation::Rollback || it.field != "/spec/clusterIP" || self.tool.forces(item)
+        };
+        match updated.and_then(|live| admission::reject(live, item, self.tool)).filter(is_real) {
             Some(rejection) if !self.tool.forces(item) => {
                 self.result.rejections.insert(item.key.clone(), rejection);
             }

@@ -8,12 +8,13 @@ use squall_api::manifest;
 
 use super::helmfile;
 use crate::deploy_tool::DeployTool;
+use crate::sources::contents::Contents;
 use crate::sources::entry::Entry;
 use crate::sources::rendered::Rendered;
 use crate::sources::request::Request;
 use crate::sources::tool::{Invocation, Network, Tool};
 use crate::sources::workspace::Workspace;
-use crate::sources::{background, paths, template};
+use crate::sources::{background, helm, paths, template};
 use crate::target::{Document, Input, Skipped, Target};
 
 /// Why a generator does not run.
@@ -80,18 +81,32 @@ impl Generator {
         let again = self.documents(request, workspace).await?;
         let kinds = |documents: &[Document]| documents.iter().map(|it| it.kind().to_owned()).collect::<Vec<_>>();
         ensure!(kinds(&target.documents) == kinds(&again), "it prints other objects, or another order, in each run");
+        let is_helmfile = self.script.is_none();
+        if is_helmfile {
+            target.tool =
+                helm::resolve_version(DeployTool::HELM, Network::unless_offline(request.boundary.is_offline)).await;
+            target.installed_charts = helmfile::local_charts(self.invocation(request), &self.directory).await?;
+        }
+        let is_stateless = |chart: &PathBuf| {
+            Contents::read_chart(chart, &request.boundary).is_ok_and(|it| !it.mentions("lookup") && !it.mentions(".Is"))
+        };
+        let regenerates = is_helmfile && target.installed_charts.iter().all(is_stateless);
         for (document, again) in target.documents.iter_mut().zip(again) {
+            // `helmfile template` renders every revision as the first.
+            let gets_new_name = document.name() != again.name() || (is_helmfile && document.name().ends_with("-1"));
+            if regenerates {
+                document.regenerated = helm::differing_keys(document, &again);
+            }
             if document.json != again.json {
                 fix_random_values(&mut document.json, &again.json);
-                target.assumptions.push(format!("the random values of {} stay the same", document.title()));
+                let assumption = format!("the random values of {} stay the same", document.title());
+                target.assumptions.extend(document.regenerated.is_empty().then_some(assumption));
             }
+            document.is_renamed_each_time = gets_new_name && document.kind() == "Job";
             document.file = paths::display(&self.file);
             document.position = template::position_at(1);
         }
-        if self.script.is_none() {
-            target.tool = DeployTool::HELM;
-            target.installed_charts = helmfile::local_charts(self.invocation(request), &self.directory).await?;
-        }
+
         Ok(target)
     }
 

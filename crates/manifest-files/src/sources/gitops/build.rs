@@ -82,6 +82,7 @@ impl Build {
         }
         target.tool = synced.tool;
         target.assumptions.extend(synced.assumptions);
+        target.substituted_secrets = synced.secrets;
         Ok(Rendered::Target(target))
     }
 }

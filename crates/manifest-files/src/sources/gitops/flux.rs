@@ -155,6 +155,13 @@ pub fn entry(object: &Document, key: &str) -> Option<String> {
     scalar(&object.json["stringData"][key]).or_else(decoded)
 }
 
+/// Returns what identifies the Helm release of a `HelmRelease`. If it changes, Flux uninstalls the release first.
+pub fn installed_as(object: &Document) -> Option<[String; 3]> {
+    let namespace =
+        |field: &str| scalar(&object.json["spec"][field]).unwrap_or_else(|| object.namespace_or("").to_owned());
+    is_release(object).then(|| [release_name(object), namespace("targetNamespace"), namespace("storageNamespace")])
+}
+
 fn release_name(release: &Document) -> String {
     let name = match (release.text("/spec/releaseName"), release.text("/spec/targetNamespace")) {
         ("", "") => release.name().to_owned(),

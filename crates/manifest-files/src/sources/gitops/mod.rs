@@ -26,6 +26,7 @@ pub use application_set::{expand, is_application_set};
 pub use argo::is_override_file;
 pub use build::Build;
 pub use extract::{MARKERS, lacks_values, read_releases, take_releases};
+pub use flux::installed_as;
 pub use owner::OwnerKind;
 pub use release::{ChartSource, Release, Values, release_name, skipped};
 pub use rendering::render;

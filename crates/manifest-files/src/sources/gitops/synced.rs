@@ -41,6 +41,8 @@ pub struct Synced {
     pub customization: Customization,
     /// The files that the settings were read from, besides that of the object.
     pub files: Vec<PathBuf>,
+    /// The Secrets that variables are from.
+    pub secrets: Vec<Document>,
     /// The settings that could not be followed.
     pub assumptions: Vec<String>,
 }
@@ -81,6 +83,7 @@ impl Synced {
             tool,
             customization: Customization::default(),
             files: Vec::new(),
+            secrets: Vec::new(),
             assumptions: Vec::new(),
         }
     }
@@ -173,6 +176,8 @@ fn of_kustomization(object: &Document, scope: &Scope<'_>) -> Option<Synced> {
     });
     result.set("patches", items(spec, "/patches").iter().cloned().chain(common).collect());
     result.variables = variables(object, scope, &mut synced.assumptions);
+    let sources = items(spec, "/postBuild/substituteFrom").iter().filter_map(|it| flux::find(it, object, scope).ok());
+    synced.secrets = sources.filter(|source| source.kind() == "Secret").cloned().collect();
     Some(synced)
 }
 

@@ -27,9 +27,14 @@ pub fn matter_to(chart: &Contents) -> bool {
     calls(chart, &["lookup"]) || [".IsUpgrade", ".IsInstall", ".Revision"].iter().any(|word| chart.mentions(word))
 }
 
-/// Whether a chart calls one of some functions.
+/// Whether a chart calls one of some functions, outside its documentation.
 pub fn calls(chart: &Contents, functions: &[&str]) -> bool {
-    let mut texts = chart.files.values().filter_map(|bytes| str::from_utf8(bytes).ok());
+    let mut texts = chart
+        .files
+        .iter()
+        .filter(|(path, _)| path.extension().is_none_or(|it| it != "md"))
+        .map(|(_, bytes)| bytes)
+        .filter_map(|bytes| str::from_utf8(bytes).ok());
     let is_called = |text: &str, function| Replacement { function, head: "", tail: "" }.apply(text).len() < text.len();
     texts.any(|text| functions.iter().any(|function| text.contains(function) && is_called(text, function)))
 }
@@ -49,6 +54,12 @@ pub fn advance_clock(chart: &mut Contents) {
     replace(chart, &Replacement { function: "now", head, tail: "" });
 }
 
+/// Keeps a chart from refusing its values, so that it shows which objects it would have.
+pub fn disable_refusals(chart: &mut Contents) {
+    replace(chart, &Replacement { function: "required", head: "default", tail: "" });
+    replace(chart, &Replacement { function: "fail", head: "and ``", tail: "" });
+}
+
 /// Makes a chart the second revision of a release. With `known`, a lookup of any other name fails.
 pub fn follow(chart: &mut Contents, installed: &Target, known: Option<&[String]>) {
     let mut template = "{{ $_ := set .Release `Revision` 2 }}".to_owned();
@@ -64,7 +75,6 @@ pub fn follow(chart: &mut Contents, installed: &Target, known: Option<&[String]>
 
 /// The default values count too, because `tpl` can render them.
 fn replace(chart: &mut Contents, replacement: &Replacement<'_>) {
-    let is_source = |path: &Path| path.ends_with("values.yaml") || path.iter().any(|name| name == "templates");
     for (_, bytes) in chart.files.iter_mut().filter(|(path, _)| is_source(path)) {
         if let Some(text) = str::from_utf8(bytes).ok().filter(|text| text.contains(replacement.function)) {
             *bytes = replacement.apply(text).into_bytes();
@@ -72,11 +82,17 @@ fn replace(chart: &mut Contents, replacement: &Replacement<'_>) {
     }
 }
 
+fn is_source(path: &Path) -> bool {
+    path.ends_with("values.yaml") || path.iter().any(|name| name == "templates")
+}
+
 fn lookup_template(installed: &Target, known: Option<&[String]>) -> String {
     let tool = installed.tool;
     let exists = |it: &&Document| tool.installation_stage(it).is_some() && tool.leaves_in_place(it);
     let mut rows = String::new();
-    for document in installed.documents.iter().filter(exists) {
+    let json = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": installed.namespace}});
+    let namespace = Document { json, ..Document::default() };
+    for document in [&namespace].into_iter().chain(installed.documents.iter().filter(exists)) {
         let id = document.id(&installed.namespace);
         let object = as_stored(document, installed).to_string();
         // A JSON string is also a string of a template.

@@ -29,5 +29,6 @@ pub use origin::is_in_crds;
 pub use parts::ChartParts;
 pub use pull::RemoteChart;
 pub use render::{is_archive, is_chart, render};
-pub use upgrade::render_pair;
+pub use upgrade::{differing_keys, render_pair};
+pub use version::resolve as resolve_version;
 pub use volatile::stabilize;

@@ -75,7 +75,10 @@ impl Pseudonyms {
         let count = self.numbers.len();
         let number = *self.numbers.entry(word.to_owned()).or_insert(count);
 
-        let alphabet: &[u8] = if is_number { b"12345" } else { b"abcdef" };
+        // A name with a capital letter has to stay invalid.
+        let has_capital = word.bytes().chain(again.bytes()).any(|byte| byte.is_ascii_uppercase());
+        let letters = if has_capital { b"ABCDEF" } else { b"abcdef" };
+        let alphabet: &[u8] = if is_number { b"12345" } else { letters };
         let hash = digest(&SHA256, format!("{} {number}", self.revision).as_bytes());
         let letters = hash.as_ref().iter().map(|byte| char::from(alphabet[usize::from(*byte) % alphabet.len()]));
         letters.cycle().take(word.len()).collect()

@@ -8,6 +8,8 @@ use std::path::Path;
 
 use anyhow::{Context, bail};
 use futures_util::future::OptionFuture;
+use serde_json::Value;
+use squall_api::manifest;
 
 use super::origin::Origins;
 use super::{circumstances, copy, failure, output, pseudonyms, volatile};
@@ -33,8 +35,8 @@ pub struct Upgrade<'a> {
     pub workspace: &'a Workspace,
 }
 
-/// Gives `new` the objects that an upgrade from `old` renders. If deploying `old` again would do the same, the versions
-/// get the same objects instead.
+/// Gives `new` the objects that an upgrade from `old` renders. If the chart keeps its version number, and deploying
+/// `old` again would do the same, the versions get the same objects instead.
 pub async fn render_pair(new: &mut Target, old: &mut Target, workspace: &Workspace) -> anyhow::Result<()> {
     let (Input::Chart(after), Input::Chart(before)) = (&new.input, &old.input) else {
         return volatile::stabilize(new, old).await;
@@ -48,8 +50,9 @@ pub async fn render_pair(new: &mut Target, old: &mut Target, workspace: &Workspa
     if !(differs_from_installation(new, &upgrade.contents) || differs_from_installation(old, &repetition.contents)) {
         return volatile::stabilize(new, old).await;
     }
+    let is_new_release = upgrade.chart_version() != repetition.chart_version();
     match tokio::join!(upgrade.render(), repetition.render()) {
-        (Ok(upgraded), Ok(repeated)) if has_same_effect(&upgraded, &repeated[0]) => {
+        (Ok(upgraded), Ok(repeated)) if !is_new_release && has_same_effect(&upgraded, &repeated[0]) => {
             old.documents.clone_from(&new.documents);
         }
         (Ok([upgraded, _]), _) => *new = upgraded,
@@ -66,6 +69,15 @@ pub async fn render_pair(new: &mut Target, old: &mut Target, workspace: &Workspa
 /// Whether the upgrade to a chart needs a rendering of its own.
 pub fn differs_from_installation(target: &Target, contents: &Contents) -> bool {
     volatile::is_generating(contents) || (target.tool.is_helm() && circumstances::matter_to(contents))
+}
+
+/// Returns the keys of a ConfigMap or a Secret that have another value in a second rendering.
+pub fn differing_keys(document: &Document, again: &Document) -> Vec<String> {
+    let entries = DATA_FIELDS.iter().flat_map(|field| {
+        let entries = document.json[field].as_object().into_iter().flatten();
+        entries.filter(move |(key, value)| again.json[field][key] != **value)
+    });
+    entries.map(|(key, _)| key.clone()).collect()
 }
 
 fn has_same_effect([upgraded, again]: &[Target; 2], repeated: &Target) -> bool {
@@ -88,14 +100,19 @@ impl Upgrade<'_> {
         let mut documents = documents?;
         let again = again.transpose()?.unwrap_or_else(|| documents.clone());
         for (document, again) in documents.iter_mut().zip(&again) {
-            let entries = DATA_FIELDS.iter().flat_map(|field| {
-                let entries = document.json[field].as_object().into_iter().flatten();
-                entries.filter(move |(key, value)| again.json[field][key] != **value)
-            });
-            document.regenerated = entries.map(|(key, _)| key.clone()).collect();
+            document.regenerated = differing_keys(document, again);
         }
         pseudonyms::assign(&mut documents, &again, 2);
-        Ok([documents, again].map(|documents| self.with_documents(documents)))
+        let [mut target, again] = [documents, again].map(|documents| self.with_documents(documents));
+        if target.tool.is_helm()
+            && target.documents.iter().any(|it| !it.regenerated.is_empty())
+            && circumstances::calls(&self.contents, &["lookup"])
+        {
+            let (guarded, request) = self.prepare(Some(&self.known_names()));
+            target.has_unknown_lookups = circumstances::calls(&guarded, &["lookup"])
+                || output::of_contents(guarded, &request, self.workspace).await.is_err();
+        }
+        Ok([target, again])
     }
 
     /// Interprets an error of [`Self::render`]. Fails unless a real upgrade has the error too.
@@ -123,7 +140,12 @@ impl Upgrade<'_> {
 
     /// Whether the object whose template has an error looks up something that only the user's cluster may have.
     async fn may_need_foreign_object(&self, error: &str) -> bool {
-        let mut known = Vec::from_iter(self.target.ids().chain(self.installed.ids()).map(|id| id.name));
+        let mut known = self.known_names();
+        let (mut lenient, request) = self.prepare(None);
+        circumstances::disable_refusals(&mut lenient);
+        // If this fails too, an object that only the upgrade has counts as foreign.
+        let own = output::of_contents(lenient, &request, self.workspace).await;
+        known.extend(own.iter().flatten().map(|document| document.name().to_owned()));
         for _ in 0..MAX_FOREIGN_LOOKUPS {
             let (chart, request) = self.prepare(Some(&known));
             let Err(guarded) = output::of_contents(chart, &request, self.workspace).await else { break };
@@ -148,6 +170,15 @@ impl Upgrade<'_> {
             line.starts_with(b"---") && std::mem::take(&mut has_object)
         };
         Some((source, lines.take(line?.try_into().ok()?).filter(ends_object).count()))
+    }
+
+    fn known_names(&self) -> Vec<String> {
+        self.target.ids().chain(self.installed.ids()).map(|id| id.name).chain([self.target.namespace.clone()]).collect()
+    }
+
+    fn chart_version(&self) -> Option<Value> {
+        let definition = str::from_utf8(self.contents.files.get(Path::new(copy::CHART_FILE))?).ok()?;
+        manifest::parse(definition).ok()?.get("version").cloned()
     }
 
     fn prepare(&self, known: Option<&[String]>) -> (Contents, Request) {

@@ -59,8 +59,11 @@ impl Consequences {
         let successors = successors(&before, &after);
         let mut result = Self::default();
         let mut pending = Vec::new();
+        let places: HashSet<Place> = after.iter().map(|owner| owner.object.place()).collect();
         for (owner, _) in before.iter().zip(&successors).filter(|(_, successor)| successor.is_none()) {
-            pending.push((owner.object, owner.removal(owner.object.target.tool.prunes(), tree)));
+            // An owner that stays has changed its release, which needs no pruning.
+            let is_automatic = owner.object.target.tool.prunes() || places.contains(&owner.object.place());
+            pending.push((owner.object, owner.removal(is_automatic, tree)));
             result.disposals.extend(owner.members.values().map(|member| (member.place(), Disposal::Orphaned)));
         }
         let by_place: HashMap<Place, usize> = before.iter().map(|it| it.object.place()).zip(0..).collect();
@@ -213,7 +216,9 @@ fn successors(before: &[Owner<'_>], after: &[Owner<'_>]) -> Vec<Option<usize>> {
     for is_same in criteria {
         for (owner, successor) in before.iter().zip(&mut successors).filter(|(_, successor)| successor.is_none()) {
             let Some(candidates) = free.get_mut(&owner.object.id()) else { continue };
-            *successor = candidates.iter().position(|it| is_same(owner, &after[*it])).map(|at| candidates.remove(at));
+            let release = |owner: &Owner<'_>| gitops::installed_as(owner.object.document);
+            let continues = |new: &Owner<'_>| is_same(owner, new) && release(owner) == release(new);
+            *successor = candidates.iter().position(|it| continues(&after[*it])).map(|at| candidates.remove(at));
         }
     }
     successors

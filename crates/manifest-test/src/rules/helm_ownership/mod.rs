@@ -7,7 +7,7 @@ use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::UpgradeCase;
 use crate::upgrade::deploy::{Deploy, Obstacle};
 use squall_manifest_files::deploy_tool::Settings;
-use squall_manifest_files::target::TargetKind;
+use squall_manifest_files::target::{Input, TargetKind};
 use squall_manifest_model::KindDefinition;
 use squall_objects::escape::shell_word;
 
@@ -76,9 +76,14 @@ fn same_release(case: &UpgradeCase<'_>) -> Vec<Finding> {
             }
         };
         let finding = case.finding(RULE, item, "/kind", None, format!("the upgrade fails: {problem}"));
-        Some(finding.caused_by("order").with_decision(text, Vec::new()))
+        Some(finding.caused_by("order").advice_if(has_several_releases(case)).with_decision(text, Vec::new()))
     });
     findings.collect()
+}
+
+/// Whether a definition may be in a release of its own, which is installed first.
+fn has_several_releases(case: &UpgradeCase<'_>) -> bool {
+    matches!(case.transition.new.model.target.input, Input::Generated)
 }
 
 /// Reports the kinds and versions that only the new directory `crds` defines. They share one finding.
@@ -109,5 +114,10 @@ fn missing_definitions(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let text = "Before the upgrade, run `helm show crds CHART | kubectl apply --server-side -f -`.";
     let details = others.iter().map(|(_, name, _)| format!("likewise {name}")).collect();
     let finding = Finding { details, ..case.finding(RULE, definition, "/spec/versions", None, message) };
-    vec![finding.caused_by("definitions").advice_if(user.is_none()).with_decision(text, Vec::new())]
+    vec![
+        finding
+            .caused_by("definitions")
+            .advice_if(user.is_none() || has_several_releases(case))
+            .with_decision(text, Vec::new()),
+    ]
 }

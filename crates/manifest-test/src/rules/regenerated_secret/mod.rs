@@ -37,7 +37,14 @@ fn regenerated(case: &UpgradeCase<'_>) -> Vec<Finding> {
         let details = all.iter().skip(1).map(|other| other.message.clone()).take(MAX_FURTHER_KEYS).collect();
         Some(Finding { details, ..all.into_iter().next()? })
     });
-    findings.map(|finding| finding.advice_if(transition.is_version_bump)).collect()
+    let may_be_kept = transition.new.model.target.has_unknown_lookups;
+    let qualify = |mut finding: Finding| {
+        finding
+            .details
+            .extend(may_be_kept.then(|| "this holds unless a lookup finds the value in your cluster".to_owned()));
+        finding.recurring().advice_if(transition.is_version_bump || may_be_kept)
+    };
+    findings.map(qualify).collect()
 }
 
 fn of_key(case: &UpgradeCase<'_>, secret: &Item<'_>, key: &str) -> Option<Finding> {

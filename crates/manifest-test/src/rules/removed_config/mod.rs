@@ -107,7 +107,9 @@ fn has_hash_suffix(key: &Key) -> bool {
 /// Reports an object or a key that new pods need, and that only an installation would add.
 fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
-    let findings = transition.pairs().filter_map(|(index, _, workload)| {
+    let mut seen = BTreeSet::new();
+    let workloads = transition.new.model.workloads.iter().filter(|_| transition.old.items().next().is_some());
+    let findings = workloads.enumerate().filter_map(|(index, workload)| {
         needs::of_workload(workload).iter().filter(|need| !need.is_optional).find_map(|need| {
             let [new] = transition.new.definitions(&need.object)[..] else { return None };
             let is_skipped = transition.tool.stage(new).is_none() && transition.tool.installation_stage(new).is_some();
@@ -122,7 +124,8 @@ fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
                 format!("only an installation adds {what}, so the new pods of {} cannot start", workload.object.name);
             let finding = case.finding(RULE, new, "/metadata/annotations", Some(index), message);
             let text = "Apply it in upgrades too, and keep its existing values with `lookup`.";
-            is_skipped.then(|| finding.caused_by(new.key.to_string()).with_decision(text, Vec::new()))
+            (is_skipped && seen.insert(&new.key))
+                .then(|| finding.caused_by(new.key.to_string()).with_decision(text, Vec::new()))
         })
     });
     findings.collect()
