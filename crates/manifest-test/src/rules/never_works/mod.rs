@@ -37,9 +37,9 @@ fn regression(case: &Case<'_>) -> Option<Finding> {
         None => (problem.to_owned(), Some(reason)),
     };
     let finding = case.finding(RULE, &case.in_container("/image"), message, Vec::new());
-    let patience =
+    let slow_start_hint =
         if failure.exited.is_none() { " If it only needs longer to start, set `startsIn` in squall.yaml." } else { "" };
-    let text = format!("Correct the new image, its configuration or its migration.{patience}");
+    let text = format!("Correct the new image, its configuration or its migration.{slow_start_hint}");
     let details = diagnosis.into_iter().chain(quote_log(&failure.log)).collect();
     let finding = Finding { details, ..finding }.fatal().caused_by("new-version");
     Some(finding.with_basis("your images, in two runs with real containers").with_decision(text, Vec::new()))
