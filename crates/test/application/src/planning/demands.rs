@@ -39,30 +39,39 @@ pub fn new(new: &Release<'_>, old: &Release<'_>) -> Vec<Failure> {
         }
     };
     let containers = new.apps.iter().filter(|app| app.replicas > 0).flat_map(|app| new.views(app, Some(old)));
-    let of_images = containers.filter_map(|(container, before)| image_demand(container, before?));
+    let of_images = containers.flat_map(|(container, before)| image_demands(container, before, old));
     all.into_iter().map(requirement).chain(of_images).collect()
 }
 
-/// Finds what a changed container expects of its image, although no container of the old version shows that the image
-/// has it: another repository, another program, or another path for a probe.
-fn image_demand(new: View<'_>, old: View<'_>) -> Option<Failure> {
-    let container = new.container();
-    let deployed = || old.release.apps.iter().flat_map(|app| &app.members).map(|member| member.container);
-    let same_image = || deployed().filter(|other| other.image == container.image);
-    let (field, what) = if deployed().all(|other| repository(other) != repository(container)) {
-        ("/image", format!("an image from the repository {}", NameParts::split(&container.image).name))
-    } else if container.image != old.container().image {
-        return None;
-    } else if let Some(program) = container.command.first().filter(|program| !names_shell(program))
-        && same_image().all(|other| other.command.iter().chain(&other.args).all(|word| !word.contains(program)))
+/// Finds what a container expects of its image, although no container of the old version shows that the image has it:
+/// another repository, another program, or another path for a probe. `before` is the container's old version. A new
+/// container is expected to bring its own repository and program.
+fn image_demands(new: View<'_>, before: Option<View<'_>>, old: &Release<'_>) -> Vec<Failure> {
+    let (container, image) = (new.container(), &new.container().image);
+    let deployed = || old.apps.iter().flat_map(|app| &app.members).map(|member| member.container);
+    let same_image = Vec::from_iter(deployed().filter(|other| other.image == *image));
+    let mut demands = Vec::new();
+    if before.is_some() && deployed().all(|other| repository(other) != repository(container)) {
+        demands.push(("/image", format!("an image from the repository {}", NameParts::split(image).name)));
+    }
+    let keeps_image = before.map(|before| before.container().image == *image);
+    if keeps_image == Some(true)
+        && let Some(command) = container.command.first().filter(|command| !names_shell(command))
+        && same_image.iter().flat_map(|other| other.command.iter().chain(&other.args)).all(|it| !it.contains(command))
     {
-        ("/command", format!("the program {} in the image {}", program.split(' ').next()?, container.image))
-    } else {
-        let is_new = |path: &&str| same_image().flat_map(probed_paths).all(|known| known != *path);
-        ("", format!("a handler for {} in the image {}", probed_paths(container).find(is_new)?, container.image))
+        let program = command.split(' ').next().unwrap_or_default();
+        demands.push(("/command", format!("the program {program} in the image {image}")));
+    }
+    if keeps_image.unwrap_or(!same_image.is_empty()) {
+        let known = BTreeSet::from_iter(same_image.iter().flat_map(|other| probed_paths(other)));
+        let paths = BTreeSet::from_iter(probed_paths(container).filter(|path| !known.contains(path)));
+        demands.extend(paths.iter().map(|path| ("", format!("a handler for {path} in the image {image}"))));
+    }
+    let failure = |(field, what): (&str, String)| Failure {
+        message: format!("{} needs {what}; the old version does not show that it exists", new.app.id.name),
+        ..Failure::requirement(new.member.site.join(field), &what)
     };
-    let message = format!("{} needs {what}; the old version does not show that it exists", new.app.id.name);
-    Some(Failure { message, ..Failure::requirement(new.member.site.join(field), &what) })
+    demands.into_iter().map(failure).collect()
 }
 
 /// Returns the registry and the repository of a container's image, in one spelling.
