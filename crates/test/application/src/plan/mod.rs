@@ -1,5 +1,7 @@
 //! Everything that decides a simulation. A plan has no line numbers, so it stays the same if files are only rearranged.
 
+mod program;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -9,6 +11,7 @@ use squall_api::labels::Labels;
 use squall_objects::ObjectId;
 use squall_objects::hosts::Hosts;
 
+pub use self::program::{Address, Call, DataDirectory, Handler, Lifetime, Need, Program, Resource, Task};
 use crate::failure::{Event, Failure, Site, Weight};
 
 /// The number of nodes. The last one has only the test's client and the pods of DaemonSets.
@@ -154,134 +157,6 @@ pub struct Permission {
     pub verb: String,
 }
 
-/// What runs in a container.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct Program {
-    pub name: String,
-    /// The image in the manifests.
-    pub image: String,
-    pub site: Site,
-    pub lifetime: Lifetime,
-    /// Whether this is the main container of its pod.
-    pub is_main: bool,
-    /// Whether the old version has the same image and executable, so that the program is known to work.
-    pub is_proven: bool,
-    /// Whether its command is a shell script.
-    pub has_script: bool,
-    /// Whether a script starts a program in the background, which may listen on any port.
-    pub starts_daemon: bool,
-    /// Whether the manifests have all of its variables and mounted files.
-    pub has_known_inputs: bool,
-    /// Whether the test cluster has the real values of those variables and files, and no placeholders.
-    pub has_real_values: bool,
-    /// The ports that the program listens on. The value is true if the program fails when that port is already in use.
-    pub ports: BTreeMap<u16, bool>,
-    pub needs: Vec<Need>,
-    pub calls: Vec<Call>,
-    pub data: Vec<DataDirectory>,
-    /// The probes and hooks, by the name of their field.
-    pub handlers: BTreeMap<String, Handler>,
-    pub starts_in: Duration,
-    /// The least time that the `preStop` hook takes.
-    pub hook_time: Duration,
-    /// How long it keeps listening after its stop signal.
-    pub stop_delay: Duration,
-    pub task: Option<Task>,
-    /// Whether it migrates the database to the schema of its image.
-    pub migrates: bool,
-    /// How certain it is that the program needs that migration to become ready; `None` if it does not wait for one.
-    pub awaits_migration: Option<Weight>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Lifetime {
-    /// It runs as long as its pod.
-    Server,
-    /// It is an init container or belongs to a Job, and exits.
-    Once,
-    /// It should exit, but does not.
-    Endless(Weight),
-}
-
-/// Something that a program needs in order to start.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct Need {
-    pub resource: Resource,
-    /// Describes the unmet need. The text follows the container's name in a sentence.
-    pub lack: String,
-    pub weight: Weight,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-pub enum Resource {
-    Variable(String),
-    File(String),
-    WritableDirectory(String),
-    /// The manifests show that the need is unmet, but the test cluster cannot simulate that.
-    Denied,
-}
-
-/// A connection that a program opens.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Call {
-    /// The name of the setting that has the address.
-    pub setting: String,
-    pub site: Site,
-    pub address: Address,
-    /// Whether the address must be part of the application, because the same setting pointed to such an address in the
-    /// old version.
-    pub is_internal: bool,
-    /// Whether several workloads get the setting. If so, this workload may not use it.
-    pub is_shared: bool,
-    /// Whether a Job or an init container cannot complete without it.
-    pub is_prerequisite: bool,
-    pub weight: Weight,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Address {
-    pub host: String,
-    /// `None` if the program chooses the port.
-    pub port: Option<u16>,
-    /// Whether it is from a Secret, and must not be shown.
-    pub is_secret: bool,
-}
-
-/// A directory whose files must outlive the pod.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct DataDirectory {
-    /// Identifies the data within its workload, in every version.
-    pub key: String,
-    pub path: String,
-    /// The version of the program. It is set only if the program cannot read the files of other versions.
-    pub format: Option<String>,
-    /// A clause for messages that says where the files really are, such as `no volume is mounted there`.
-    pub storage: String,
-    /// Whether the files stay on their node, although the pod may move to another.
-    pub stays_on_node: bool,
-    pub weight: Weight,
-}
-
-/// What a probe or a hook does.
-#[derive(Debug, Serialize, Deserialize)]
-pub enum Handler {
-    Connect(u16),
-    Run(Vec<String>),
-    /// It fails for this reason.
-    Fail(String),
-}
-
-/// The longest piece of work that a program takes on.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct Task {
-    pub length: Duration,
-    /// The grace period of the pod.
-    pub grace: Duration,
-    /// Whether a shell fails to forward the stop signal, so that the worker takes tasks until it is killed.
-    pub misses_signal: bool,
-    pub weight: Weight,
-}
-
 /// What the manifests say about a Service.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Service {
@@ -373,22 +248,6 @@ impl Component {
 
     pub const fn id(&self) -> &ObjectId {
         &self.manifest.id
-    }
-}
-
-impl Address {
-    pub fn new(host: &str, port: Option<u16>) -> Self {
-        Self { host: host.trim_end_matches('.').to_ascii_lowercase(), port, is_secret: false }
-    }
-}
-
-impl std::fmt::Display for Address {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self.port {
-            _ if self.is_secret => f.write_str("an address from a Secret"),
-            Some(port) => write!(f, "{}:{port}", self.host),
-            None => f.write_str(&self.host),
-        }
     }
 }
 
