@@ -64,8 +64,8 @@ impl RealRun {
             let is_same =
                 |one: &Finding| self.concerns(one) && one.rule == finding.rule && one.severity <= finding.severity;
             let is_known = simulated.iter().any(is_same) || has_error(about_open_requests);
-            // On a busy machine, a request may arrive just as its idle connection is closed, and then looks like a cut
-            // request.
+            // On a busy machine, a request may arrive just as its idle connection is closed, and then looks as if it
+            // had been cut short.
             let is_doubtful = about_open_requests && self.real.overload.is_some();
             self.concerns(finding) && !is_known && !is_doubtful
         };

@@ -38,7 +38,8 @@ pub enum Origin {
     Unknown,
     /// The old version has the failure too.
     OldVersion,
-    /// The change causes the failure. The list is a minimal set of responsible parts, or empty if there was no search.
+    /// The change causes the failure. The list is a minimal set of the parts of the change that cause it. It is empty
+    /// if the search was skipped or gave up, or if the changed value is secret.
     Change(Vec<Cause>),
 }
 

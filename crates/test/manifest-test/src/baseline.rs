@@ -73,7 +73,7 @@ impl Baseline {
         let models = outcome.targets.iter().map(|target| &target.model);
         let current: BTreeSet<String> =
             models.flat_map(|model| model.workloads.iter().map(move |it| subject(model, it, repository))).collect();
-        // A line can match a renamed workload only if no current workload has the name in that line.
+        // A line may refer to a workload by its former name, but only if no current workload has that name.
         let is_former = |line: &&String| line.split('\t').nth(1).is_some_and(|subject| !current.contains(subject));
         let former = Vec::from_iter(self.lines.iter().filter(is_former));
         for target in &mut outcome.targets {

@@ -32,7 +32,8 @@ const FOREIGN_WRITE: u32 = 0o022;
 const ELF_MAGIC: &[u8] = b"\x7fELF";
 /// The part of an ELF file in which linkers put the build ID.
 const HEADER_BYTES: u64 = 4096;
-/// What precedes a build ID of [`BUILD_ID_BYTES`]: the lengths of the note's name and value, its type, and its name.
+/// The start of an ELF note that holds a build ID of [`BUILD_ID_BYTES`] bytes: the lengths of the name and the value,
+/// the note's type, and the name `GNU`.
 const BUILD_ID_NOTE: &[u8] = b"\x04\0\0\0\x14\0\0\0\x03\0\0\0GNU\0";
 const BUILD_ID_BYTES: usize = 20;
 
@@ -64,7 +65,8 @@ impl Key {
     }
 }
 
-/// A directory of results: a user's cache, or the output of a shard. Each build of Squall sees only its own entries.
+/// A directory of results: a user's cache, or the output of a shard (one machine's part of a split test). Each build of
+/// Squall sees only its own entries.
 #[derive(Debug, Clone)]
 pub struct Cache {
     directory: PathBuf,
@@ -221,7 +223,7 @@ fn create_directory(directory: &Path) -> anyhow::Result<fs::Metadata> {
     created.and_then(|()| directory.metadata()).with_context(|| format!("creating {}", directory.display()))
 }
 
-/// Returns the programs that compute the values.
+/// Returns the programs that compute the cached values: this binary and the simulator.
 fn programs() -> anyhow::Result<Vec<PathBuf>> {
     let simulator = PathBuf::from(squall_cluster::simulator_command()?.get_program());
     let mut programs = vec![std::env::current_exe().context("finding the current binary")?, simulator];

@@ -43,7 +43,7 @@ macro_rules! checks {
                 match self { $(Self::$variant => Occasion::$occasion),* }
             }
 
-            /// Returns the words that say when something happens in the check, such as `in every rollout`.
+            /// Returns the phrase by which a report refers to the check's event, such as `in every rollout`.
             #[must_use]
             pub const fn when(self) -> &'static str {
                 match self { $(Self::$variant => $when),* }
@@ -243,9 +243,10 @@ fn depends_on_room(model: &Model, workload: &Workload) -> bool {
         return workload.needs_surge() && workload.placement.is_full;
     }
     match workload.surge_conflict() {
-        // This includes the strategies that can do without a surge pod, so that the check can verify them as a fix.
+        // Run the check even if the strategy can do without a surge pod. A fix may switch to such a strategy, and this
+        // check has to verify that fix.
         Some(_) => workload.limits().is_some_and(|limits| limits.max_surge > 0) && !workload.has_no_spare_domain(),
-        // A pod without requests fits on a full node.
+        // A pod without resource requests fits on a full node.
         None => workload.needs_surge() && workload.placement.requests != Amounts::default(),
     }
 }

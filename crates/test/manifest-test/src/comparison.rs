@@ -9,10 +9,11 @@ use crate::check::Check;
 use crate::finding::{Comparison, Symptom};
 use crate::observation::{Behavior, ClientKind, ClientObservation, Observation};
 
-/// A check counts as worse only if it loses over 50% more requests, plus this many seconds of traffic. The margin is
-/// needed because a fix changes when and where pods run.
+/// With a fix, a check may lose 50% more requests, plus this many seconds of traffic, before it counts as worse. The
+/// margin is needed because a fix changes when and where pods run.
 const TOLERATED_SECONDS: usize = 2;
-/// An outage may grow by half, plus this much. A pod becomes ready only at a probe, and the default period is 10 s.
+/// With a fix, an outage may grow by half, plus this much, before it counts as worse. The margin covers one period of a
+/// readiness probe, which is 10 s by default.
 const TOLERATED_OUTAGE: Duration = Duration::from_secs(12);
 /// If an additional client lost nothing before a fix, up to this many losses with the fix count as chance.
 const TOLERATED_CLIENT_LOSSES: usize = 4;
@@ -22,7 +23,7 @@ pub fn symptoms(symptom: Symptom, exposed_by: &[Check], before: &Behavior, after
     // A failure of a node or of the control plane hits a pod only by chance, so prefer checks without such a failure.
     let is_chance = |check: Check| check.is_node_failure() || check == Check::Failover;
     // If no pod is ready, nodes keep sending requests to a terminating pod until it exits. Only another fix can prevent
-    // that, so avoid those checks too.
+    // those losses, so also avoid the checks in which no pod was ready at some point.
     let needs_other_fix = |check: Check| {
         matches!(symptom, Symptom::Lost(CauseKind::EarlyEnd) | Symptom::Misrouted)
             && after.trials(check).iter().any(|trial| trial.had_no_ready_pod)
@@ -42,8 +43,8 @@ pub fn symptoms(symptom: Symptom, exposed_by: &[Check], before: &Behavior, after
     checks.into_iter().map(compare).collect()
 }
 
-/// Describes what the additional clients still lose in the compared checks, if the symptom is a number of requests.
-/// Otherwise, `6 → 0` would suggest that no request fails anymore.
+/// If the symptom is a number of requests, describes the other requests that still fail in the compared checks, such as
+/// those of additional clients. Without this text, `6 → 0` would suggest that no request fails anymore.
 pub fn remaining(symptom: Symptom, compared: &[Comparison], before: &Behavior, after: &Behavior) -> Vec<String> {
     if !symptom.counts_requests() {
         return Vec::new();
@@ -122,12 +123,12 @@ const fn is_unfinished(trial: &Observation) -> bool {
     trial.stall.is_some() || trial.eviction_rejected
 }
 
-/// Finds an additional client that lost nothing before, and now loses requests with every seed. The counts of a client
-/// that already lost requests depend too much on the number and the timing of the pods to be compared.
+/// Finds an additional client that lost nothing before, and now loses requests with every seed. A client that already
+/// lost requests is not compared, because its losses depend too much on the number and the timing of the pods.
 fn new_client_losses(old: &[Observation], new: &[Observation]) -> Option<String> {
     new.first()?.clients.keys().find_map(|kind| {
-        // For the clients inside the cluster, count only cut requests. The main stream already shows their other
-        // losses.
+        // For the clients inside the cluster, count only the requests that were cut short. The main stream already
+        // shows their other losses.
         let harm = |client: &ClientObservation| match kind {
             ClientKind::Edge => client.avoidable(),
             ClientKind::Kept | ClientKind::Long | ClientKind::Stream => client.lost_to(CauseKind::CutShort),
@@ -149,7 +150,8 @@ fn new_client_losses(old: &[Observation], new: &[Observation]) -> Option<String>
 }
 
 fn longer_outage(check: Check, old: &[Observation], new: &[Observation]) -> Option<String> {
-    // In the other checks, the length depends on how often a pod happens to be moved, or on the broken version.
+    // Compare only routine checks other than the drain. Elsewhere, the length of an outage depends on how often a pod
+    // happens to be moved, or on the broken version.
     let is_comparable = check.is_routine() && check != Check::Drain;
     let longest = |trials: &[Observation]| trials.iter().map(|trial| trial.outage).max().unwrap_or_default();
     let (old, new) = (longest(old), longest(new));
@@ -163,7 +165,7 @@ fn more_losses(check: Check, old: &[Observation], new: &[Observation]) -> Option
     if old.iter().all(|trial| trial.requests == 0 || was_stuck(trial)) {
         return None;
     }
-    // The fix itself may make the upgrade replace the old pods. Do not blame it for how those pods shut down.
+    // The fix itself may make the upgrade replace the old pods. Do not blame the fix for how those pods shut down.
     if check.has_two_versions() && (check == Check::Rollback || old.iter().all(|trial| trial.surviving_pods > 0)) {
         return None;
     }

@@ -234,8 +234,8 @@ fn find(model: &Model, behaviors: &[Behavior], options: &Options) -> Vec<Finding
     findings
 }
 
-/// Runs the checks that have findings on the old version too, and marks the findings that both versions have. Returns
-/// the warnings of those runs.
+/// Takes the checks that produced findings, and repeats them on the old version. Marks the findings that both versions
+/// have. Returns the warnings of those runs.
 async fn mark_existing(target: &mut TargetOutcome, options: &Options, runner: &mut Runner<'_>) -> Vec<String> {
     let Some(transition) = Transition::of(&target.model).filter(|transition| !transition.is_version_bump) else {
         return Vec::new();
@@ -331,7 +331,7 @@ mod tests {
             else {
                 continue;
             };
-            // Other flags change the model.
+            // Use only the cases whose sole flag is `--only`, because other flags change the model.
             let is_plain = |line: &str| line.strip_prefix("# flags: --only ").is_some_and(|rest| !rest.contains(' '));
             if !text.lines().any(is_plain) {
                 continue;

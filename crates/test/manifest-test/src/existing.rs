@@ -64,8 +64,9 @@ fn old_findings(transition: &Transition<'_>, before: &[Behavior], after: &[Behav
     // A hook that hangs in every upgrade also hangs if the old version is deployed again.
     let same = (0..old.workloads.len()).map(|index| (index, index)).collect();
     findings.extend(rules::of_transition(&Transition::new(old, old, transition.tool, same), before));
-    // The placement of pods depends on their names, which every change alters. So pods may share a node in only one
-    // version by chance. For placement and for the notes, judge the old manifests by the runs of the new version.
+    // The placement of pods depends on their names, which every change alters. So by chance, pods may share a node in
+    // one version but not in the other. To cancel that out, also apply the rules to the old manifests with the runs of
+    // the new version, and keep the resulting notes and placement findings.
     let mut borrowed = before.to_vec();
     for (new, old_workload, new_workload) in transition.pairs() {
         let [old_pod, new_pod] = [old_workload, new_workload].map(|workload| workload.pod());

@@ -60,7 +60,7 @@ pub struct Finding {
     pub status: Status,
 }
 
-/// Something that a finding depends on, and that is not known to be true.
+/// An unconfirmed condition that a finding depends on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Guess {
     /// Completes the sentence "This holds only if ...".
@@ -315,8 +315,8 @@ impl Finding {
         self
     }
 
-    /// Turns the finding into advice: the old version has the problem too, but it will block the rollout of this
-    /// change.
+    /// Turns the finding into advice instead of marking it as existing. This is for a problem that the old version has
+    /// too, but that will block the rollout of the tested change.
     pub fn warn_of_old_blocker(&mut self) {
         (self.severity, self.status) = (self.severity.max(Severity::Advice), Status::New);
         self.details.push("the old version has this problem too, and this change starts a rollout".to_owned());

@@ -18,7 +18,7 @@ pub struct Loss {
     pub requests: usize,
     /// The requests per second; `None` if `lost` includes the requests of additional clients.
     pub rate: Option<u32>,
-    /// The longest time in which every request failed, if the finding is its main cause. Otherwise it is zero.
+    /// The longest time in which every request failed; zero unless this finding causes most of the failures.
     pub outage: Duration,
 }
 
@@ -46,8 +46,8 @@ pub fn acceptance(finding: &Finding, behavior: &Behavior, stated: &Availability)
         return None;
     }
     match occasion(finding)?.limit(stated) {
-        // A limit of zero accepts nothing. Even with zero downtime, requests that the downtime does not count may have
-        // failed, such as long requests.
+        // A limit of zero accepts nothing. The downtime leaves out some requests, such as long ones, so requests may
+        // have failed even if it is zero.
         Some(limit) => (!limit.is_zero()).then_some("its downtime is within `maxDowntime`"),
         None => stated.may_be_down.then_some("it may be down briefly"),
     }

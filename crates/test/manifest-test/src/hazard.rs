@@ -1,8 +1,8 @@
 //! Finds the harm that a fix would do if a guess were wrong.
 //!
 //! A simulation cannot show that harm, because its apps and its nodes are built from the same guesses. So this module
-//! compares a workload before and after a fix, whichever rule proposed it, and asks what the fixed workload newly
-//! depends on. If that is only guessed, the fix becomes a decision.
+//! compares a workload before and after each fix, and looks for new requirements, such as a port that the app must
+//! listen on. If Squall has only guessed that a requirement is met, the fix becomes a decision for the user.
 
 use std::collections::BTreeMap;
 
@@ -110,8 +110,8 @@ fn more_pods_at_once(before: &Workload, after: &Workload) -> Option<Hazard> {
 /// Detects a fix that needs room which the cluster may not have.
 ///
 /// A rollout that waits for an additional pod never starts in a full cluster, and a strict spread constraint needs room
-/// on particular nodes. A cluster that can drain a node has CPU and memory for one more replica, but it need not have a
-/// spare device.
+/// on particular nodes. A cluster that can drain a node has CPU and memory for one more replica, but it may have no
+/// spare device, such as a GPU.
 fn more_room(model: &Model, before: &Workload, after: &Workload) -> Option<Hazard> {
     let starts_to_surge = after.needs_surge() && !before.needs_surge();
     let strict_constraints = |workload: &Workload| {

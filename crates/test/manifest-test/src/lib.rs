@@ -19,9 +19,9 @@
 //! In parallel with step 3, [`squall_application`] simulates all workloads together, and `application` holds its
 //! result.
 //!
-//! On request, [`real_images`] gets the images of the containers, and the model reads them. Before step 3, the images
-//! run so that their startup and shutdown can be measured. `agreement` compares their real rollout with the simulated
-//! rollout.
+//! On request, [`real_images`] gets the container images, and the model reads facts from them. Before step 3, the
+//! images run so that their startup and shutdown can be measured. `agreement` compares a rollout of the real containers
+//! with the simulated rollout.
 //!
 //! [`test()`] drives steps 3 and 4. Only `project`, `real_images`, `runner`, `cache`, `cause` and `edit` do any other I/O.
 //! [`manual`] renders the documentation of each check and rule.

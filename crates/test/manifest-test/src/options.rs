@@ -31,8 +31,9 @@ pub struct Options {
     pub sharding: Sharding,
     /// Whether the errors that need no run are announced before the first run.
     pub announces_errors: bool,
-    /// Whether to also make the runs that are normally skipped as redundant. These are the runs of workloads with the
-    /// same shape, further seeds for pods that are always spread evenly, and every check for each single fix.
+    /// Whether to turn off the shortcuts that skip redundant runs. The test then simulates workloads that share a shape
+    /// (see `plan::shape`) separately, uses several seeds even for pods that are always spread evenly, and runs every
+    /// check for each single fix.
     pub is_exhaustive: bool,
     /// Whether to keep the timeline of each run for an HTML report.
     pub keeps_timelines: bool,

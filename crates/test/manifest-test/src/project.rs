@@ -142,7 +142,7 @@ impl Project {
             request.helm.values_files().iter().try_for_each(|file| sources::check_values_source(file, &request))?;
         }
         for source in self.real_images.sources.iter().map(|source| self.resolve(&source.path)) {
-            // The other files of an OCI layout are used only if they match their digests.
+            // The other files of an OCI layout need no check, because they are used only if they match their digests.
             for path in
                 ["index.json", "manifest.json", "oci-layout"].map(|name| source.join(name)).iter().chain([&source])
             {
@@ -160,8 +160,8 @@ impl Project {
             Ok(Some(first)) if first.get("apiVersion").or(first.get("arms")).is_some() => Ok(None),
             _ => {
                 let project: Self = errors::read(text, name).map_err(|error| anyhow!(error))?;
-                // Reject a repeated `availability`, because the report prints that key for users to paste. If any other
-                // key is repeated, the last value wins, as in kubectl.
+                // Reject a repeated `availability`. Users paste that key from the report, and a second copy would
+                // silently replace the first. If any other key is repeated, the last value wins, as in kubectl.
                 let repeated = manifest::duplicate_keys(text).into_iter().find(|it| it.contains("\"availability\""));
                 if let Some(repeated) = repeated {
                     bail!("{name}: {repeated}; put all entries in one list");
@@ -193,8 +193,8 @@ impl Project {
     ///
     /// If both versions have an entry for a target, the old files are rendered with the old entry.
     ///
-    /// An old entry is also kept if its path no longer exists. An added entry applies to both versions, because it
-    /// changes only what is tested.
+    /// The returned project also keeps an old entry whose path no longer exists. An added entry is used for both
+    /// versions, because adding an entry changes what is tested, not what is deployed.
     ///
     /// The second result has the path and name of each entry that the change drops although its path still exists.
     #[must_use]

@@ -1,5 +1,5 @@
-//! Finds the values of Secrets in text that Squall prints but did not write: the logs of real containers, the fields
-//! that a finding quotes, and the lines of files around an edit.
+//! Finds the values of Secrets in text that Squall copies into its output: the logs of real containers, the fields that
+//! a finding quotes, and the lines of files around an edit.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

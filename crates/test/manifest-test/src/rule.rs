@@ -29,7 +29,8 @@ pub struct Declaration {
     /// The kind of evidence that decides the rule.
     pub proof: Proof,
     /// The identifiers of the rules whose findings this rule explains better. A finding of this rule hides their
-    /// findings for the same workload, except those from a check in which this rule found nothing.
+    /// findings for the same workload. If this rule lists `checks`, it does not hide a finding from a check in which
+    /// this rule found nothing.
     pub supersedes: &'static [&'static str],
     /// Whether the rule is still being tried out. Such a rule reports advice instead of errors, so it never fails a test.
     pub is_preview: bool,
@@ -74,22 +75,23 @@ pub enum Harm {
 /// An optional attribute of a rule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Property {
-    /// The findings do this harm, which failed requests do not measure. `mayBeDown` does not accept them.
+    /// The findings do the given harm, which cannot be measured in failed requests. `mayBeDown` does not accept such
+    /// findings.
     Harms(Harm),
-    /// If the same workload also has a finding of the named rule, reports show this finding as a consequence of that
-    /// one.
+    /// If the same workload also has a finding of the named rule, reports show this rule's finding as its consequence.
     FollowsFrom(&'static str),
     /// Many teams accept the problem. Reports show it last, with the line of the project file that accepts it.
     OftenIntended,
     /// A finding is about all failed requests of a check, including those that other findings explain.
     CountsAllLosses,
-    /// What a check exposes is harmful only if the workload has users.
+    /// If a check exposes the problem, it counts as harmful only for a workload that has users.
     NeedsUsers,
     /// The findings depend on the nodes and the storage classes of the cluster.
     DependsOnCluster,
     /// The findings depend on how an app starts and stops, so a run with real containers can refute them.
     Refutable,
-    /// The fix also guards against a future version that is broken, which a real run of this version cannot refute.
+    /// The fix also guards against a broken future version. A real run of the current version cannot refute that part
+    /// of a finding.
     GuardsBrokenVersions,
     /// The rule explains only the loss of open requests. A real app may respond too quickly to show that loss.
     AboutOpenRequests,

@@ -35,8 +35,8 @@ pub struct Job<'a> {
 pub struct Subject<'a> {
     /// The manifests to deploy, possibly with fixes.
     pub model: &'a Model,
-    /// The manifests without fixes. They decide the batches and the minimum number of seeds, so that runs with fixes
-    /// are comparable.
+    /// The manifests without fixes. They decide the batches and the minimum number of seeds, so that the runs with and
+    /// without fixes are comparable.
     pub original: &'a Model,
     /// The indexes of the workloads.
     pub workloads: BTreeSet<usize>,

@@ -1,11 +1,12 @@
 //! Decides which sets of fixes to try, and judges each fix by the results.
 //!
-//! A fix must make nothing worse, whether it is applied alone or with the other fixes. It only has to remove its
-//! symptom together with the others, because some fixes need each other. For example, a second pod survives a drain
-//! only with a PodDisruptionBudget.
+//! A fix must make nothing worse, whether it is applied alone or with the other fixes. But it has to remove its symptom
+//! only when it is applied with the others, because some fixes need each other. For example, a second pod survives a
+//! drain only with a PodDisruptionBudget.
 //!
-//! Most fixes are harmless, so all are tried at once first. A fix that passes is [`Cleared`]: it is tried alone only in
-//! the checks in which another fix could have hidden its harm. The other fixes go through every [`Stage`] in full.
+//! Most fixes are harmless, so all are tried at once first. A fix that passes is [`Cleared`]. A cleared fix is still
+//! tried alone, but only in the checks where another fix could have hidden its harm. The other fixes go through every
+//! [`Stage`] in full.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -99,8 +100,8 @@ fn interact(model: &Model, first: &Finding, second: &Finding) -> bool {
         .is_some_and(|(one, other)| affects(model, one, other) || affects(model, other, one))
 }
 
-/// Returns `target` with `fixes` applied. If the target is compared with a copy that has the next version number, that
-/// copy gets the fixes too.
+/// Returns `target` with `fixes` applied. A chart may be compared with a copy of itself that has the next version
+/// number. That copy gets the fixes too.
 pub fn apply<'a>(target: &Target, fixes: impl IntoIterator<Item = &'a Fix>) -> Target {
     let mut target = target.clone();
     let changes: Vec<&Change> = fixes.into_iter().flat_map(|fix| &fix.changes).collect();
@@ -142,7 +143,8 @@ pub fn experiments(stage: Stage, model: &Model, findings: &[Finding], cleared: &
 }
 
 /// Whether a change to the workload `changed` can affect the workload `other`: they are the same, `other` calls
-/// `changed`, or they share a Service, a budget or a quota. A simulated app calls its dependencies only for its probes.
+/// `changed`, or they share a Service, a budget or a quota. A simulated app calls its dependencies only if its probes
+/// need them.
 fn affects(model: &Model, changed: usize, other: usize) -> bool {
     let (first, second) = (&model.workloads[changed], &model.workloads[other]);
     let makes_calls = second.is_real() || !second.facts.probes_need.is_empty();
@@ -196,7 +198,8 @@ impl Experiment {
         limits
     }
 
-    /// Returns the kind of cluster. A wrong spread constraint does its harm only if a node is tainted.
+    /// Returns the kind of cluster to run on. Placement fixes get a cluster with a tainted node, because a wrong spread
+    /// constraint does harm only there.
     pub fn variant(&self, findings: &[Finding]) -> Variant {
         match self.judged.iter().any(|index| findings[*index].rule.has(Property::DependsOnPlacement)) {
             true => Variant::TaintedNode,

@@ -28,8 +28,8 @@ pub async fn test(
 ) -> anyhow::Result<ApplicationResult> {
     let events = application::events(&options.checks);
     let untested = |reason: String| Ok(ApplicationResult { untested: Some(reason), ..ApplicationResult::default() });
-    // Skip real programs, which already run together in every check. Also skip a release that a cluster rejects, which
-    // already has an error.
+    // Skip real programs, which already run together in every check. Also skip a release that a cluster would reject,
+    // because the rejection is already reported as an error.
     let is_rejected = Transition::of(model).is_some_and(|it| !it.is_version_bump && !it.rejections.is_empty());
     if events.is_empty() || model.has_real_containers() || is_rejected {
         return Ok(ApplicationResult::default());
@@ -77,7 +77,8 @@ pub async fn test(
     Ok(result)
 }
 
-/// Finds the changed line that causes each new static error, if the error itself is reported at another line.
+/// Finds the changed line that causes each new static error. Adds that line to the error's details, unless the error
+/// already points to it.
 pub async fn trace_other_errors(model: &Model, options: &Options, findings: &mut [Finding]) {
     let Some(old) = application::old_version(model).filter(|_| options.checks.contains(&Check::Application)) else {
         return;
@@ -115,8 +116,8 @@ struct Search<'a> {
     runner: &'a ApplicationRunner<'a>,
     /// The failures that the new manifests show without a simulation. Their causes are found without a simulation too.
     evident: &'a [Failure],
-    /// The failures of each trial, by its last simulated event and its applied parts. The event is `None` if the trial
-    /// needed no simulation.
+    /// The failures of each trial, which tests the old version with some parts of the change applied. The key is the
+    /// last simulated event and the indexes of those parts. The event is `None` if the trial needed no simulation.
     trials: BTreeMap<(Option<Event>, BTreeSet<usize>), Vec<Failure>>,
 }
 
@@ -129,8 +130,8 @@ impl Search<'_> {
             return Ok(Origin::OldVersion);
         }
         let parts = cause::parts(&self.old.target, &self.model.target);
-        // The cause is usually in the objects that fail, so search their parts of the change first. There are far fewer
-        // of them.
+        // The cause is usually in the objects that fail, so first search only the parts of the change that touch those
+        // objects. That leaves far fewer parts to try.
         let is_near = |index: &usize| {
             [&failure.subject, &failure.site.object]
                 .into_iter()

@@ -1,5 +1,5 @@
-//! Repeats the rollout, the upgrade and the fixes for the rollout with real containers. [`crate::agreement`] judges the
-//! results.
+//! Uses real containers to repeat the rollout and the upgrade, and to try the fixes for the rollout.
+//! [`crate::agreement`] judges the results.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -124,7 +124,7 @@ fn compare(
     options: &Options,
 ) -> RealRun {
     let mut behaviors = target.behaviors.clone();
-    // Include the earlier real runs. The rules about upgrades skip a problem that the rollout shows too.
+    // Include the earlier real runs, because the rules about upgrades skip a problem that the rollout shows too.
     for earlier in &target.real_runs {
         behaviors[earlier.workload].observations.insert(earlier.check, earlier.real.clone());
     }
@@ -140,7 +140,7 @@ fn repeated(first: Result<RealRun, String>, second: RealRun) -> Result<RealRun, 
         return Ok(second);
     }
     let first = first?;
-    // If an upgrade's lost requests are not an error, their cause does not affect the verdict.
+    // If the requests that an upgrade loses produce no error, it does not matter whether overload caused them.
     let matters = second.check != Check::Upgrade || second.findings.iter().any(Finding::fails);
     let overload = explaining_overload(&first.real).and(explaining_overload(&second.real));
     if first.agreement != second.agreement {
@@ -171,7 +171,7 @@ async fn mark_existing(run: &mut RealRun, real: &Model, runner: &mut Runner<'_>)
     }
 }
 
-/// Repeats each failed real rollout with the verified fixes for it, and withholds those that do not work.
+/// Repeats each failed real rollout with its verified fixes applied, and withholds the fixes that do not work.
 pub async fn confirm_fixes(target: &mut TargetOutcome, options: &Options, runner: &mut Runner<'_>) {
     let TargetOutcome { model, findings, real_runs, .. } = target;
     let is_applied = |run: &RealRun, finding: &Finding| {

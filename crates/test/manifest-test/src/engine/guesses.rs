@@ -1,4 +1,4 @@
-//! Runs the checks with the opposite of the guesses that could hide a failure.
+//! A wrong guess about a workload can hide a failure. This module reverses such guesses, and runs the checks again.
 
 use squall_manifest_model::Model;
 

@@ -41,7 +41,7 @@ pub async fn measure(model: &mut Model, options: &Options, runner: &mut Runner<'
         }
     }
     warnings.splice(0..0, excused_hook(model).into_iter().chain(own));
-    // If the cluster runs in real time anyway, simulated containers gain nothing, so use the real containers.
+    // If the cluster runs in real time anyway, simulating the containers saves no time, so use the real containers.
     if backend(model, options) == Backend::Processes {
         *model = model.with_real_containers();
     }

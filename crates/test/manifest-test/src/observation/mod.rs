@@ -35,7 +35,7 @@ pub struct Behavior {
     pub with_retries: BTreeMap<Check, Observation>,
     /// What happened in the `rollout` check with each of [`Shutdown::ALTERNATIVES`], if the app's shutdown is unknown.
     pub by_shutdown: BTreeMap<Shutdown, Observation>,
-    /// The error message of each rule that fails if the guesses in the workload's favor are reversed. See
+    /// The errors that appear if the guesses in the workload's favor are reversed, as one message for each rule. See
     /// `engine::guesses`.
     pub errors_without_guesses: BTreeMap<&'static str, String>,
 }
@@ -86,7 +86,7 @@ pub struct Observation {
     pub shrunk: usize,
     /// The number of container restarts.
     pub restarts: usize,
-    /// The evidence that the machine or the app was overloaded while real images ran, as a clause.
+    /// The evidence that the machine or the app was overloaded while real images ran, worded to fit into a sentence.
     pub overload: Option<String>,
     /// The name of the first real Job that seems to break the workload: most requests failed right after it ran.
     pub harmful_job: Option<String>,

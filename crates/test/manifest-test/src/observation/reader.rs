@@ -23,7 +23,7 @@ use crate::timeline::{PodState, Timeline};
 /// The minimum duration of consecutive failures that counts as an outage while the Service has ready pods. A shorter
 /// series can happen by chance if only some pods are broken.
 const MIN_OUTAGE: Duration = Duration::from_secs(5);
-/// The minimum number of requests in a series of failures that counts as an outage under `MIN_OUTAGE`.
+/// A series of failures that lasts `MIN_OUTAGE` also needs this many requests to count as an outage.
 const MIN_OUTAGE_REQUESTS: usize = 20;
 /// An app is overloaded if a quarter of its responses take this much longer than usual.
 const SLOW_RESPONSE: Duration = Duration::from_secs(1);
@@ -33,7 +33,7 @@ const LOG_DELAY: Duration = Duration::from_secs(1);
 const LOG_LINES: usize = 8;
 
 /// Extracts the result from the record of run number `run`. The cache is keyed by the plan, so the result of a
-/// simulation must not depend on any part of the model that the plan lacks.
+/// simulation may depend only on the parts of the model that are also in the plan.
 #[must_use]
 pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResult {
     let inconclusive = record.verdict.reasons.iter().filter(|reason| reason.outcome == Outcome::Inconclusive);
@@ -291,7 +291,8 @@ impl Reader<'_> {
         pods.len() > 1 && share_a_fate
     }
 
-    /// Returns the length of the longest outage, including any wait that the test cluster skipped.
+    /// Returns the length of the longest outage, including any part of a dead node's toleration period that the test
+    /// cluster skipped.
     fn outage(&self, failures: Vec<&FailedRequest>) -> Duration {
         let has_waited =
             self.plan.check == Check::NodeLost && failures.iter().any(|one| one.cause_kind == CauseKind::Gap);

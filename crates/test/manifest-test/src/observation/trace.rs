@@ -86,8 +86,8 @@ impl Trace {
         let mut pods = Vec::from_iter(pods.into_values());
         pods.retain(|pod| pod.phases.iter().all(|(at, phase)| *phase != Phase::Gone || *at > span.start));
         pods.sort_by_key(|pod| pod.phases.first().map(|(at, _)| *at));
-        // Each change gives an estimate of the start time. A delay in recording makes an estimate too early, so use the
-        // latest.
+        // Estimate the start of the run from each change: its timestamp minus its offset in the run. A delay in
+        // recording makes an estimate too early, so use the latest estimate.
         let starts = history.changes.iter().filter_map(|change| {
             let written = history.authors.get(&change.revision)?.time_ms;
             Duration::from_millis(written.try_into().ok()?).checked_sub(change.at)

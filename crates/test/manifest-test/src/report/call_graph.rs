@@ -1,8 +1,8 @@
 //! Draws who calls whom.
 //!
-//! Each peer has its own row, below its callers. A caller's arrows run down on the left, so the rows that they pass are
-//! indented. The picture therefore stays narrow, and no arrow crosses a name. An arrow that closes a cycle runs up on
-//! the right.
+//! Each peer (an object or an address) has its own row, below its callers. A caller's arrows run down on the left, and
+//! the rows next to those arrows are indented to make room. The picture therefore stays narrow, and no arrow crosses a
+//! name. An arrow that closes a cycle runs up on the right.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,7 +26,8 @@ struct Place {
     top: usize,
 }
 
-/// Returns the failing connections that a finding is about, and the connections through which they affect others.
+/// Returns the failing connections that a finding is about, and the connections of all direct and indirect callers that
+/// those failures affect.
 pub fn around<'a>(finding: &FindingReport, all: &'a [Connection]) -> Vec<&'a Connection> {
     let is_subject = |peer: &Peer| match peer {
         Peer::Object(id) => finding.impact.workload.as_ref() == Some(id) || finding.object == id.to_string(),

@@ -17,7 +17,7 @@ const ONLY_VALIDATED: &str = "its objects are valid, but no tested workload uses
 #[derive(Default)]
 pub struct FileSummary {
     pub files: Vec<FileReport>,
-    /// The files that were not tested, and that no other sentence names.
+    /// Sentences about the untested files that the report does not mention elsewhere.
     pub untested: Vec<String>,
     pub no_effect: Vec<String>,
 }
@@ -29,7 +29,7 @@ pub fn is_tested(target: &TargetOutcome) -> bool {
         || target.findings.iter().any(|finding| finding.fails())
 }
 
-/// Resolves the use of each file, now that the result of each target is known.
+/// Decides from the results of the targets whether each file was tested, was not tested, or has no effect.
 pub fn summarize(outcome: &Outcome) -> FileSummary {
     let tested = || outcome.targets.iter().filter(|target| is_tested(target)).map(|target| &target.model.target);
     let names: BTreeSet<&str> = tested().map(|target| target.name.as_str()).collect();

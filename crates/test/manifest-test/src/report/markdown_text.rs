@@ -7,7 +7,7 @@ const MAX_SENTENCE_BYTES: usize = 1_500;
 /// The size at which a code block is truncated.
 const MAX_BLOCK_BYTES: usize = 6_000;
 
-/// Escapes a sentence. Text between backticks becomes code. The result must not start a line.
+/// Escapes a sentence. Text between backticks becomes code. The caller must not put the result at the start of a line.
 pub fn inline(text: &str) -> String {
     let (shown, rest) = text.split_at(text.floor_char_boundary(MAX_SENTENCE_BYTES));
     let mut markdown = String::new();

@@ -11,7 +11,8 @@ pub const GREEN: Style = AnsiColor::Green.on_default();
 pub const YELLOW: Style = AnsiColor::Yellow.on_default();
 pub const CYAN: Style = AnsiColor::Cyan.on_default();
 
-/// Starts a continuation line that a CI runner would otherwise take for a command, such as `::error::`.
+/// The prefix for a wrapped line that starts with `::`. Without it, a CI runner would take the line for a command such
+/// as `::error::`.
 const COMMAND_GUARD: &str = "| ";
 
 /// What the destination of a text can show. The default suits a file or a CI log.

@@ -13,7 +13,7 @@ pub fn first_few(items: &[String]) -> String {
     first_of(items, MAX_NAMED)
 }
 
-/// Names about `limit` items, and counts the others.
+/// Names the first `limit` items, and counts the others. If only one more item remains, it is named too.
 pub fn first_of(items: &[String], limit: usize) -> String {
     match items.split_at_checked(limit).filter(|(_, others)| others.len() > 1) {
         Some((named, others)) => format!("{} and {} more", named.join(", "), others.len()),

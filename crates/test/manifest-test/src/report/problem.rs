@@ -28,7 +28,8 @@ pub fn problems(report: &Report) -> Vec<Problem<'_>> {
     for finding in open.iter().filter(|finding| finding.workload.is_some()) {
         by_workload.entry((&finding.target, &finding.workload, finding.severity)).or_default().push(finding);
     }
-    // If nothing is exposed, the manifests do not tell which workloads are internal.
+    // If no workload with a finding is reachable from outside the cluster, the manifests do not tell which workloads
+    // are internal.
     let has_public = report.findings.iter().any(|finding| finding.impact.reach.is_public);
     let cause_of = |finding: &FindingReport| {
         let siblings = by_workload.get(&(&finding.target, &finding.workload, finding.severity))?;
@@ -100,7 +101,8 @@ impl<'a> Problem<'a> {
         self.others.iter().map(|it| name(it) + caveat(*it)).collect()
     }
 
-    /// Describes the consequences, one sentence for each rule. A rule that the `earlier` problems explain is only named.
+    /// Describes the consequences, one sentence for each rule. If one of the `earlier` problems has already explained a
+    /// rule, the sentence only names that rule.
     pub fn consequence_sentences(&self, earlier: &[Self]) -> Vec<String> {
         let mut by_rule: BTreeMap<_, BTreeSet<String>> = BTreeMap::new();
         for finding in &self.consequences {
@@ -123,7 +125,7 @@ impl<'a> Problem<'a> {
         sentences.collect()
     }
 
-    /// Returns the line of the project file that accepts a problem which is often intended.
+    /// If the problem is often intended, returns a line that the user can add to the project file to accept it.
     pub fn accepting_line(&self) -> Option<String> {
         let names: BTreeSet<&str> = self.occurrences().filter_map(|it| it.impact.acceptable_as.as_deref()).collect();
         (self.first.rule.has(Property::OftenIntended) && !names.is_empty())

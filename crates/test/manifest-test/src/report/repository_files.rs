@@ -80,7 +80,7 @@ impl<'a> RepositoryFiles<'a> {
 }
 
 /// Lists the paths below a directory in the order of their names, without those that git ignores. A directory that
-/// cannot be read has no candidates, so errors are left out.
+/// cannot be read is skipped without an error.
 fn walk(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     let mut builder = WalkBuilder::new(directory);
     builder.hidden(false).ignore(false).git_global(false).sort_by_file_name(Ord::cmp);

@@ -20,8 +20,8 @@ pub fn fatal_finding(target: &TargetOutcome, index: usize) -> Option<&Finding> {
     own.find(|finding| finding.is_fatal && !matches!(finding.status, Status::Ignored(_)))
 }
 
-/// Describes which response counted as healthy for each real program. There is no note if it was a 2xx response, or if
-/// the user chose it.
+/// Returns notes that say which response counted as healthy for each real program. There is no note for a 2xx response,
+/// or for a response that the user chose.
 pub fn baseline_notes(target: &TargetOutcome) -> Vec<String> {
     let workloads = target.model.workloads.iter().zip(&target.behaviors).enumerate();
     let notes = workloads.filter_map(|(index, (workload, behavior))| {

@@ -1,8 +1,8 @@
 //! Runs plans on several clusters in parallel. This is the only module that starts clusters.
 //!
-//! `run` is one run, and `files` its directory. `results` keeps a simulation from running twice, and `sharing` lets
-//! workloads of the same shape (see `plan::shape`) share one simulation. `progress` defines what the user sees
-//! meanwhile.
+//! The module `run` executes one run, and `files` manages its directory. `results` keeps a simulation from running
+//! twice, and `sharing` lets workloads of the same shape (see `plan::shape`) share one simulation. `progress` defines
+//! what the user sees meanwhile.
 
 mod applications;
 mod files;
@@ -40,7 +40,8 @@ use crate::schedule::Job;
 /// The default number of clusters of real processes for each CPU. They mostly wait, so several fit on one CPU.
 const PROCESS_CLUSTERS_PER_CPU: usize = 4;
 const MAX_PROCESS_CLUSTERS: usize = 16;
-/// How many simulations are planned beyond those that run. While some wait for a checkpoint, others can use the CPUs.
+/// How many more simulations are started than can run in parallel. While some wait for a checkpoint (the saved cluster
+/// state that they start from), others can use the CPUs.
 const WAITING_SIMULATIONS: usize = 8;
 
 /// What the results of jobs are needed for.

@@ -32,7 +32,8 @@ pub struct Results<'a> {
     /// The number of runs that the merged shards lack.
     missing: Cell<usize>,
     progress: ProgressCallback,
-    /// A run holds the lock of its key, so that an equal run waits for its result.
+    /// The result for each key. A run holds its key's lock, so an identical run waits for the result instead of
+    /// starting.
     known: RefCell<BTreeMap<Key, Rc<Mutex<Option<FinishedRun>>>>>,
     state: Cell<CacheState>,
 }

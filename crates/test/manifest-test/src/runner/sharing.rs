@@ -1,7 +1,8 @@
 //! Simulates only one workload of each [shape](ShapeFinder), and gives its result to the others.
 //!
-//! A job is skipped if all of its shapes have been simulated. Otherwise it runs one workload of each shape, including
-//! the known shapes. Its plan is therefore independent of other targets, so a merge can reuse the runs of a shard.
+//! A job is skipped if all of its shapes have been simulated. Otherwise it runs one workload of each shape, even of the
+//! shapes that have been simulated. This keeps a job's plan independent of other targets. A shard and the merge of all
+//! shards then make the same plan, so the merge can reuse the shard's run.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,13 +37,14 @@ pub struct Assignment {
 }
 
 impl Shapes {
-    /// Returns the assignment of each job. A job that `is_reported` copies only from other such jobs, whose runs are kept.
+    /// Returns the assignment of each job. If `is_reported` holds for a job, it copies results only from other reported
+    /// jobs, because only their runs are kept.
     pub fn assign(&mut self, jobs: &[Job<'_>], is_reported: impl Fn(&Job<'_>) -> bool + Sync) -> Vec<Assignment> {
         let finders: BTreeMap<_, _> = jobs.iter().map(|job| (job.subject, ShapeFinder::new(job.model))).collect();
         let keys = parallel::map(jobs, |job| shape_keys(job, &finders[&job.subject], is_reported(job)));
         let mut assignments: Vec<Assignment> =
             jobs.iter().zip(keys).map(|(job, keys)| self.assign_one(job, keys)).collect();
-        // Keep the deployed workloads equal among the jobs that had the same batch, so that they still share a
+        // Jobs that had the same batch must still deploy the same workloads, so that they can start from the same
         // checkpoint.
         let mut needed: BTreeMap<_, BTreeSet<usize>> = BTreeMap::new();
         for (job, assignment) in jobs.iter().zip(&assignments).filter(|(job, _)| has_shapes(job.check, job.setup)) {
@@ -111,7 +113,7 @@ impl Assignment {
         Self { batch: job.batch.clone(), originals: Vec::new(), copies: Vec::new() }
     }
 
-    /// Adds the copies to the result of the job. All earlier jobs must be complete.
+    /// Adds the copied workload results to the result of the job. All earlier jobs must be complete.
     pub fn complete(&self, model: &Model, result: &mut RunResult) {
         for (index, original) in &self.originals {
             original.outcome.get_or_init(|| (result.workloads.get(index).cloned(), result.warnings.clone()));
