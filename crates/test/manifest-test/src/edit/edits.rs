@@ -159,8 +159,8 @@ async fn confirm_all(selections: &mut [Selection<'_>], root: &Path, files: &mut 
     }
 }
 
-/// Returns a diff for a report. Reports get published, so in a file that may hold passwords, the lines with old values
-/// show only their keys.
+/// Returns a diff for a report. If the file may hold passwords, the lines with old values show only their keys, because
+/// reports get published.
 pub(super) fn printable_diff(rewrite: &Rewrite) -> String {
     let objects = &rewrite.file.content.objects;
     let is_public = !objects.is_empty()

@@ -286,8 +286,8 @@ fn can_merge(document: &Document, changes: &[Change]) -> bool {
     })
 }
 
-/// Returns changes as a JSON patch. It starts with a test of the name of each list item that it refers to by index, so
-/// that the build fails if the base ever reorders the list.
+/// Returns changes as a JSON patch. If the patch refers to a list item by index, it first tests the item's name. The
+/// build then fails if the base ever reorders the list.
 fn json_patch(object: &Value, changes: &[Change]) -> Value {
     let mut edited = change::applied(object, changes.iter().filter(|change| !matches!(change, Change::Move { .. })));
     let mut operations = Vec::new();

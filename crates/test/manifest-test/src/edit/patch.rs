@@ -58,8 +58,10 @@ fn is_printable(line: &str) -> bool {
     visible(&line) == line
 }
 
-/// Returns hunks whose only context is the line after each change. Without that line, git would expect the end of the
-/// file. Returns `None` for an addition to a file of one line, which git would take for an empty file.
+/// Returns hunks whose only context is the line after each change.
+///
+/// Without that line, git would expect the end of the file. Returns `None` for an addition to a file of one line,
+/// because git would expect an empty file for that hunk.
 fn minimal_hunks(old: &str, new: &str) -> Option<String> {
     let [old, new] = [old, new].map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
     let operations = capture_diff_slices(Algorithm::Myers, &old, &new);

@@ -47,8 +47,8 @@ pub trait Translator {
     /// Checks that applying all of `fixes` to the files produces the verified objects.
     fn confirm<'a>(&'a mut self, fixes: &'a [usize], files: &'a mut Files) -> LocalBoxFuture<'a, Result<()>>;
 
-    /// Whether the changes `own` would also affect the target `other`, for which they are not verified. `theirs` has
-    /// the changes that `other` needs itself.
+    /// Whether the changes in `own` would also affect the target `other`, although they are not verified for it.
+    /// `theirs` has the changes that `other` itself needs.
     fn conflicts(&self, own: &FileChanges, other: &Target, theirs: &[&FileChanges]) -> bool;
 }
 

@@ -64,7 +64,7 @@ fn failing_example_of_each_rule_triggers_the_rule() {
     }
 }
 
-/// These examples need a simulation, which the cases get.
+/// These examples fail only in a simulation. The rule's `cases` are simulated, so each example must be one of them.
 #[test]
 fn failing_example_of_each_rule_about_applications_is_a_failing_case() {
     for &rule in Rule::ALL.iter().filter(|rule| rule.checks.contains(&Check::Application)) {

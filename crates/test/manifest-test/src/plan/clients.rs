@@ -29,8 +29,8 @@ const KEPT_CLIENTS_PER_POD: usize = 4;
 const MAX_KEPT_CLIENTS: usize = 12;
 /// The number of keep-alive clients for a real program, where each client sends up to 200 requests per second.
 const KEPT_PROGRAM_CLIENTS: usize = 4;
-/// The minimum time that a simulated app spends on a request on a kept connection. The next request follows at once, so
-/// a request is always in flight at little cost.
+/// The minimum time that a simulated app spends on a request on a kept connection. The next request follows at once. A
+/// request is therefore always in flight, although few are sent.
 const KEPT_HOLD: Duration = Duration::from_millis(700);
 /// The pause between two requests on a kept connection to a real program, which cannot be told to delay its response.
 const KEPT_PAUSE: Duration = Duration::from_millis(5);
@@ -244,7 +244,7 @@ fn kept_load(workload: &Workload, protocol: Protocol, base: Load) -> Load {
 
 fn edge_load(model: &Model, workload: &Workload, edge: &Edge, check: Check, base: Load) -> Load {
     let rate = if check == Check::Rollout { RATE } else { REDUCED_RATE };
-    // Only the route's own path is certain to match it, but a real program may need the user's `traffic.path`.
+    // Only the route's own path is certain to match the route, but a real program may need the user's `traffic.path`.
     let stated = workload.facts.traffic.path.as_ref().filter(|_| workload.is_real());
     let path = stated.filter(|path| path.starts_with(&edge.path)).unwrap_or(&edge.path);
     let status = match workload.is_real() {
@@ -267,8 +267,8 @@ fn edge_load(model: &Model, workload: &Workload, edge: &Edge, check: Check, base
         Protocol::Grpc => with_protocol(load, Protocol::Grpc),
         _ => load,
     };
-    // Turn off keep-alive for an app that closes only its listener. A real edge would notice that, because it opens new
-    // connections whenever its load rises. This steady load would never need a new connection.
+    // Turn off keep-alive for an app that closes only its listener. A real edge would hit the closed listener, because
+    // it opens new connections whenever its load rises. With keep-alive, the test's steady load would never open one.
     let lingers = workload.shutdown().is_some_and(|known| known.behavior == Shutdown::Linger);
     let load = match lingers && edge.profile.targets == Targets::Pods {
         true => Load { edge: Some(Settings { keep_alive: Some(false), ..edge.settings.clone() }), ..load },
@@ -291,8 +291,10 @@ fn held(load: Load, hold: Duration) -> Load {
     Load { hold: Some(hold), timeout: load.timeout.map(|timeout| timeout + hold), ..load }
 }
 
-/// Returns the simulated duration of a request that really takes `time`. The simulation caps the grace period at
-/// [`MAX_DELAY`], and shortens the request by the same amount. The result exceeds that cap only slightly.
+/// Returns the simulated duration of a request that really takes `time`.
+///
+/// The simulation caps the grace period at [`MAX_DELAY`], so the request is shortened by as much as the grace period
+/// is. The result is at most slightly longer than [`MAX_DELAY`].
 fn simulated_hold(workload: &Workload, time: Duration) -> Duration {
     let skipped = grace_period(workload).saturating_sub(MAX_DELAY);
     time.saturating_sub(skipped).clamp(KEPT_HOLD, MAX_DELAY + FREQUENT_LONG_REQUEST)

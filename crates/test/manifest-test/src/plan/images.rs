@@ -38,8 +38,8 @@ const PULL_SECONDS: u64 = 3;
 /// The port on which the first container of a path receives forwarded requests. Later containers use the next port
 /// numbers.
 const FIRST_HOP_PORT: u16 = 28_900;
-/// An app without a probe is assumed to take longer to start than its proxy's probe period. This caps that period, in
-/// seconds.
+/// An app without a probe is assumed to take longer to start than its proxy's probe period. A longer probe period
+/// counts as this many seconds.
 const MAX_OUTLASTED_PERIOD_SECONDS: i32 = 10;
 /// How much later each container of a path stops than the previous container, if their hooks are equally long.
 ///
@@ -83,8 +83,10 @@ pub fn hop_margin(hop: usize) -> Duration {
     HOP_MARGIN.saturating_mul(u32::try_from(hop).unwrap_or(0))
 }
 
-/// Returns how long a mesh proxy serves as usual before it drains. The real proxy waits for a fixed time. Without this
-/// delay, the simulated proxy would exit in the first pause between requests.
+/// Returns how long a mesh proxy serves as usual before it drains.
+///
+/// This delay imitates the fixed time for which the real proxy waits. Without it, the simulated proxy would exit in the
+/// first pause between requests.
 pub fn mesh_hook_time(workload: &Workload, mesh: &Mesh) -> Duration {
     let needed = workload.needed_hook().min(timing::MAX_DELAY);
     match workload.shutdown().map(|shutdown| shutdown.behavior) {

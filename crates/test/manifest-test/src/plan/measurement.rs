@@ -165,7 +165,7 @@ fn remove_delays(workload: &mut WorkloadSpec) {
     for container in pod.containers.iter_mut().chain(&mut pod.init_containers) {
         container.lifecycle.iter_mut().for_each(|lifecycle| lifecycle.pre_stop = None);
         // Test the liveness probe by making it the startup probe. The later `rollout` check with real containers tests
-        // the startup probe, but may end before a liveness probe runs.
+        // the original startup probe, but may end before a liveness probe runs.
         if let Some(liveness) = container.liveness_probe.take() {
             let startup = container.startup_probe.replace(liveness);
             let as_readiness = |probe: Box<Probe>| Box::new(Probe { termination_grace_period_seconds: None, ..*probe });

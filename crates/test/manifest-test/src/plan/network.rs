@@ -1,9 +1,10 @@
 //! The objects through which requests reach the pods of the test cluster.
 //!
 //! Routes are not deployed. Each workload has an edge of its own, which gets the route's settings from the model and
-//! sends every request to the workload's Service. So redirects, authentication, TLS and other backends cannot fail a
-//! request or name a host outside the test, and no edge acts on the pods of another workload. NetworkPolicies are not
-//! deployed either: the test's edge has no namespace or address that they could match, so the model judges them.
+//! sends every request to the workload's Service. A route's redirects, authentication, TLS and other backends therefore
+//! cannot fail a request, or name a host outside the test. Nor can an edge act on the pods of another workload.
+//! NetworkPolicies are not deployed either: the test's edge has no namespace or address that they could match, so the
+//! model judges them.
 
 use std::collections::BTreeSet;
 
@@ -51,7 +52,7 @@ pub fn adapted_service(service: &Service) -> Value {
 fn job_stand_ins(model: &Model, batch: &Batch) -> Vec<Value> {
     let observed = batch.observed.iter().map(|index| &model.workloads[*index]);
     let mut seen = BTreeSet::new();
-    // A pod that never ends must not take the quota or the node that the rollout needs.
+    // The Job's pod never ends, so leave it out if it could take the quota or the node that the rollout needs.
     let has_room = |workload: &&Workload| {
         !model.quota_namespaces.contains(&workload.object.namespace) && workload.exclusion().is_none()
     };

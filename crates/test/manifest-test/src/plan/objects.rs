@@ -42,8 +42,10 @@ pub struct ClusterManifests {
     pub real_secrets: BTreeSet<String>,
 }
 
-/// Returns the name of the file with the objects of a namespace. Some checks deploy different objects, and must not
-/// overwrite those of other checks when all are exported to one directory. The check `rollout` has the plain name.
+/// Returns the name of the file with the objects of a namespace.
+///
+/// The name includes the check, except for `rollout`. Some checks deploy different objects, and their files must not
+/// overwrite each other when they are exported to one directory.
 pub fn namespace_file(namespace: &str, check: Check) -> String {
     if check == Check::Rollout { format!("in-{namespace}.yaml") } else { format!("{check}-in-{namespace}.yaml") }
 }

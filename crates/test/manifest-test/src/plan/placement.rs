@@ -141,8 +141,10 @@ fn select_nodes(model: &Model, workload: &Workload, check: Check, pod: &mut PodS
     }
 }
 
-/// Adapts an anti-affinity term that distinguishes releases by one of the user's labels. The simulated versions have
-/// the same labels, except for the hash that their controller adds.
+/// Adapts an anti-affinity term that distinguishes releases by one of the user's labels.
+///
+/// The simulated versions differ only in the hash label that their controller adds, so the term must use that label
+/// too.
 fn separate_versions(workload: &Workload, pod: &mut PodSpec) {
     let hash = if workload.kind == WorkloadKind::Deployment { "pod-template-hash" } else { "controller-revision-hash" };
     let hash = workload.template_hash_label().unwrap_or(hash);
@@ -180,9 +182,10 @@ fn reduce_resources(resources: &mut ResourceRequirements, keeps_standard: bool, 
     }
 }
 
-/// Replaces all constraints of a pod by a request for its [`room_resource`]. The resource stands for whatever is
-/// scarce: CPU, memory, a free host port, or a node without a pod of the workload. So workloads do not compete for
-/// room.
+/// Replaces all constraints of a pod by a request for its [`room_resource`].
+///
+/// The resource stands for whatever is scarce: CPU, memory, a free host port, or a node without a pod of the workload.
+/// Each workload has its own resource, so workloads do not compete for room.
 fn limit_to_exact_room(model: &Model, workload: &Workload, pod: &mut PodSpec) {
     pod.affinity = None;
     pod.node_selector.clear();
@@ -197,8 +200,8 @@ fn limit_to_exact_room(model: &Model, workload: &Workload, pod: &mut PodSpec) {
     }
 }
 
-/// Steers each pod away from the other pods of its workload. Kubernetes does not prefer the node that holds a volume,
-/// so a rollout that works only on the same node must not pass by chance.
+/// Steers each pod away from the other pods of its workload. Otherwise a rollout could pass by chance, because the new
+/// pod lands on the node that holds the volume. Kubernetes does not prefer that node.
 fn prefer_another_node(workload: &Workload, pod: &mut PodSpec) {
     let pod_affinity_term = PodAffinityTerm {
         label_selector: Some(workload.fields.selector.clone()),
@@ -277,8 +280,8 @@ pub fn storage_objects(model: &Model, batch: &Batch, check: Check) -> Vec<Value>
 /// Returns the class of a disk in the test cluster; `None` if the disk needs no claim of its own.
 fn class(model: &Model, workload: &Workload, check: Check, disk: &Disk) -> Option<Class> {
     let is_real = workload.is_real();
-    // Only the check `rollout` shows pods that compete for one disk. In other checks, they must start, because they are
-    // deployed only for the workloads that depend on them.
+    // Only the check `rollout` shows pods that compete for one disk. Other checks deploy these pods only as a
+    // dependency of other workloads, so the pods must start.
     let must_start = check != Check::Rollout && workload.hang() == Some(Hang::SeveralPodsOnDisk);
     // Real programs that share a claim must see the same data, so they keep the default class and share a node.
     if check == Check::NoRoom || must_start || (is_real && disk.other_user.is_some()) {

@@ -1,8 +1,8 @@
 //! The *shape* of a workload in a check is what the test cluster would run for it, minus the details that cannot affect
 //! a simulated container. Workloads with the same shape behave alike, so only one of them is simulated.
 //!
-//! A shape starts as the objects, steps and images of a plan. Only the parts that this module names are removed, so a new
-//! field in any of those tells workloads apart by default.
+//! A shape starts as the objects, steps and images of a plan. This module removes only the parts that it names. By
+//! default, a new field of an object, a step or an image therefore tells workloads apart.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};

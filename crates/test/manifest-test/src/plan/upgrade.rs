@@ -182,7 +182,7 @@ impl Builder<'_> {
                 steps.extend([pause(AUTOSCALER_SECONDS), allow_failure(scale(to, tested_replicas(to)))]);
             }
             steps.extend(rollout);
-            // Wait for the old pods to exit, which would otherwise hide an outage of the rollback.
+            // Wait for the old pods to exit. While they serve, they would hide an outage in the rollback.
             if has_new_pods && deploy.check != self.check {
                 let key = &deploy.transition.old.of(from).key;
                 let old_pods = deploy.from.iter().filter(|object| object.origin == *key);

@@ -124,7 +124,8 @@ impl Versions {
         }
     }
 
-    /// Keeps the adaptation from changing an immutable field that the manifests leave alone.
+    /// Copies immutable fields from the old version. Adapting the two versions could otherwise make such a field
+    /// differ, although it is the same in the manifests.
     fn keep_immutable_fields(&mut self) {
         for new in &mut self.new {
             let Some(old) = self.old.iter().find(|old| old.origin == new.origin) else { continue };

@@ -46,7 +46,8 @@ pub fn deadlines<'a>(case: &Case<'a>) -> Vec<Deadline<'a>> {
     let mut next = [needed; 2];
     let deadline = |member: &'a Member| {
         let [last_request, proposed] = next;
-        // A back end passes no requests on, so all back ends have the deadline that the app sets.
+        // A back end passes no requests on, so all back ends share one deadline, which follows from how long the app
+        // serves.
         if member.role != ContainerRole::Backend {
             let serves_for = member.serves_for();
             let fixed = if serves_for < last_request { proposed } else { serves_for };
@@ -65,7 +66,7 @@ impl Deadline<'_> {
         !keeps_serving && !is_opaque && self.member.serves_for() < self.last_request
     }
 
-    /// Returns the length of the hook with which the container serves for the proposed time.
+    /// Returns how long a hook must sleep so that the container serves for the proposed time.
     pub fn hook(&self) -> Duration {
         self.proposed.saturating_sub(self.member.delay())
     }
@@ -100,7 +101,8 @@ pub fn pointer(member: &Member, field: &str) -> String {
     }
 }
 
-/// Returns a clause that names the guess about the request path behind a finding, and says how to correct that guess.
+/// Returns a clause for a finding that rests on a guess about the request path. The clause names the guess, and says
+/// how to correct it.
 pub fn path_basis(case: &Case<'_>, member: &Member) -> Option<String> {
     let is_stated = case.workload.facts.containers.get(&member.name).is_some_and(|facts| facts.role.is_some());
     (!member.is_main && !is_stated)

@@ -22,6 +22,6 @@ pub enum Detector {
     /// Looks at the step back to the old version, given the findings of the upgrade.
     Rollback(fn(&UpgradeCase<'_>, &[Finding]) -> Vec<Finding>),
     /// Looks at what the upgrade did to a workload, and at the rollback if the upgrade showed nothing. The last three
-    /// arguments are the index of the new workload, the old workload and the new workload.
+    /// arguments are the new workload's index, the old workload, and the new workload.
     BothDirections(fn(&UpgradeCase<'_>, usize, &Workload, &Workload) -> Option<Finding>),
 }

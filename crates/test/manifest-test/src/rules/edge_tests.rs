@@ -48,7 +48,7 @@ fn summary(edits: &[[&str; 2]]) -> String {
     findings(&model(&edited(edits))).iter().map(describe).collect::<Vec<_>>().join(", ")
 }
 
-/// Returns the annotations of the pod template for an edit of its metadata.
+/// Returns the replacement text that adds `annotation` to the metadata of the pod template.
 fn annotated(annotation: &str) -> String {
     format!("metadata: {{annotations: {{squall.dev/{annotation}}}, labels")
 }

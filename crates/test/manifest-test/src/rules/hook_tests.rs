@@ -43,7 +43,7 @@ fn hooks_at_a_suspicious_time_are_advice() {
     );
     let bound = hook("EVENT", "«a|b»").replace("restartPolicy", "serviceAccountName: a, restartPolicy");
     let service = object("Service", "name: db", "spec: {ports: [{port: 1}]}");
-    // Each case has a suspicious and a harmless event.
+    // Each case has two values for the hook's `EVENT`: a suspicious one and a harmless one.
     for (text, suspicious, harmless) in [
         (worker("«1|2»", "") + &hook("EVENT", "a"), "post-upgrade", "pre-upgrade"),
         (worker("«1|2»", "") + &hook("EVENT", "a"), "post-install", "post-install,pre-upgrade"),

@@ -34,7 +34,8 @@ pub fn add(rules: &[Rule], model: &Model, failures: &[TracedFailure], findings: 
     let mut added = Vec::new();
     for (traced, finding) in own {
         let mut lines = Vec::from_iter(parts(traced).iter().map(|part| part.location.clone()));
-        // Failures with the same cause are merged. But a new image may trigger unrelated flaws, so keep those apart.
+        // Failures with the same cause are merged. But one new image may trigger several unrelated flaws, so do not
+        // merge their failures.
         let is_new_image = parts(traced).iter().all(|part| part.site.pointer.ends_with("/image"));
         let key = if lines.is_empty() || (is_new_image && traced.is_evident) { &*traced.failure.key } else { "" };
         // Leave out the location of a new requirement, so that it is reported once for all workloads.

@@ -148,7 +148,7 @@ fn differences(old: &Value, new: &Value, pointer: &str, found: &mut Vec<String>)
     }
 }
 
-/// Returns the worst behaviors, in which a rollout without room stalls.
+/// Returns the worst behaviors, and adds a stalled rollout in the check `no-room`.
 fn behaviors(model: &Model) -> Vec<Behavior> {
     let mut behaviors = worst_behaviors(model);
     let no_room = behaviors.iter_mut().filter_map(|behavior| behavior.observations.get_mut(&Check::NoRoom));

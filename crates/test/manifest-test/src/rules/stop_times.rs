@@ -60,8 +60,8 @@ impl StopTimes {
     pub fn of(case: &Case<'_>) -> Self {
         let workload = case.workload;
         // Ignore the known shutdown behavior of a real program, because its behavior is observed. Also ignore it if
-        // `explains_early_exit` holds: the delay may then belong to another container, and must not be added to the
-        // main container's hook.
+        // `explains_early_exit` holds. The known delay may then belong to another container, and must not be added to
+        // the main container's hook.
         let known = workload.shutdown().filter(|_| !case.runs_real_program() && !workload.chain.explains_early_exit());
         let behavior = known.as_ref().map(|known| known.behavior);
         let hook = match PreStop::of(workload.container()) {

@@ -29,7 +29,7 @@ pub fn versions(text: &str) -> [String; 2] {
     })
 }
 
-/// Asserts the rules of a change. A question mark follows the rule of an advisory finding.
+/// Asserts which rules report a change. In `expected`, a question mark after a rule means that it is not an error.
 #[track_caller]
 pub fn assert_rules(tool: DeployTool, text: &str, expected: &str) {
     let [old, new] = versions(text);
@@ -312,7 +312,7 @@ fn helm_neither_upgrades_nor_deletes_the_directory_crds() {
     let definition = "{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: \
         kilns.a.test}, spec: {group: a.test, scope: Namespaced, names: {kind: Kiln, plural: kilns}, versions: [{name: \
         v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}";
-    // Each version says whether the definition is in `crds`, or is `None` if it lacks the definition.
+    // `old` and `new` say whether that version has the CRD in the directory `crds`. `None` means that it has no CRD.
     for (old, new, expected) in [
         (Some(true), Some(true), None),
         (Some(true), None, None),

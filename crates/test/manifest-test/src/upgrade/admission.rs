@@ -119,8 +119,8 @@ fn as_stored(old: &Item<'_>, new: &Item<'_>) -> (Value, Value) {
         }
     }
     match new.key.kind.as_str() {
-        // A Service cannot become headless, so give the old one an address to make validation fail. Any other new
-        // cluster IP is assumed to be the current one.
+        // A Service with an address cannot become headless. Give the old Service an address, as a cluster would, so
+        // that validation fails. Any other new cluster IP is assumed to be the current one.
         "Service" if text(&stored, "/spec/clusterIP").is_empty() && updated["spec"]["clusterIP"] == "None" => {
             stored["spec"]["clusterIP"] = ASSIGNED_ADDRESS.into();
         }

@@ -72,8 +72,8 @@ impl<'r, 'a> Cluster<'r, 'a> {
     pub fn with(tool: DeployTool, release: &'r Release<'a>) -> Self {
         let mut cluster = Self { tool, objects: BTreeMap::new(), current: None };
         cluster.deploy(Operation::Install, release);
-        // Some objects exist whatever the installation did: those read from a live cluster and, unless the tool is
-        // Helm, all that are not hooks.
+        // Objects that were read from a live cluster exist whatever the installation did. Unless the tool is Helm, so
+        // do all objects that are not hooks.
         let is_given = |item: &&Item<'_>| item.is_from_cluster() || (!tool.is_hook(item) && !tool.is_helm());
         cluster.objects.extend(release.items().filter(is_given).map(|item| (item.key.clone(), item)));
         cluster
@@ -109,8 +109,8 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
         let operation = self.operation;
         self.stages.remove(&Stage::FIRST).into_iter().flatten().for_each(|item| self.apply(item));
         let mut objects = self.stages.remove(&Stage::MAIN).unwrap_or_default();
-        // Restore Helm's order by kind. A document that only the upgrade renders was added last, so it takes the
-        // position of the object's first definition.
+        // Restore Helm's order by kind. A document that only the upgrade renders is at the end of the list, so move it
+        // to the position of its object's first definition.
         objects.sort_by_cached_key(|item| {
             let definitions = self.release.definitions(&item.key);
             definitions.iter().find(|it| self.tool.stage(it) == Some(Stage::MAIN)).map(|it| it.index)
@@ -133,8 +133,8 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
         self.stop_if(is_refused || self.has_failure(), &[]);
         self.helm_hooks(Phase::Before);
         for item in &objects {
-            // If the chart defines an object several times, Helm sends each definition, so the first has already
-            // created the object.
+            // If the chart defines an object several times, Helm sends each definition. Treat the object as already
+            // created by the first definition.
             if operation == Operation::Upgrade && self.release.repeats(self.tool, &item.key) && !self.is_invalid(item) {
                 self.cluster.objects.entry(item.key.clone()).or_insert(item);
             }

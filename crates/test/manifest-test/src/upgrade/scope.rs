@@ -35,7 +35,7 @@ pub fn attach(model: &mut Model, context: &Context) {
     let title = |index: usize| model.workloads[index].title.clone();
     let unaffected = (0..model.workloads.len()).filter(|index| !affected.contains(index)).map(title).collect();
     let upgraded = transition.pairs().filter(|(index, old, new)| {
-        // A version bump that keeps all names and selectors is the same as the check `rollout`.
+        // The check `rollout` already covers a version bump that keeps all names and selectors.
         let is_news = !transition.is_version_bump || changes_structure(&transition, old, new);
         affected.contains(index) && is_news && old.hang().is_none()
     });

@@ -141,7 +141,8 @@ impl<'a> Transition<'a> {
         self.new.items().filter(move |item| is_upgrade && item.lender.is_none() && self.tool.stage(item).is_some())
     }
 
-    /// Returns the tool that deploys an object. For a borrowed object, that is the tool of another target.
+    /// Returns the tool that deploys an object. For an object that is borrowed from another target, that is the other
+    /// target's tool.
     pub fn tool_of(&self, item: &Item<'_>) -> DeployTool {
         item.document.lender.unwrap_or(self.tool)
     }
@@ -170,7 +171,7 @@ impl<'a> Transition<'a> {
         self.predecessors.iter().find(|(_, predecessor)| **predecessor == old).map(|(new, _)| *new)
     }
 
-    /// Returns each new workload that has a predecessor: its index, the old workload and the new workload.
+    /// Returns `(index, old, new)` for each new workload that has a predecessor. `index` is the index of `new`.
     pub fn pairs(&self) -> impl Iterator<Item = (usize, &'a Workload, &'a Workload)> {
         let workloads = |new: usize, old: usize| (new, &self.old.model.workloads[old], &self.new.model.workloads[new]);
         self.predecessors.iter().map(move |(new, old)| workloads(*new, *old))

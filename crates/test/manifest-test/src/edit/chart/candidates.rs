@@ -108,7 +108,7 @@ fn for_object(mut clues: Clues<'_>, goal: Goal<'_>, object: &Value) -> Vec<Candi
         for guess in guesses.iter().take(MAX_GUESSES) {
             candidates.extend(Slot::new(catalog, &guess.pointer).for_budget(&object["spec"], pods));
         }
-        // A chart that adds a budget by itself may still have a value for the policy.
+        // A chart that adds a budget by itself may still have a value for the budget's eviction policy.
         clues.fields.extend(words(EVICTION_POLICY));
         let values = clues.guesses(&["evictionpolicy"], &Value::Null);
         if let Some((guess, policy)) = values.first().zip(object["spec"].get(EVICTION_POLICY)) {

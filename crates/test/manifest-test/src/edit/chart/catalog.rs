@@ -27,7 +27,7 @@ pub struct Catalog {
     pub templates: BTreeMap<String, Template>,
     /// The fields that templates read from a variable or from the context `.`, such as `lifecycle` in `$app.lifecycle`.
     pub relative_fields: BTreeSet<String>,
-    /// The whole paths of those reads as JSON pointers, such as `/pdb/enabled` for `$app.pdb.enabled`.
+    /// The whole paths of the `relative_fields` as JSON pointers, such as `/pdb/enabled` for `$app.pdb.enabled`.
     pub relative_paths: BTreeSet<String>,
     charts: usize,
 }

@@ -194,7 +194,8 @@ impl<'a> Search<'a> {
         for (candidate, caveat) in [(nothing, None)].into_iter().chain(candidates) {
             let values = [task.values, &candidate.changes].concat();
             let overrides = self.overrides(&values);
-            // The chart's own switch is better than a raw object, even if it needs a review.
+            // Prefer the chart's own switch, even if it needs a review, to a raw object in a list such as
+            // `extraDeploy`.
             if best.is_some() && (tried.len() > MAX_TRIES_WITH_MATCH || candidate.is_object_list()) {
                 break;
             } else if tried.contains(&overrides) {

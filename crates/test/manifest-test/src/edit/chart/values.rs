@@ -63,7 +63,8 @@ impl<'a> Chart<'a> {
         let search = self.search.insert(Search::new(self.target, input, self.fixes).await?);
         let mut fixes: Vec<_> =
             self.fixes.iter().enumerate().filter(|(_, fix)| !is_plain(&self.plain, search, fix)).collect();
-        // For example, many charts render a budget only if there are several replicas.
+        // Solve first the fixes that other fixes need. For example, many charts render a budget only if there are
+        // several replicas.
         let needs = |fix: &VerifiedFix<'_>, other: &VerifiedFix<'_>| {
             fix.finding.rule.has(Property::ChartNeeds(other.finding.rule.id))
                 && fix.finding.workload == other.finding.workload

@@ -77,7 +77,8 @@ impl Awaited<'_> {
 
     fn obstacle(&self, deploy: &Deploy) -> Option<Finding> {
         let (transition, key) = (self.case.transition, &self.item.key);
-        // With server-side apply, Helm tries to update an old hook. `immutable-field` reports that for the first upgrade.
+        // With server-side apply, Helm tries to update an old hook. If the cluster rejects that update in the first
+        // upgrade, `immutable-field` reports it.
         let is_reported = transition.rejections.contains_key(key) && transition.old.get(key).is_some();
         if deploy.rejections.contains_key(key) && !is_reported && transition.tool.is_hook(self.item) {
             return Some(self.name_taken());
@@ -105,7 +106,7 @@ impl Awaited<'_> {
         let lacks_key = |it: &Item<'_>| need.key.as_ref().is_some_and(|key| !it.data().contains_key(key));
         let is_removed =
             |old: &Item<'_>| transition.removes(old) || (!lacks_key(old) && provider.is_some_and(lacks_key));
-        // `removed-config` reports this.
+        // `removed-config` reports an object or a key that the upgrade removes.
         if stage.phase > Phase::Before && transition.old.get(object).is_some_and(is_removed) {
             return None;
         }

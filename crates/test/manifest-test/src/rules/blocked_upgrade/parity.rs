@@ -50,8 +50,10 @@ pub fn missing_input(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Sus
     })
 }
 
-/// Finds a hook that lacks a cluster-specific setting which every workload has. If the old hook lacks it too and runs
-/// in an installation, the cluster evidently does not need the setting.
+/// Finds a hook that lacks a cluster-specific setting which every workload has.
+///
+/// Ignores a setting that the old hook lacks too, if that hook runs in an installation: the cluster evidently does not
+/// need the setting.
 pub fn missing_adaptation(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let tool = transition.tool;
     tool.stage(hook).filter(|_| hook.is_task())?;

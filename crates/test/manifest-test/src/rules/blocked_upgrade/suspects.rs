@@ -220,7 +220,7 @@ fn late_permission(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspi
     })
 }
 
-/// Finds a hook that has the address of a Service that the same upgrade adds later.
+/// Finds a hook that has the address of a new Service, but runs before the upgrade adds that Service.
 fn late_service(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let stage = transition.tool.stage(hook).filter(|_| hook.is_task())?;
     let settings = transition.new.instructions(hook).replace('.', " ");

@@ -1,4 +1,5 @@
-//! Finds new references to variables and files that a container does not get, and variables that it gets twice.
+//! Finds new references to a variable or a file that the container does not have. Also finds variables that a container
+//! defines twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -39,7 +39,7 @@ const EVICTION_POLICY_SINCE: u32 = 27;
 fn missing(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let is_replicated = match workload.role {
-        // A single pod needs a budget only together with the fix that adds a second one.
+        // A workload with one pod needs a budget only if another fix gives it a second pod.
         Role::Server => {
             workload.replicas > 1 || (second_pod(case).is_ok() && !workload.profile.allows_second_pod.is_guessed())
         }

@@ -58,8 +58,8 @@ struct Repair {
 
 /// Reports the containers that exit while requests still need them.
 ///
-/// If the first container on the request path exits early, no request reaches the others. Its symptom, `Misrouted`,
-/// therefore counts as evidence too.
+/// If the first container on the request path exits early, no request reaches the others. The first container's
+/// symptom, `Misrouted`, therefore counts as evidence too.
 fn exits_early(case: &Case<'_>) -> Option<Finding> {
     let deadlines = container_edits::deadlines(case);
     let early: Vec<&Deadline<'_>> = deadlines.iter().filter(|deadline| is_early(case, deadline)).collect();
@@ -79,7 +79,7 @@ fn exits_early(case: &Case<'_>) -> Option<Finding> {
     let mesh = short_mesh.map(|(mesh, _)| mesh);
     let is_mesh_early = mesh.is_some_and(|mesh| mesh.is_certain);
     let finding = finding(case, &early, mesh, &evidence).advice_if(early.is_empty() && !is_mesh_early);
-    // One container that requests certainly need is enough for an error.
+    // The finding is an error if requests certainly need at least one of the containers.
     let on_path = early.iter().map(|deadline| resting_on_use(case, deadline.member, finding.clone()));
     let finding = on_path.filter(|_| !is_mesh_early).min_by_key(|finding| finding.guesses.len()).unwrap_or(finding);
     let is_front = |member: &Member| case.workload.chain.path.first().is_some_and(|front| front.name == member.name);
@@ -123,8 +123,8 @@ fn as_pre_stop(case: &Case<'_>, member: &Member, finding: Finding) -> Finding {
 fn is_early(case: &Case<'_>, deadline: &Deadline<'_>) -> bool {
     let member = deadline.member;
     let is_reported_elsewhere = member.hook_fails() || (member.is_main && !case.workload.chain.explains_early_exit());
-    // Meeting the deadline may not be enough. Open requests need a back end until the app has exited, and a container
-    // that exits at once cuts them.
+    // Meeting the deadline may not be enough. Open requests need a back end until the app has exited. Also, a container
+    // that exits at once cuts its open requests.
     let is_needed_longer = member.role == ContainerRole::Backend
         || (member.behavior() == Some(Shutdown::Immediate) && member.serves_for() <= deadline.last_request);
     !member.is_sidecar()

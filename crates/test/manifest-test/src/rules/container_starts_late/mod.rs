@@ -37,10 +37,10 @@ const LATE: Symptom = Symptom::LostByAny(CauseKind::ContainerLate);
 /// The fields of a probe that say what it checks.
 const HANDLERS: [&str; 4] = ["exec", "grpc", "httpGet", "tcpSocket"];
 
-/// Reports the containers that no probe waits for, so that their pod gets requests before they listen.
+/// Reports the containers that no probe waits for. The pod gets requests before these containers listen.
 ///
-/// If the first container on the request path starts late, no request reaches the app. Its symptom, `EarlyStart`,
-/// therefore counts as evidence too.
+/// If the first container on the request path starts late, no request reaches the app. The first container's symptom,
+/// `EarlyStart`, therefore counts as evidence too.
 fn starts_late(case: &Case<'_>) -> Option<Finding> {
     let chain = &case.workload.chain;
     // `readiness` reports the container that takes the connections.

@@ -51,7 +51,8 @@ fn foreign(case: &UpgradeCase<'_>, deploy: &Deploy) -> Option<Finding> {
     Some(finding.caused_by("foreign").with_decision(text, Vec::new()))
 }
 
-/// Reports the objects that Helm cannot add together with another object of the same upgrade.
+/// Reports the objects that Helm cannot add because of another object in the same upgrade. An example is a custom
+/// object that is added together with its CRD.
 fn same_release(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let obstacles = transition.obstacles.iter().filter(|_| transition.old.items().next().is_some());

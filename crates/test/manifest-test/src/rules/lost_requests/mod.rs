@@ -20,8 +20,8 @@ use crate::rules::{kept_connections, network_policy, route};
 pub const DETECTORS: &[Detector] =
     &[Detector::Unexplained(lost_requests), Detector::BothDirections(upgrade::lost_requests)];
 
-/// Reports requests of any client that fail in a routine check (such as a rollout or a drain), if none of the
-/// workload's `findings` explains them.
+/// Reports failed requests that none of the workload's `findings` explains. Covers every client in the routine checks,
+/// such as a rollout or a drain.
 fn lost_requests(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
     let mut found: Vec<(Option<CauseKind>, Finding)> = Vec::new();
     let observations = case.behavior.observations.iter();

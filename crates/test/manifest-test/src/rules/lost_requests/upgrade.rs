@@ -12,7 +12,7 @@ use crate::rules::transition_findings;
 use crate::rules::upgrade_case::{UpgradeCase, stops_first};
 use squall_manifest_model::Workload;
 
-/// Reports the first cause of lost requests that an ordinary rollout of the workload does not have.
+/// Reports the first cause of lost requests, ignoring the causes that also occur in an ordinary rollout.
 pub fn lost_requests(case: &UpgradeCase<'_>, index: usize, old: &Workload, new: &Workload) -> Option<Finding> {
     if let Some(finding) = harmful_task(case, index, new) {
         return Some(finding);

@@ -94,7 +94,7 @@ fn pointer_of_port(policy: &NetworkPolicy, number: i32, name: &str) -> Option<St
 /// Returns a policy that allows only the edge to reach `port` of the workload; `None` if the edge's namespace is
 /// unknown.
 fn allowing_policy(case: &Case<'_>, edge: &Edge, port: i32) -> Option<Value> {
-    // The charts of these controllers use one name for the namespace and the label.
+    // The charts of these controllers use the controller's name as the namespace and as the name label.
     let usual = matches!(edge.profile.name, ProfileName::IngressNginx | ProfileName::Traefik);
     let usual = usual.then(|| edge.profile.name.to_string());
     let namespace = edge.settings.namespace.as_ref().or(usual.as_ref())?;

@@ -78,8 +78,8 @@ fn parse<'a>(items: impl Iterator<Item = &'a Item<'a>>) -> Vec<Policy> {
 }
 
 impl Policies {
-    /// Returns a policy that moves from the old pods to the new ones. That cuts the old pods off if the namespace has a
-    /// default-deny policy, which is rarely a part of the manifests.
+    /// Returns a policy that stops selecting the old pods, and selects the new ones. That cuts the old pods off if the
+    /// namespace has a default-deny policy. The manifests rarely show whether it has one.
     fn deselection(&self, model: &Model, workload: Versions<'_>) -> Option<Block<'_>> {
         let [old, new] = [workload.old, workload.new].map(|workload| view(model, workload));
         let covers = |policy: &Policy, pod: &PodView| policy.isolates(pod, Direction::Ingress);

@@ -44,8 +44,10 @@ pub fn deleted(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Describes a field, a variable or a flag that refers to the object `old`. Its name must contain the object's kind,
-/// and its value must be the object's name, as in `--tls-secret=web-tls`.
+/// Describes a field, a variable or a flag that refers to the object `old`.
+///
+/// The setting's name must contain the object's kind, and the setting's value must be the object's name, as in
+/// `--tls-secret=web-tls`.
 fn naming_field(transition: &Transition<'_>, old: &Item<'_>) -> Option<String> {
     if !(old.key.is("Secret") || old.key.is("ConfigMap")) || transition.new.generates_secret(&old.key) {
         return None;
@@ -60,7 +62,8 @@ fn naming_field(transition: &Transition<'_>, old: &Item<'_>) -> Option<String> {
                     && format!("{path}{name}").to_lowercase().replace(['-', '_'], "").contains(&kind)
             })
         })?;
-        // If the pod spec refers to the object too, it has marked the reference as optional, so report nothing.
+        // The caller has ruled out required references. Any reference in the pod spec therefore marks the object as
+        // optional, so report nothing.
         let is_optional = user.needs().iter().any(|need| need.object == old.key && need.reaches_containers());
         (!is_optional).then(|| format!("`{path}` of {}", user.key))
     })

@@ -79,7 +79,7 @@ fn serves(transition: &Transition<'_>, old: usize, port: &ServicePort) -> bool {
         || successor.is_some_and(|new| !transition.replaces_pods(workload, new))
 }
 
-/// Whether a Service changes in a later sync wave than its new pods, and serves its users until then.
+/// Whether a Service is updated in a later sync wave than its new pods, and keeps serving its users until that wave.
 fn follows_its_pods(transition: &Transition<'_>, cutoff: &Cutoff<'_>) -> bool {
     let stage = |document: usize| transition.tool.stage(transition.new.item(document));
     let fits_old_service = |new: &Workload| {

@@ -97,7 +97,7 @@ fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
             let before = Some(transition.old.get(&new.key)?.data()).filter(|data| !data.is_empty())?;
             let needs =
                 Vec::from_iter(transition.applied().flat_map(Item::needs).filter(|need| need.object == new.key));
-            // `removed-config` reports a missing key that a pod names.
+            // If a pod names a key that the old object lacks, `removed-config` reports it.
             let is_read = |key: &str| {
                 needs.iter().any(|need| need.key.as_deref().is_none_or(|it| it == key && before.contains_key(key)))
             };
@@ -141,7 +141,8 @@ fn frozen_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
 struct ChangedEntry<'a> {
     item: &'a Item<'a>,
     key: &'a str,
-    /// Whether both versions have the key. A key is often added or removed one release apart from its use.
+    /// Whether both versions have the key. A key is often added one release before it is used, or removed one release
+    /// after.
     is_in_both: bool,
 }
 

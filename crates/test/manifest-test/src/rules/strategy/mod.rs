@@ -28,7 +28,7 @@ fn strategy(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let limits = workload.limits();
     let is_recreate = workload.strategy == Strategy::Recreate;
-    // Only the strategy suggests that two pods must not run together.
+    // The strategy may be deliberate if it is the only sign that two pods must not run together.
     let may_be_deliberate = workload.role == Role::Singleton(Singleton::NoOverlap);
     if !(case.overlaps_during_rollout() || may_be_deliberate)
         || !(is_recreate || limits.is_some_and(|limits| limits.max_unavailable >= workload.replicas))

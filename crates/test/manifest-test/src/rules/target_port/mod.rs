@@ -26,13 +26,14 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(target_port), Detector::
 
 const CORRECT_OR_REMOVE: &str = "Correct the name, or remove the port if nothing uses it.";
 
-/// Reports a Service whose target port is not mentioned anywhere in the pod. The pod must declare another port that no
-/// Service uses, or the target port must be an undeclared name.
+/// Reports a Service whose target port is not mentioned anywhere in the pod. If the target port is a number, it is
+/// reported only if the pod declares another port that no Service uses.
 fn target_port(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let entry = workload.entry.as_ref()?;
     let service = &case.model.services[entry.service].object;
-    // Nothing forwards the port of a headless Service, unless a route names it. Clients choose the pod's port themselves.
+    // Clients of a headless Service choose the pod's port themselves. The target port matters only if a route names the
+    // Service.
     let is_informational = case.model.services[entry.service].is_headless() && !entry.is_exposed;
     let target = &entry.port.target_port;
     let pointer = format!("/spec/ports/{}/targetPort", entry.port_index);
