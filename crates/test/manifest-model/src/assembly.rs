@@ -55,7 +55,7 @@ pub struct Model {
     pub upgrade: Option<Upgrade>,
 }
 
-/// The other version of a target, and which workloads the upgrade between the two versions affects. Workloads are
+/// The other version of a target, and the workloads that an upgrade between the two versions affects. Workloads are
 /// identified by their titles.
 #[derive(Debug, Clone, Default)]
 pub struct Upgrade {

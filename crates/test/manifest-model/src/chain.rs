@@ -18,8 +18,8 @@ pub struct Chain {
     pub path: Vec<Member>,
     /// The containers that no request passes through.
     pub bystanders: Vec<Member>,
-    /// The names of the bystanders that may be misclassified. The first container of `path` may forward requests to
-    /// them, and they stop before that container does.
+    /// The names of the bystanders that may in fact get requests from the first container of `path`. Only those that
+    /// stop before that container are listed.
     pub doubtful: Vec<String>,
     /// The proxy that a service mesh injects in front of `path`.
     pub mesh: Option<Mesh>,
@@ -101,8 +101,8 @@ impl Chain {
         self.path.len() > 1 || self.simulated_mesh().is_some()
     }
 
-    /// Whether an early exit of the pod is left to rules such as `container-exits-early` and `hook-program`, instead of
-    /// `pre-stop`.
+    /// Whether rules such as `container-exits-early` and `hook-program` report an early exit of the pod, so that the
+    /// rule `pre-stop` does not.
     ///
     /// That is the case if a container other than the main one accepts the connections, or if the main container's hook
     /// cannot run.
@@ -165,8 +165,8 @@ impl Member {
         self.shutdown.as_ref().map_or(Duration::ZERO, |shutdown| shutdown.delay)
     }
 
-    /// Returns how long after the pod's deletion the container is meant to keep serving: the sleeps of its hook, and
-    /// its delay.
+    /// Returns how long the container is meant to keep serving after the pod's deletion: the sleeps of its `preStop`
+    /// hook plus its shutdown delay.
     #[must_use]
     pub fn serves_for(&self) -> Duration {
         self.hook.sleeps().saturating_add(self.delay())

@@ -106,7 +106,7 @@ impl Finder<'_> {
         let answers_in = workload.facts.answers_in.unwrap_or_default();
         let breaks = |fault: &RouteFault| match fault.kind {
             FaultKind::Timeout { timeout, .. } => timeout < answers_in,
-            // The test cluster has no such Service, even if the user's cluster may.
+            // The route names a Service that the test cluster lacks, even if the user's cluster may have it.
             FaultKind::Name { .. } => true,
             // The route would work if it were admitted, so requests through the edge are still worth testing.
             FaultKind::Refused(Refusal::PathType(_)) => false,
@@ -116,7 +116,8 @@ impl Finder<'_> {
         edge.is_broken = entry.container_port.is_none()
             || edge.faults.iter().any(|fault| fault.service == entry.service && breaks(fault))
             || edge.block.as_ref().is_some_and(PolicyBlock::is_certain);
-        // A pod gets a gate only for the Services that select it when it is created.
+        // A pod gets a readiness gate only for the Services that select it at its creation. A Service that switches to
+        // the pod later adds none.
         let is_switched = workload.rollout().is_some_and(Rollout::switches_service);
         if workload.rollout().is_some_and(|rollout| rollout.options.has_ping_pong) {
             // With ping-pong, the pods stay in the target group that has registered them.
@@ -132,8 +133,8 @@ impl Finder<'_> {
         Some(edge)
     }
 
-    /// Returns what the user states about the edge of a workload. The project-wide settings belong to the project-wide
-    /// edge profile, so they do not apply to an app that states a different profile.
+    /// Returns what the user states about the edge of a workload. The project-wide settings fill in the rest, unless
+    /// the app states a different edge profile than the project does.
     fn stated(&self, workload: &App) -> Settings {
         layered(workload.facts.edge.clone(), self.project.clone())
     }
@@ -169,8 +170,8 @@ impl Finder<'_> {
         } else if balancer.is_some() || (candidates.is_empty() && is_stated) {
             candidates.extend(self.candidate(workload, entry.service, None));
         }
-        // Mistakes in routes are reported through an edge. So create one even if the faulty route leads to another of
-        // the workload's Services. That edge gets no requests.
+        // Mistakes in routes are reported as part of an edge. So create an edge even if the faulty route leads to a
+        // Service of the workload other than the entry's. That edge gets no requests.
         let mut others = workload.services.iter().filter_map(|index| self.references.get(index)).flatten();
         if candidates.is_empty() && others.any(|reference| self.fault_kind(workload, reference).is_some()) {
             let basis = "no route leads to its entry".to_owned();
@@ -265,8 +266,8 @@ impl Finder<'_> {
             && candidate.is_some_and(|candidate| candidate.settings.profile == Some(ProfileName::IngressNginx))
     }
 
-    /// Returns a fault if the edge times out before the app responds. Every route must allow for `answersIn`, but one
-    /// route that allows for the longest request is enough.
+    /// Returns a fault if the edge times out before the app responds. The timeout of every route must cover
+    /// `answersIn`. For `longestRequest`, one route with a long enough timeout is sufficient.
     fn timeout_fault(&self, workload: &App, entry: &Entry, edge: &Edge) -> Option<RouteFault> {
         let answers_in = workload.facts.answers_in.unwrap_or_default();
         let needed = answers_in.max(workload.facts.traffic.longest_request.unwrap_or_default());

@@ -128,8 +128,8 @@ impl<'a> Policies<'a> {
         Some(self.manifests.namespace(name)?.content.metadata.labels.clone())
     }
 
-    /// Returns the pods that could be the ingress controller. An unknown namespace or label is filled in to match
-    /// `peers`.
+    /// Returns the pods that could be the ingress controller. If the controller's namespace or labels are unknown, they
+    /// are assumed to match `peers`.
     fn places(&self, workload: &App, edge: &Edge, peers: &[(&Object, &PolicyPeer)]) -> Vec<Peer> {
         let peers = peers.iter().map(|(_, peer)| *peer);
         if let Some(namespace) = &edge.settings.namespace {

@@ -84,7 +84,8 @@ impl Deref for LinkedWorkload {
 }
 
 impl LinkedWorkload {
-    /// Whether the manifest or the cluster keeps all pods on one node. Affinity for unrelated pods does not count.
+    /// Whether the manifest or the cluster keeps all pods on one node. Pod affinity counts only if it selects the
+    /// workload's own pods, or another workload that uses the same claim.
     #[must_use]
     pub fn stays_on_one_node(&self) -> bool {
         self.restriction() == Some(Pin::Node)

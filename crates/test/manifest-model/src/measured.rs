@@ -31,7 +31,7 @@ pub type Measurement = Result<BTreeMap<String, Measured>, Failure>;
 pub struct Measured {
     /// The protocol of its port; `None` if no port responded.
     pub protocol: Option<Protocol>,
-    /// Its start time, rounded down to its class. It is rounded down because a busy machine only makes a start slower.
+    /// Its start time, rounded down to its class because a busy machine can only make a start slower.
     pub starts_in: Option<Duration>,
     /// The minimum time after its start during which its liveness probe fails. If it has no liveness probe, the startup
     /// probe is used.
@@ -40,8 +40,8 @@ pub struct Measured {
     pub runs_for: Duration,
     /// Whether it exits by itself after its stop signal.
     pub exits: bool,
-    /// What it does on its stop signal. This is `None` if it has no port, or if it stops accepting connections and the
-    /// fate of open requests is unknown.
+    /// What it does on its stop signal; `None` if it has no port. Also `None` if it stops accepting connections and the
+    /// measurement did not show what happens to open requests.
     behavior: Option<Shutdown>,
     delay: Duration,
     closes_idle: Option<bool>,
@@ -61,7 +61,7 @@ impl Measured {
         let waited = stop_timeout(workload);
         let delay = Duration::from_secs((trace.accepts_for + DELAY_TOLERANCE).as_secs());
         let keeps_accepting = trace.accepts_for >= waited / 2;
-        // If the grace period is longer than the measurement waited, the container might still have exited in time.
+        // If the measurement ended before the grace period would have, the container might still have exited in time.
         let has_waited_out_grace = workload.grace_seconds().unsigned_abs() <= waited.as_secs();
         let behavior = match (trace.exit, trace.held.request) {
             (Exit::Never, _) if keeps_accepting && has_waited_out_grace => Some(Shutdown::Ignore),

@@ -115,8 +115,8 @@ impl MeshKind {
 }
 
 impl Mesh {
-    /// Returns the shutdown with which the proxy is simulated. Clients in a mesh follow the endpoints and leave a
-    /// terminating pod, so a proxy that waits long enough acts like one that drains its connections.
+    /// Returns the shutdown with which the proxy is simulated. Clients in a mesh stop sending to a terminating pod
+    /// within `needed`. A proxy that keeps serving for that long therefore acts like one that drains its connections.
     pub(super) fn shutdown(&self, needed: Duration) -> KnownShutdown {
         let name = self.kind.container_name();
         let Some(time) = self.serves_for.filter(|time| self.kind.cuts_requests() || *time < needed) else {
@@ -203,8 +203,8 @@ fn is_istio_injected(workload: &App, namespace: Option<&ObjectMeta>) -> bool {
     let of_pod = metadata.labels.get(ISTIO_INJECT).or_else(|| metadata.annotations.get(ISTIO_INJECT));
     let of_namespace = |key: &str| namespace?.labels.get(key);
     let has_revision = of_namespace("istio.io/rev").is_some() || metadata.labels.contains_key("istio.io/rev");
-    // Only a label triggers the injector, which then reads the annotation. A Namespace that the manifests do not define
-    // may have such a label, so assume that it does.
+    // An annotation alone does not trigger Istio's injector, which also needs a label on the pod or its Namespace. If
+    // the manifests do not define the Namespace, assume that it has such a label.
     let may_call_injector = has_revision || metadata.labels.contains_key(ISTIO_INJECT) || namespace.is_none();
     match (of_namespace("istio-injection"), of_pod) {
         (Some(value), _) => value == "enabled" && of_pod.is_none_or(|value| value == "true"),

@@ -16,7 +16,8 @@ const AWS_PREFIX: &str = "service.beta.kubernetes.io/aws-load-balancer-";
 const AWS_INTERVAL: u64 = 10;
 /// The default number of failed checks after which that controller's load balancers drop a node.
 const AWS_THRESHOLD: u64 = 2;
-/// How long an unknown load balancer is assumed to take: three checks of 8 s, as in Google's cloud provider.
+/// How long an unknown load balancer is assumed to take to drop a node: three checks of 8 s, as in Google's cloud
+/// provider.
 const ASSUMED_SECONDS: u64 = 24;
 
 /// What is known about the health checks with which a load balancer finds the nodes that have pods.

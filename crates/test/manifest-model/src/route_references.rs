@@ -89,8 +89,8 @@ pub enum FaultKind {
     },
     /// The Service is in another namespace, and no ReferenceGrant of the target allows the reference.
     Grant {
-        /// Whether the target defines that namespace or some of its grants, in which case it presumably defines all of
-        /// the grants.
+        /// Whether the target presumably has all grants of that namespace, because it defines the namespace or at least
+        /// one grant in it.
         has_all_grants: bool,
     },
     /// The controller of the Ingress does not serve the backend.
@@ -239,8 +239,8 @@ fn port_fault(service: &Service, named: &BackendPort) -> FaultKind {
     FaultKind::Port { written, is_target_port }
 }
 
-/// Returns the index of the one Service port that a wrong reference evidently means: the port that leads to the
-/// container port with that number or name, or else the only port.
+/// Returns the index of the Service port that a wrong reference evidently means. This is the Service port whose target
+/// has the number or name in the reference, or else the Service's only port.
 fn intended_port(links: &Links, service: &Service, named: &BackendPort) -> Option<usize> {
     let workload = &links.workloads[*service.workloads.first()?];
     let mut declared = workload.running_containers().flat_map(|container| &container.ports);
@@ -254,7 +254,7 @@ fn intended_port(links: &Links, service: &Service, named: &BackendPort) -> Optio
         .filter(|(_, port)| number.is_some() && workload.resolve_port(&port.target_port) == number)
         .map(|(index, _)| index)
         .collect();
-    // If the pod has the port and the Service does not lead to it, the Service may be what is wrong.
+    // If the pod has the port but no Service port targets it, the mistake may be in the Service and not in the route.
     let is_other_port = number.is_some_and(|number| workload.owner_of_port(number).is_some());
     match leading.as_slice() {
         [index] => Some(*index),
@@ -284,7 +284,7 @@ fn is_typo(written: &str, name: &str) -> bool {
         && strsim::damerau_levenshtein(written, name) == 1
 }
 
-/// The ReferenceGrants in each namespace that the target defines or has a grant in.
+/// The ReferenceGrants by namespace. A namespace has an entry if the target defines the namespace or a grant in it.
 struct Grants<'a>(BTreeMap<&'a str, Vec<&'a ReferenceGrant>>);
 
 impl<'a> Grants<'a> {

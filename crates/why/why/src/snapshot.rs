@@ -159,7 +159,8 @@ impl Snapshot {
         Some(listing.objects.iter().find(|object| is_target(object.meta())))
     }
 
-    /// Returns an object from any response so far, and requests it only if none has it.
+    /// Returns an object from any earlier response. If no response has the object and its kind is built in, requests
+    /// it.
     pub(crate) fn known(&self, target: &Target) -> Option<&Object> {
         let listings = self.responses.values().filter_map(Response::listing).map(|listing| &listing.objects);
         let mut all = listings.filter(|objects| objects.first().is_some_and(|it| it.kind() == target.kind)).flatten();

@@ -100,8 +100,8 @@ impl WorkloadSpec {
         })
     }
 
-    /// Whether a term applies only to pods of the same release. Any label in its `matchLabelKeys` may change with a
-    /// release, unless the workload's selector fixes it.
+    /// Whether a term applies only to pods of the same release. This is assumed if its `matchLabelKeys` has a label
+    /// that is not in the workload's selector, because such a label may change with each release.
     #[must_use]
     pub fn is_per_release(&self, term: &PodAffinityTerm) -> bool {
         term.match_label_keys.iter().any(|key| !self.fields.selector.match_labels.contains_key(key))

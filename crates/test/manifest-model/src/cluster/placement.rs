@@ -26,9 +26,9 @@ pub struct Placement {
     pub disks: Vec<Disk>,
     /// The CPU and memory that each pod requests.
     pub requests: Amounts,
-    /// The indexes of the test nodes that can run the pods; `None` unless nodes are stated.
+    /// The indexes of the test nodes that can run the pods; `None` if the project file describes no nodes.
     pub nodes: Option<Vec<usize>>,
-    /// Whether a pod that no test node can take is unschedulable in the user's cluster too.
+    /// Whether a pod that fits on no test node would also be unschedulable in the user's cluster.
     pub is_conclusive: bool,
     /// The number of pods that the stated nodes would hold if they were empty; `None` if there is no limit.
     pub capacity: Option<i32>,
@@ -38,7 +38,7 @@ pub struct Placement {
     pub(crate) domains: Option<Domains>,
 }
 
-/// The number of nodes or zones for a workload that can run only one pod in each.
+/// How many nodes or zones a workload can use, if it can run only one pod in each.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Domains {
     /// The number in the user's cluster; `None` if it is unknown.

@@ -22,10 +22,11 @@ const TRANSIENT_TAINTS: [&str; 6] = [
     "karpenter.sh/disrupt",
     "karpenter.sh/unregistered",
 ];
-/// A label counts as a node identifier if each node has its own value, and there are more values than this. Such a
-/// label would prevent grouping.
+/// A label that has a different value on every node is ignored if more than this many nodes have it. Such a label
+/// identifies a node, and would prevent grouping.
 const MAX_DISTINCT_VALUES: usize = 8;
-/// The number of levels of free capacity. Equal nodes are grouped only if they are at the same level.
+/// The number of ranges into which a node's share of free resources is divided. Nodes that are otherwise equal are
+/// grouped only if their shares are in the same range.
 const FREE_LEVELS: i128 = 4;
 /// One mebibyte, to which memory is rounded up.
 const MEBIBYTE: i128 = (1 << 20) * 1_000;

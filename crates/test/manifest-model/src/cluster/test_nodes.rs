@@ -138,7 +138,7 @@ impl ClusterShape {
         // The check `node-lost` takes down the first node, so start with the node that the most workloads can use.
         chosen.sort_by_key(|pool| (Reverse(needs.iter().filter(|need| need.contains(pool)).count()), *pool));
         self.test_nodes = chosen.iter().map(|pool| pools[*pool].template.clone()).collect();
-        // Take down the zone that does the most harm: first by the workloads that depend on it, then by its size.
+        // Take down the zone to which the most workloads are confined. In a tie, take the one with more test nodes.
         let harm = |zone: &&str| {
             let is_inside = |pool: &usize| pools[*pool].template.zone() == *zone;
             let confined = needs.iter().filter(|need| need.iter().all(is_inside)).count();

@@ -94,8 +94,11 @@ impl<'a> LaterCommands<'a> {
 
 /// Returns the missing program that makes a command fail.
 ///
-/// It can be the command's first word, the interpreter of the script that this word names, or the first command of a
-/// `-c` script that stops when that command fails.
+/// The missing program is one of these:
+///
+/// - the command's first word;
+/// - the interpreter, if the first word names a script;
+/// - the first command of a `-c` script, if a failure of that command ends the script.
 pub fn missing_program(files: &Files<'_>, command: &[String]) -> Option<String> {
     let first = command.first()?;
     let path = match files.find(first) {

@@ -161,7 +161,7 @@ fn run(files: &Files<'_>, script: &Invocation<'_>, depth: usize) -> Option<First
     if script.file.is_none() && !stays_after_inline_script(files, shell, last) {
         return follow(files, &expand(last, script.arguments).filter(|_| is_simple && statements.len() == 1)?, depth);
     }
-    // If an earlier command does more than prepare, it may be the app, and the last command may be just a cleanup.
+    // If an earlier command is not one of `PREPARATIONS`, it may be the app. The last command may then be a cleanup.
     let only_prepares = |statement: &&str| words(statement).next().is_some_and(|word| PREPARATIONS.contains(&word));
     let is_program = ALL_ARGUMENTS.contains(&unquote(last)) || statements.iter().rev().skip(1).all(only_prepares);
     let sets_variable = last.split(' ').next().is_some_and(|word| word.contains('='));

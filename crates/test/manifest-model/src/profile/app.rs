@@ -92,8 +92,8 @@ impl App {
         }
         Some(match (self.exclusion()?, self.pin()) {
             (_, Some(Pin::Node)) | (Exclusion::Zone, Some(Pin::Zone)) => Domains { real: Some(1), tested: 1 },
-            // The zone that fails has two nodes, so a workload that is pinned to it is tested with two pods.
-            // `tested` is 3 even then, because a plan subtracts one domain as a spare.
+            // A workload that is pinned to the failing zone has only two nodes, so it is tested with two pods. `tested`
+            // is still 3 in that case, because a plan subtracts one domain as a spare.
             (Exclusion::Zone, None) | (Exclusion::Node, Some(Pin::Zone)) => Domains { real: None, tested: 3 },
             (Exclusion::Node, None) => Domains { real: None, tested: 4 },
         })

@@ -105,7 +105,7 @@ fn chain<'a>(
         let front = candidates.iter().position(|candidate| candidate.container.name == owner.name);
         container_roles::path(&candidates, front.unwrap_or(workload.main_container_index), port)
     });
-    // The checks roll out new versions of the main container, so a path is of no use without it.
+    // The checks roll out new versions of the main container, so discard a path that does not include it.
     let main = Hop { index: workload.main_container_index, role: ContainerRole::App, port };
     let hops = found.filter(|hops| hops.iter().any(|hop| hop.index == main.index)).unwrap_or_else(|| vec![main]);
     let member = |hop: &Hop| member(workload, &candidates[hop.index], positions[hop.index], hop);
@@ -177,7 +177,8 @@ fn member(workload: &App, candidate: &Candidate<'_>, position: Position, hop: &H
     let is_real = (is_main && facts.process.is_some()) || Program::from_image(&container.image).is_some();
     let image = workload.inspections.get(&container.name);
     let measured = workload.measured(&container.name);
-    // A hook that does more than sleep may stop the app by itself. The reaction to the signal alone then says little.
+    // A hook that does more than sleep may stop the app by itself. The app's reaction to the stop signal then says
+    // little about how it shuts down.
     let is_left_to_signal = matches!(PreStop::of(container), PreStop::None | PreStop::Sleep { .. });
     let of_app = KnownShutdown::stated(facts.on_sigterm, facts.shutdown_delay);
     let is_first_process = workload.pod().share_process_namespace != Some(true);
@@ -203,8 +204,8 @@ fn member(workload: &App, candidate: &Candidate<'_>, position: Position, hop: &H
     let intended = malformed.and_then(|sleep| sleep.intended);
     let expected = KnownShutdown::stated(own.on_sigterm, own.shutdown_delay).or(unstated);
     let stated = expected.as_ref().filter(|known| known.evidence == Evidence::Stated).map(|known| known.behavior);
-    // The test cluster makes every container's program PID 1, which ignores more signals than other processes do. So if
-    // the program is not PID 1 in the user's cluster, trust the measurement only if the program exited.
+    // The test cluster runs every container's program as PID 1, and PID 1 ignores signals that it has no handler for.
+    // If the program is not PID 1 in the user's cluster, trust the measurement only if the program exited.
     let shutdown =
         match image.zip(measured).filter(|(_, measured)| is_left_to_signal && (is_first_process || measured.exits)) {
             Some((image, measured)) => measured.shutdown(&image.stop_signal, expected),
@@ -240,8 +241,8 @@ fn member(workload: &App, candidate: &Candidate<'_>, position: Position, hop: &H
     }
 }
 
-/// Returns the standard programs of a container. A command or a probe that runs a shell shows that the image has it,
-/// whatever the name of the image suggests.
+/// Returns the standard programs of a container. If its command or a probe runs a shell, the image must have that
+/// shell, whatever the image's name suggests.
 fn tools(workload: &App, container: &Container) -> Option<Fact<Tools>> {
     if let Some(has_shell) = workload.facts.containers.get(&container.name).and_then(|facts| facts.shell) {
         return Some(Fact::stated(if has_shell { Tools::Shell } else { Tools::None }, "shell"));

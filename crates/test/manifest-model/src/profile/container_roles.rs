@@ -143,8 +143,8 @@ fn upstream(candidates: &[Candidate<'_>], proxy: &Candidate<'_>, free: &[usize])
     if let Some(index) = apps.iter().find(|index| called_port(proxy, &candidates[**index]).is_some()) {
         return Some(hop(*index));
     }
-    // An app's name may contain a word that usually marks a bystander, as `sync-api` does. An exporter is not the app,
-    // even if the proxy forwards metrics requests to it.
+    // Accept a container that the proxy names as its upstream, even if its name suggests a bystander, as `sync-api`
+    // does. Never accept an exporter, although the proxy may forward metrics requests to it.
     let named = free.iter().copied().filter(|index| may_be_named_app(&candidates[*index])).find_map(|index| {
         let port = ports(&candidates[index]).into_iter().find(|port| proxy.clues.upstream_ports.contains(port))?;
         Some(Hop { index, role: ContainerRole::App, port: Some(port) })
@@ -163,7 +163,7 @@ fn upstream(candidates: &[Candidate<'_>], proxy: &Candidate<'_>, free: &[usize])
     let listening: Vec<usize> = apps.iter().copied().filter(|index| !ports(&candidates[*index]).is_empty()).collect();
     match (apps.as_slice(), listening.as_slice()) {
         ([only], _) if has_local_upstream => Some(Hop { port: unclaimed, ..hop(*only) }),
-        // A proxy whose upstream is visible and not local passes its requests to other pods.
+        // Skip a proxy whose settings name an upstream but no loopback host. It passes its requests to other pods.
         (_, [only]) if !proxy.clues.has_upstream || proxy.clues.has_loopback_host => Some(hop(*only)),
         _ => None,
     }
@@ -173,14 +173,15 @@ fn upstream(candidates: &[Candidate<'_>], proxy: &Candidate<'_>, free: &[usize])
 fn probed_sibling(candidates: &[Candidate<'_>], front: &Candidate<'_>, free: &[usize]) -> Option<Hop> {
     let is_app =
         front.stated == Some(ContainerRole::App) || known_shutdown::commanded_server(front.container).is_some();
-    // If the settings show where requests go, `upstream` has already used them, so do not guess.
+    // If the settings show where requests go, the function `upstream` has already followed them, so do not guess.
     if is_app || front.clues.has_server_block || (front.clues.has_upstream && is_proxy(front.container)) {
         return None;
     }
     let has_hook = !PreStop::of(front.container).sleeps().is_zero();
     let mut siblings = free.iter().copied().filter(|index| {
         let other = &candidates[*index];
-        // Ignore the sibling's own hook. Otherwise a fix that adds one would take the sibling off the path.
+        // Do not consider the sibling's own `preStop` hook. Otherwise a fix that adds a hook would take the sibling off
+        // the request path.
         let is_probed = other.container.readiness_probe.is_some();
         has_hook && serves_own_pod(other) && is_probed && called_port(front, other).is_none()
     });

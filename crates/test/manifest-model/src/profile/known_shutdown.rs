@@ -25,7 +25,7 @@ pub struct KnownShutdown {
     pub delay: Duration,
     /// How long the container waits for open requests; `None` if it has no limit of its own.
     pub timeout: Option<Duration>,
-    /// Whether the server closes a kept connection after its last request without saying so in the response.
+    /// Whether the server closes a keep-alive connection after its last request without saying so in the response.
     pub closes_silently: bool,
     /// How this is known, as a clause: "the image nginx stops on SIGQUIT and finishes open requests".
     pub basis: String,
@@ -97,7 +97,8 @@ impl KnownShutdown {
     }
 }
 
-/// Infers the shutdown of a container. `is_first_process` is false if the pod shares one process namespace.
+/// Infers the shutdown of a container. `is_first_process` says whether its command may ignore the signal as PID 1. It
+/// is false, for example, if the pod shares one process namespace.
 pub fn infer(
     container: &Container,
     image: Option<&Inspection>,
@@ -196,8 +197,8 @@ fn of_server(container: &Container, launch: &Launch<'_>, clues: &Clues) -> Optio
     let behavior = match known.behavior_in_tcp_mode.filter(|_| clues.has_tcp_mode).or(known.behavior)? {
         Shutdown::Delay if skips_delay => Shutdown::Finish,
         behavior if signal == known.signal => behavior,
-        // The server gets a different signal than its image specifies. Images specify their own signal because SIGTERM
-        // stops their server at once.
+        // The server does not get the signal that its image specifies. Assume that it exits at once: an image specifies
+        // its own signal because SIGTERM stops its server at once.
         _ if [DEFAULT_SIGNAL, "SIGKILL"].contains(&signal) => Shutdown::Immediate,
         _ => return None,
     };
@@ -273,7 +274,8 @@ fn launch(container: &Container, in_sh: LastCommand) -> Launch<'_> {
             let last_command =
                 if ["ash", "bash"].contains(&base_name(shell)) { LastCommand::ReplacesShell } else { in_sh };
             match script_launch(script, last_command) {
-                // An unknown entry point may be an init process, under which the shell does exit.
+                // The image's unknown entry point may be an init process. The shell is then not PID 1, and exits on the
+                // signal.
                 Launch::DeafShell | Launch::UnknownShell if !has_command && runs_arguments.is_none() => Launch::Script,
                 // Assume Debian's dash. If this well-known image were based on Alpine, its tag would say so.
                 Launch::UnknownShell if runs_arguments.is_some() => Launch::DeafShell,

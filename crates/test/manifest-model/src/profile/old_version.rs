@@ -5,8 +5,8 @@ use super::fact::{Evidence, Fact};
 use super::summary::Profile;
 use crate::hooks::repository_name;
 
-/// Returns the profile of the `new` version, in which each guess that the `old` version supports is confirmed. Both
-/// versions must run the same program.
+/// Returns the profile of the `new` version, and confirms each guess for which the `old` version has evidence. Confirms
+/// nothing unless both versions run the same program.
 pub fn confirmed(new: &App, profile: &Profile, old: &App, old_profile: &Profile) -> Profile {
     let [after, before] = [new.container(), old.container()];
     let mut profile = profile.clone();

@@ -36,7 +36,7 @@ impl Model {
     }
 }
 
-/// Returns the most reliable hint. A port name comes late, because charts call any port `http`.
+/// Returns the most reliable hint. The port's name is tried last, because charts name almost any port `http`.
 fn hint(model: &Model, workload: &Workload, entry: &Entry) -> Option<Hint> {
     let service = &model.services[entry.service];
     let route = workload.edge.as_ref().and_then(|edge| edge.route_document);

@@ -83,7 +83,8 @@ pub fn allows_second_pod(workload: &App) -> Fact<bool> {
     fact.settled_by(Setting::new(workload.app_key(), "singleton", objection.is_some()))
 }
 
-/// Returns the first reason against a second pod, and the strongest evidence for or against one.
+/// Returns the first reason against a second pod, if there is one. Also returns whether a second pod is allowed, with
+/// the strongest evidence for that answer.
 fn second_pod(workload: &App) -> (Option<Singleton>, Fact<bool>) {
     if let Some(is_singleton) = workload.facts.singleton {
         return (is_singleton.then_some(Singleton::Stated), Fact::stated(!is_singleton, "singleton"));

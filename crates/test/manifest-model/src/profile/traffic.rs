@@ -33,7 +33,7 @@ pub struct Entry {
 }
 
 /// Returns the best candidate for the entry of a workload. Exposed ports are preferred, and a headless Service is the
-/// last choice. If every port is ruled out, the error is the reason that has the weakest evidence.
+/// last choice. If every port is ruled out, the error is the least certain of the reasons for ruling one out.
 pub fn entry(
     services: &[Service],
     workload: &LinkedWorkload,
@@ -45,8 +45,8 @@ pub fn entry(
     for index in &workload.services {
         let service = &services[*index];
         let name = Some(service.object.name.as_str());
-        // The preview Service of a Rollout is for testers. The stable Service is for users, except in a canary without
-        // a traffic router, where users must reach both versions.
+        // The preview Service of a Rollout is for testers, and the stable Service is for users. The exception is a
+        // canary without a traffic router: its users need a Service that selects both versions.
         if workload.rollout().is_some_and(|rollout| rollout.preview_service() == name) {
             continue;
         }

@@ -211,8 +211,8 @@ fn accept(manifests: &mut Manifests, index: usize, kind: Kind) -> Result<(), Rej
             decode::from_json(kind, json.clone(), FieldValidation::Strict).err().map(|error| error.to_string());
         let rejection = Rejection { field, message: message.unwrap_or_default() };
         if !is_from_cluster && !is_chart && document.lender.is_none() {
-            // Do not test a workload with an unknown field in its pod template: a misspelled field would cause findings
-            // that the field is missing. A workload with an unknown field elsewhere is still tested.
+            // Do not test a workload with an unknown field in its pod template. If the field is misspelled, rules would
+            // report the intended field as missing. A workload with an unknown field elsewhere is still tested.
             let is_valid = || matches!(with_defaults(kind, &json, index, namespace.clone()), Ok((_, None)));
             if !TESTED_KINDS.contains(&document.kind()) || rejection.field.starts_with("spec.template") || !is_valid() {
                 return Err(rejection);
@@ -311,8 +311,8 @@ fn ambiguous_field(kind: Kind, json: &Value) -> String {
     })
 }
 
-/// Returns the path of the innermost field that still has the problem when its sibling fields are removed. A list item
-/// without a `name` gets its index as its name for this check.
+/// Narrows a problem down to one field, and returns the field's path. At each level, it descends into the first child
+/// that has the problem even without its siblings. For this check, a list item without a `name` is named by its index.
 fn innermost_field(json: &Value, has_problem: impl Fn(Value) -> bool) -> String {
     let mut path: Vec<(String, bool)> = Vec::new();
     let mut current = json;

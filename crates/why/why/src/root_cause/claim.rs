@@ -149,7 +149,7 @@ fn terminating(snapshot: &Snapshot, claim: &PersistentVolumeClaim) -> Finding {
         meta::controller_of(&pod.metadata).is_some_and(|owner| owner.kind == "ReplicaSet") || is_pod_terminal(pod)
     };
     let rescue = volume_of(snapshot, claim).and_then(|volume| {
-        // Retain the volume in a separate remedy. If that command failed in a list, later ones would delete the data.
+        // Make retaining the volume a separate remedy. In one list, the deletions would run even if that step failed.
         if volume.to_json()["spec"]["persistentVolumeReclaimPolicy"] != "Retain" {
             let retain = Action::merge(volume, json!({"spec": {"persistentVolumeReclaimPolicy": "Retain"}}));
             return Some(Remedy::new("protect the data by retaining the volume, and then diagnose again", [retain]));
@@ -441,7 +441,7 @@ impl Pending<'_> {
             ));
         }
         spec[field] = value.clone();
-        // Do not recreate the claim of a StatefulSet or another owner, which would first restore it from its template.
+        // Skip a claim of a StatefulSet or another owner. The owner would recreate it from the old template first.
         (!is_stateful && self.claim.metadata.owner_references.is_empty()).then(|| {
             Remedy::new(format!("recreate the unbound claim with {field} {value}"), recreate(self.claim, spec))
                 .but("do this only while the claim is Pending, and so has no data")

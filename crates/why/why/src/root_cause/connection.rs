@@ -236,7 +236,7 @@ impl<'a> Caller<'a> {
         }
         let from = Peer::Pod(from);
         let finding = denial(&blocks_ingress(&theirs, &from, &to, "TCP", port)?, &format!("ingress {call}"))?;
-        // A policy may allow the call, but select only one revision of the workload.
+        // A policy may allow this call to the caller's own revision, but not select the server's revision.
         let revision = PodView { labels: self.pod.metadata.labels.clone(), ..to };
         let narrow = theirs.iter().filter(|_| self.workload.owns(server)).find_map(|policy| {
             let allows = policy.isolates(&revision, squall_network_policy::Direction::Ingress)

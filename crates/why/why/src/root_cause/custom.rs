@@ -31,8 +31,8 @@ const FAILURES: [&str; 15] = [
     "unschedulable",
     "blocked",
 ];
-/// A condition whose type ends with one of these words is bad unless it is true. The first four types summarize the
-/// whole object.
+/// A condition whose type ends with one of these words is bad unless its status is `True`. The first four words are the
+/// condition types that summarize the whole object.
 const SUCCESSES: [&str; 18] = [
     "Ready",
     "Available",
@@ -149,7 +149,8 @@ fn blocker(snapshot: &Snapshot, object: &Object, own: &Finding) -> Option<Findin
         })
         .or_else(|| reference::missing(snapshot, object))
         .or_else(|| {
-            // No selector is known, so the pods of the namespace are listed only as a last resort.
+            // The labels of the object's pods are unknown, so finding them means listing all pods of the namespace. Do
+            // that only as a last resort.
             let is_last_resort = snapshot.unanswered().is_empty();
             worst_child(snapshot, is_last_resort.then(|| snapshot.owned(Kind::Pod, object.meta(), ""))??)
         })
@@ -244,7 +245,8 @@ fn own_state(snapshot: &Snapshot, object: &Object) -> Finding {
                 .unwrap_or_else(|| Finding::complete(object, "reports no problem in its status"))
         }
         None if snapshot.custom_kinds().iter().any(|served| served.kind == object.kind() && served.has_status) => {
-            // Some kinds declare a status and never get one, so an old object is neither blocked nor complete.
+            // Some kinds declare a status that no controller ever writes. So an old object without a status counts as
+            // neither blocked nor complete.
             let is_new = seconds_since_change(snapshot, object) < REACTION_SECONDS;
             Finding::progressing(
                 if is_new { Reason::Controller } else { Reason::Unspecified },

@@ -126,8 +126,8 @@ pub fn blocker(snapshot: &Snapshot, node: &Node) -> Option<Finding> {
     let (daemons, pods): (Vec<&Pod>, Vec<&Pod>) = snapshot.pods_on(name)?.into_iter().partition(|pod| stays(pod));
     let objects: Vec<Object> = pods.iter().map(|pod| (*pod).clone().into()).collect();
     let each = || pods.iter().zip(&objects);
-    // An operator, such as that of a storage system, protects its own pods until their clients have stopped. So ignore
-    // an operator's pods while other pods are stopping.
+    // Some operators, such as those of storage systems, block the eviction of their pods until the pods' clients have
+    // stopped. So ignore an operator's pods while other pods are stopping.
     let has_stopping_pods =
         objects.iter().any(|it| it.meta().deletion_timestamp.is_some() && operator_of(it).is_none());
     let evictions = each()

@@ -91,8 +91,8 @@ impl<'a> Fit<'a> {
         }
         for other in &cluster.pods {
             let Some((name, node)) = cluster.nodes.get_key_value(other.spec.node_name.as_str()) else { continue };
-            // On a node that is assumed full, only removing a known pod frees resources. Credit each pod's requests
-            // here; `add` subtracts them again if the pod remains.
+            // A node that is assumed full starts with nothing free, so only the removal of a known pod frees resources.
+            // Add each known pod's requests to the free amount here. `add` subtracts them again if the pod remains.
             for (resource, amount) in
                 requests(&other.spec).into_iter().filter(|(resource, _)| is_assumed_full(name, resource))
             {

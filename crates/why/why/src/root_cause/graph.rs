@@ -67,7 +67,8 @@ pub fn enter(snapshot: &Snapshot, target: Target, diagnose: impl FnOnce() -> Opt
     found
 }
 
-/// Returns the worst blocker, or the first among equals. The roots of the others become its other causes.
+/// Returns the worst blocker, or the first among equals. The root causes of the remaining blockers are added to its
+/// `other_causes`.
 pub fn worst(blockers: impl IntoIterator<Item = Finding>) -> Option<Finding> {
     let mut blockers: Vec<Finding> = blockers.into_iter().collect();
     blockers.sort_by_key(|found| Reverse((found.is_fault(), found.outlook == Outlook::Stuck)));
@@ -87,8 +88,8 @@ pub fn worst(blockers: impl IntoIterator<Item = Finding>) -> Option<Finding> {
     Some(worst)
 }
 
-/// Returns the objects that `owner` owns. Except in a foreground deletion, the only custom kinds that are searched are
-/// those of the owner's operator.
+/// Returns the objects that `owner` owns. It searches the `built_in` kinds and the custom kinds of the owner's
+/// operator. In a foreground deletion, it searches all custom kinds.
 pub fn dependents<'a>(snapshot: &'a Snapshot, owner: &Object, built_in: &[&str]) -> Vec<&'a Object> {
     // An operator's kinds share a domain, as `cert-manager.io` and `acme.cert-manager.io` do.
     let domain = |kind: Kind| kind.info().group.rsplit('.').take(2).collect::<Vec<_>>();

@@ -13,7 +13,7 @@ use crate::remedy::{Remedy, Target};
 use crate::snapshot::Log;
 use crate::text::{mentions, trimmed};
 
-/// How long a probe may fail if its own definition is the likely cause.
+/// How long a probe may fail before its pod counts as stuck, if the probe itself seems to be misconfigured.
 const MISCONFIGURED_SECONDS: i64 = 60;
 /// The time that a proposed startup probe allows.
 const STARTUP_SECONDS: i32 = 600;
@@ -26,7 +26,7 @@ pub fn unready(workload: &Workload<'_>, pod: &Pod, container: &Container, status
         if is_starting { ("Startup", &container.startup_probe) } else { ("Readiness", &container.readiness_probe) };
     let since = status.state.running.as_ref().map(|running| running.started_at).unwrap_or_default().timestamp();
     let delay = i64::from(probe.as_ref().map_or(0, |probe| probe.initial_delay_seconds));
-    // A startup probe has its own limit, after which the kubelet restarts the container.
+    // Skip a startup probe. It has its own time limit, after which the kubelet restarts the container.
     let has_failed_for = |seconds| !is_starting && workload.has_elapsed(pod, since, delay.saturating_add(seconds));
     let is_overdue = has_failed_for(workload.allowed_seconds());
     let event = last_failure(workload, pod, container, kind);

@@ -89,7 +89,8 @@ pub fn diagnose(workload: &Workload<'_>, rejection: &str) -> Option<Finding> {
     Some(finding.only_if(!workload.is_freeing_room()))
 }
 
-/// Combines the quota's status with the rejection, which also counts the defaults and sidecars that admission adds.
+/// Combines the quota's status with the amounts in the rejection. Unlike the template, the rejection includes the
+/// defaults and sidecars that admission adds.
 fn lines(workload: &Workload<'_>, quota: &ResourceQuota, rejection: &str) -> Vec<Line> {
     let amounts = |heading, current: &BTreeMap<String, Quantity>| -> BTreeMap<String, Milli> {
         let pairs =
@@ -172,7 +173,8 @@ fn unspecified(workload: &Workload<'_>, target: Target, quota: &ResourceQuota, d
         .advise("a LimitRange can set defaults for all containers of the namespace, including injected ones")
 }
 
-/// Returns a modest amount for one container. The remaining quota has room for `shares` times this amount.
+/// Returns a modest request or limit for one container. If possible, it is small enough that `shares` such containers
+/// fit into the remaining quota.
 fn guess(quota: &ResourceQuota, resource: &str, shares: i128) -> Milli {
     let (unit, request, limit) = if resource.ends_with("cpu") { (1, 100, 500) } else { (MEBIBYTE, 128, 512) };
     let usual = if resource.starts_with("limits.") { limit } else { request };

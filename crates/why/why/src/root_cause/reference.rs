@@ -146,8 +146,10 @@ pub fn objects<'a>(snapshot: &'a Snapshot, object: &Object) -> Vec<&'a Object> {
 /// Finds an object that the spec of a custom object refers to, and that does not exist.
 pub fn missing(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     let targets = object.kind().is_custom().then(|| in_fields(snapshot, object, &["spec"]))?;
-    // A reference may also name an object that is yet to be created. So report a missing object only if the status
-    // suggests that it is needed, if it is a class, or if `object` is being deleted.
+    // A reference may also name an object that is yet to be created. So report a missing object only if:
+    // - the status of `object` names it or says "not found",
+    // - its kind is a class, such as a StorageClass, or
+    // - `object` is being deleted.
     let status = object.to_json()["status"].to_string();
     let needs_all = object.meta().deletion_timestamp.is_some() || mentions(&status, &["not found"]);
     let is_needed = |it: &Target| needs_all || it.kind.info().kind.ends_with("Class") || status.contains(&it.name);

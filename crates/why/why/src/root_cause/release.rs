@@ -105,7 +105,7 @@ fn in_other_namespaces<'a>(snapshot: &'a Snapshot, namespace: &str) -> Vec<&'a O
     all.filter(|it| it.meta().namespace != namespace && is_from_here(it)).collect()
 }
 
-/// Describes a recently failed revision just before the deployed one, as left by an `--atomic` rollback.
+/// Describes the revision before the deployed one, if it failed recently. An `--atomic` rollback leaves such a history.
 fn rolled_back(snapshot: &Snapshot, release: &Object, record: &Record<'_>) -> Option<Finding> {
     let (meta, before) = (release.meta(), record.revision.saturating_sub(1));
     let failed = (snapshot.age(record.secret) < RECENT_SECONDS && before > 0)
@@ -115,7 +115,7 @@ fn rolled_back(snapshot: &Snapshot, release: &Object, record: &Record<'_>) -> Op
     Some(finding.because(reference::deleted_child(snapshot, &release.into(), snapshot.age(secret))))
 }
 
-/// Diagnoses an uninstallation that waits for none of the release's remaining `objects`.
+/// Diagnoses an uninstallation that is not blocked by any of the release's remaining `objects`.
 fn uninstalling(snapshot: &Snapshot, release: &Object, objects: &[&Object]) -> Finding {
     let is_kept =
         |it: &Object| [HOOK, "helm.sh/resource-policy"].iter().any(|key| it.meta().annotations.contains_key(*key));
@@ -299,8 +299,8 @@ fn unblocked(snapshot: &Snapshot, release: &Object, record: &Record<'_>) -> Find
         .only_if(snapshot.age(secret) > TIMEOUT_SECONDS)
 }
 
-/// Drops the remedies that conflict with a release tool. The tool would mistake a rollback for a successful release,
-/// and would fail on an object that it did not create.
+/// Drops the remedies that conflict with a release tool such as Helm. The tool would mistake a rollback for a
+/// successful release. It would also fail on an object that a remedy has created.
 pub fn managed(mut finding: Finding) -> Finding {
     let conflicts =
         |remedy: &Remedy| remedy.actions.iter().any(|it| matches!(it, Action::Create { .. } | Action::Undo { .. }));

@@ -34,7 +34,7 @@ pub fn find(workload: &Workload<'_>, fit: &Fit<'_>) -> Option<Finding> {
     Some(describe(workload, fit, node, obstacles.into_iter().max_by_key(weigh)?))
 }
 
-/// Returns how strongly an obstacle says that a node was never meant for the pod.
+/// Scores an obstacle. The higher the score, the more likely it is that the node was never meant for the pod.
 fn weight(workload: &Workload<'_>, obstacle: &Obstacle<'_>) -> usize {
     match obstacle {
         Obstacle::Volume(_) => 1000,

@@ -47,7 +47,8 @@ pub fn that_fit(workload: &Workload<'_>, fit: &Fit<'_>) -> Vec<Remedy> {
     );
     found.push(workload.recreate().filter(|_| lacks_only_surge));
     found.push(trial.lower_requests());
-    // Pods with data on their node must stay there, and pods with tolerations could land on reserved nodes.
+    // Do not relax the node requirements of pods that keep data on their node, because they must stay there. Also skip
+    // pods that tolerate a node's taints, because they could then land on that reserved node.
     let tolerates_reserved = nodes
         .iter()
         .any(|node| !node.spec.taints.is_empty() && taints::untolerated(&fit.pod.spec, node).next().is_none());
@@ -157,7 +158,7 @@ impl Trial<'_> {
         }
         match &workload.controller {
             Controller::Deployment(_) => Some(workload.stop_old_pod_first().into_iter().fold(remedy, Remedy::and)),
-            // The controller replaces no running member while another one is pending.
+            // The controller replaces no running pod while another one is pending, so the remedy must replace one.
             Controller::StatefulSet(set) => {
                 let running = workload.active_pods().filter(|pod| !pod.spec.node_name.is_empty()).last()?;
                 let restart = super::stateful_set::replace_pods(set, &[running]);
@@ -176,8 +177,8 @@ impl Trial<'_> {
         let template = &self.workload.template.spec;
         let mut pod = self.fit.pod.clone();
         pod.metadata.labels.insert(HASH_LABEL.to_owned(), "next".to_owned());
-        // Take the rules from the template. In the pod, the apiserver has merged the present revision's
-        // `matchLabelKeys` into their selectors.
+        // Take the spread and affinity rules from the template. The pod's copies select only the present revision,
+        // because the apiserver has merged `matchLabelKeys` into their selectors.
         pod.spec.topology_spread_constraints.clone_from(&template.topology_spread_constraints);
         if node_affinity::pinned_to(&pod.spec).is_none() {
             pod.spec.affinity.clone_from(&template.affinity);

@@ -108,8 +108,8 @@ impl Facts {
         Some(facts)
     }
 
-    /// Adds the events, storage and node that refine a first explanation. An apiserver scans all events of a namespace
-    /// for each request, so only the pod that the explanation names is looked up.
+    /// Adds the events, storage and node that refine a first explanation. It skips the events of pods that the
+    /// explanation does not name, because each request makes the apiserver scan all events of the namespace.
     pub fn add_details(&mut self, snapshot: &Snapshot, object: &Object, first: &Explanation) {
         let meta = object.meta();
         let pod = self.pods.iter().find(|pod| first.pod() == Some(&pod.metadata.name));

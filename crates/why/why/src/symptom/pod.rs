@@ -82,7 +82,7 @@ pub fn explain_pod(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timest
 }
 
 /// Returns a key that is greatest for the pod that most likely blocks its workload. An unscheduled pod ranks below a
-/// starting pod, because it often waits for the place that is freed when the starting pod becomes available.
+/// starting pod. It often just waits for an old pod to leave, which happens once the starting pod is available.
 pub fn urgency(pod: &Pod) -> impl Ord + use<> {
     let is_failing = |status: &ContainerStatus| {
         let is_starting = |reason: &str| matches!(reason, "ContainerCreating" | "PodInitializing");

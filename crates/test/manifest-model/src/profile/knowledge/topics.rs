@@ -160,7 +160,7 @@ pub struct Commands {
     pub proxy_stoppers: Words,
     /// How programs print the error `EROFS`.
     pub read_only_errors: Words,
-    /// The signs that such an error is about the kernel's files.
+    /// The texts that show that an `EROFS` error is about the kernel's files, such as `/proc/`.
     pub kernel_files: Words,
 }
 
