@@ -13,7 +13,8 @@ pub struct Base {
     pub is_cluster: bool,
     /// The names of the targets that did not change, and that are therefore not tested.
     pub unchanged: Vec<String>,
-    /// The values files of those targets. A fix for another target is not verified for them.
+    /// The values files of those targets. A fix that is verified for another target is not verified for the unchanged
+    /// targets.
     pub unchanged_values: Vec<PathBuf>,
     /// The skipped items that do not keep the test from passing, such as an upgrade from an unreadable version.
     pub tolerated: Vec<Skipped>,

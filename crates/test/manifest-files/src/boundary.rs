@@ -33,9 +33,9 @@ pub struct Boundary {
 /// The paths on a command line.
 #[derive(Debug, Default)]
 pub struct NamedPaths {
-    /// The manifests to test, and their old versions. Each permits its whole project.
+    /// The manifests to test, and their old versions. Naming one permits its whole project.
     pub manifests: Vec<PathBuf>,
-    /// Other inputs, such as values files. Each permits only itself.
+    /// Other inputs, such as values files. Naming one permits only that file.
     pub files: Vec<PathBuf>,
     /// The paths of `--allow-path`. They are permitted even if a link in the project leads to them.
     pub allowed: Vec<PathBuf>,
@@ -111,8 +111,10 @@ impl Boundary {
         self.check(path).is_ok()
     }
 
-    /// Like [`Self::check`], for a file that the command line names, such as a report. The user may name any place, but
-    /// a link in the project may not redirect the name.
+    /// Like [`Self::check`], for a file that the command line names, such as a report.
+    ///
+    /// The user may name any path. But if the path passes through a symbolic link in the project, its destination must
+    /// be permitted.
     ///
     /// # Errors
     /// If a link in the project leads to a place that is not permitted.

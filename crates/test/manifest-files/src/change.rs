@@ -126,8 +126,8 @@ impl Change {
 
 /// Applies changes whose pointers all refer to the original documents.
 ///
-/// A move shifts list indexes, so moves are applied last, from the highest index down. Of several grace periods for one
-/// workload, the longest wins.
+/// A move shifts list indexes, so moves are applied last, from the highest index down. If several changes set a
+/// workload's grace period, the longest period wins.
 pub fn apply_all<'a>(changes: impl IntoIterator<Item = &'a Change>, documents: &mut Vec<Document>) {
     let mut moves = Vec::new();
     let mut grace_periods = BTreeMap::new();

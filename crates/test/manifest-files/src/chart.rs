@@ -1,4 +1,4 @@
-//! The chart of a target, and what rendering it reveals about an upgrade besides the objects.
+//! The chart of a target, and the upgrade problems that rendering it reveals: errors and ignored values.
 
 use std::collections::HashSet;
 use std::path::PathBuf;

@@ -15,7 +15,7 @@ use serde::de::value;
 pub struct DeployTool {
     /// The program.
     pub program: Program,
-    /// What its version and its configuration make it do.
+    /// The behavior that depends on the program's version and configuration.
     pub settings: Settings,
 }
 

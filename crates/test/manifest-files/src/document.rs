@@ -28,7 +28,7 @@ pub struct Document {
     pub is_from_crds: bool,
     /// Whether the chart renders the object in an installation, but not in the upgrade that is tested.
     pub is_install_only: bool,
-    /// Whether the real object gets a new name in each deploy, although it has the same name in both tested versions.
+    /// Whether each real deploy gives the object a new name, although it has the same name in both tested versions.
     pub is_renamed_each_time: bool,
     /// The keys of a ConfigMap or a Secret whose values the chart generates anew in the upgrade that is tested.
     pub regenerated: Vec<String>,
@@ -59,9 +59,9 @@ pub struct Deletion {
     pub cause: String,
     /// Where the owner is defined.
     pub location: Location,
-    /// What to deploy first, such as ``Kustomization apps with `prune: false` ``.
+    /// What to deploy first to prevent the deletion, such as ``Kustomization apps with `prune: false` ``.
     pub protection: String,
-    /// Whether the deletion happens automatically. If false, nothing in the tested paths prunes the removed owner.
+    /// Whether the deletion happens automatically. It is false if nothing in the tested paths prunes the removed owner.
     pub is_automatic: bool,
 }
 

@@ -1,4 +1,4 @@
-//! What a test did with each file, so that no manifest and no changed file goes unmentioned.
+//! Records what a test did with each file, so that the report can account for every manifest and every changed file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use crate::boundary;
 #[derive(Debug, Clone, Default)]
 pub struct FileUses(BTreeMap<PathBuf, FileUse>);
 
-/// What became of a file. If a file has several uses, the earliest variant counts.
+/// What became of a file. If a file has several uses, the variant that is declared first wins.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FileUse {
     /// It is an input of the targets with these names.

@@ -12,9 +12,9 @@ use crate::sources::git::DEFINITIONS;
 
 /// The maximum number of files and directories in a project, not counting those that git ignores.
 const MAX_ENTRIES: usize = 200_000;
-/// The extensions of the files that count wherever they are. In a chart or a kustomization, every file counts.
+/// Files with these extensions are watched in any directory. In a chart or a kustomization, every file is watched.
 const EXTENSIONS: [&str; 6] = ["env", "json", "tmpl", "tpl", "yaml", "yml"];
-/// How the names of the temporary files of editors and of Squall start and end.
+/// The prefixes and suffixes of the temporary files that editors and Squall create.
 const TEMPORARY_PREFIXES: [&str; 3] = ["#", ".#", ".squall-"];
 const TEMPORARY_SUFFIXES: [&str; 5] = ["~", ".swp", ".swo", ".swx", ".tmp"];
 

@@ -24,7 +24,8 @@ pub const DEFAULT_RELEASE: &str = "test";
 pub struct Target {
     /// The path by which the user knows the target, such as `charts/web`.
     pub name: String,
-    /// The names that the target has without the settings of Flux or Argo CD. A baseline may use them.
+    /// The names that the target has without the settings of Flux or Argo CD. A baseline file of known errors may refer
+    /// to the target by these names.
     pub former_names: Vec<String>,
     /// Maps each name or namespace that depends on Flux variables to its value without those variables.
     pub names_without_variables: HashMap<String, String>,
@@ -84,7 +85,7 @@ impl Target {
         self.documents.iter().map(|document| document.id(&self.namespace))
     }
 
-    /// Returns the documents without those that other targets deploy.
+    /// Returns the documents, except those that are borrowed from other targets.
     pub fn own_documents(&self) -> impl Iterator<Item = &Document> {
         self.documents.iter().filter(|document| document.lender.is_none())
     }
@@ -112,8 +113,8 @@ impl Target {
             names.extend(bare.and_then(|it| it.strip_suffix(settings.text("nameSuffix"))).map(str::to_owned));
         }
         if let TargetKind::Chart { release } = &self.kind {
-            // Most charts name objects `RELEASE-CHART`, but only `RELEASE` if that contains the chart's name. Cover
-            // both forms.
+            // Most charts name objects `RELEASE-CHART`, or just `RELEASE` if the release name contains the chart's
+            // name. Cover both forms.
             names.extend([name.replacen(release, DEFAULT_RELEASE, 1), format!("{DEFAULT_RELEASE}-{name}")]);
         }
         names

@@ -92,7 +92,8 @@ pub fn verdict(copy: &ClusterCopy, candidate: &Candidate, baseline: &Outcome, ou
     if copy.operation == Operation::Drain && matches!(next.reason, Reason::Deadlock | Reason::Cordoned) {
         return Verdict::Failed { reason: format!("a new pod has no node, because {}; add a node first", next.cause) };
     }
-    // The fix has not failed if it removed its blocker, and a trial cannot verify any fix for the next blocker.
+    // A fix may remove its blocker and uncover another one, for which a trial can verify no fix. The first fix then
+    // counts as unverified, not as failed.
     let is_first_step =
         has_new_blocker && (!next.is_reproducible || next.repairs().all(|repair| repair.writes_configuration));
     let is_one_of_several = copy.operation != Operation::Rollout && copy.other_roots.contains(&next.root);
@@ -135,7 +136,8 @@ pub fn combinations(copy: &ClusterCopy, candidate: &Candidate, outcome: &Outcome
     // A fix may name only copied objects, because an object that the simulation created has another name in the real
     // cluster.
     let is_usable = |next: &&Candidate| {
-        // Helm fails on an object that it did not create, and an uncordoned node is no longer drained.
+        // Reject a repair that defeats the operation. In a release, Helm fails on an object that it did not create. In
+        // a drain, uncordoning the node cancels the drain.
         let defeats_goal = match copy.operation {
             Operation::Release => next.commands.iter().any(|command| command.input.is_some()),
             Operation::Drain => next.targets.iter().any(|key| key.kind == Kind::Node),

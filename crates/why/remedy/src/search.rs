@@ -15,7 +15,8 @@ use crate::trial::{Progress, Simulator};
 
 /// Once there are this many candidates, no more combined fixes are added.
 const MAX_CANDIDATES: usize = 24;
-/// The waits for components that the simulation lacks. A healthy rollout gets past them, but its copy never would.
+/// The reasons for which a rollout waits on a component that the simulation lacks. A healthy rollout gets past these
+/// waits, but its copy never would.
 const EXTERNAL_WAITS: [Reason; 5] =
     [Reason::Autoscaler, Reason::Finalizers, Reason::ReadinessGate, Reason::Scheduler, Reason::SchedulingGates];
 const NOT_REPRODUCIBLE: &str =
@@ -56,7 +57,8 @@ pub async fn verify(source: Clients<'_>, diagnosis: &Diagnosis, timeout: Duratio
     search.attempts
 }
 
-/// Returns the remedies of a diagnosis as unverified. `reason` applies if they could have been tried.
+/// Returns the remedies of a diagnosis as unverified. `reason` is given as the explanation, unless a simulation could
+/// not reproduce the diagnosis anyway.
 #[must_use]
 pub fn skip_verification(diagnosis: &Diagnosis, reason: &str) -> Vec<Attempt> {
     unverified(Finding::of(diagnosis).candidates, if diagnosis.is_reproducible { reason } else { NOT_REPRODUCIBLE })

@@ -19,7 +19,7 @@ const MAX_DEPTH: usize = 3;
 pub struct Damage {
     /// The JSON pointer of the field.
     pub pointer: String,
-    /// The text, such as `` `host` in `app.yaml` ``.
+    /// The subject of the description, such as `` `host` in `app.yaml` ``.
     pub subject: String,
     /// The rest of the sentence, such as `becomes empty`.
     pub problem: String,

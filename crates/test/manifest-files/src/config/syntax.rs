@@ -46,7 +46,7 @@ pub const GENERAL_FLAWS: &[Flaw] = &[
     Flaw {
         problem: "has unbalanced brackets",
         is_in: |text| {
-            // The patterns of a shell's `case` have no opening parenthesis.
+            // Ignore parentheses in a script with `case`, whose patterns have no opening parenthesis.
             let mut pairs = [('(', ')'), ('{', '}'), ('[', ']')].into_iter().skip(text.contains("esac").into());
             pairs.any(|(open, close)| count(text, open) != count(text, close))
         },
@@ -190,7 +190,7 @@ fn has_repetition(text: &str) -> bool {
         && code_lines(text).any(|line| {
             if line.starts_with('[') {
                 keys.clear();
-                // The tables below an item of an array belong to that item.
+                // Each `[[item]]` of a TOML array may repeat the sections of the previous item.
                 if line.starts_with("[[") {
                     sections.clear();
                 }

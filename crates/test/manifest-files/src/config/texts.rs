@@ -11,8 +11,10 @@ use crate::target::Document;
 /// Fields with a longer path are left out, because each of their children would store a copy of that path.
 const MAX_PATH_LEN: usize = 512;
 
-/// Texts by their path, such as `spec.containers[web].env[HOST].value`. An item of a list is known by its name, so that
-/// it keeps its path if it moves. The path of an entry of a ConfigMap or a Secret is its key.
+/// Texts by their path, such as `spec.containers[web].env[HOST].value`.
+///
+/// An item of a list is identified by its name, so that it keeps its path if it moves. The path of an entry of a
+/// ConfigMap or a Secret is its key.
 pub type Texts = BTreeMap<String, Text>;
 
 /// A scalar, or a list of strings with one item on each line.

@@ -172,8 +172,8 @@ impl Git {
         Ok(())
     }
 
-    /// Makes an exported link lead to the old version of its target, and returns that target's relative path. A target
-    /// outside the repository has only one version.
+    /// Points an exported symbolic link at the old version of its destination, and returns the destination's relative
+    /// path. A destination outside the repository has only one version.
     fn redirect_link(&self, link: &Path, destination: &Path) -> std::io::Result<Option<PathBuf>> {
         let exported = destination.join(link);
         let target = paths::normalize(&self.root.join(link).with_file_name(fs::read_link(&exported)?));

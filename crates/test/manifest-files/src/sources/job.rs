@@ -56,7 +56,7 @@ impl Job {
     }
 
     /// Returns whether the job can be postponed: it is an overlay that Flux may build with other settings, and it
-    /// defines no such settings itself.
+    /// contains no object that could supply such settings.
     pub fn can_wait(&self) -> bool {
         let Source::Overlay(overlay) = &self.source else { return false };
         let has_settings =

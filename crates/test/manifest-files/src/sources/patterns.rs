@@ -47,7 +47,8 @@ impl Pattern {
         self.matcher.is_match(path)
     }
 
-    /// Returns the files that may match or be in a matching directory, relative to `root`.
+    /// Returns the files that may match the pattern, or that may be in a matching directory. The paths are relative to
+    /// `root`.
     pub fn candidates(&self, root: &Path, boundary: &Boundary) -> Result<Vec<PathBuf>, String> {
         Ok(files_below(&root.join(&self.start), boundary)?.iter().map(|file| self.start.join(file)).collect())
     }

@@ -44,8 +44,8 @@ pub struct Request {
     pub boundary: Boundary,
     /// Whether `.gitignore` files are disregarded, because git tracks every file below the paths.
     pub is_tracked: bool,
-    /// Whether the targets are tested even if a change leaves their objects the same. That holds for a new request, and for
-    /// a chart whose old version the user names.
+    /// Whether the targets are tested even if a change leaves their objects the same. That holds for a request that the
+    /// change adds to the project file, and for a chart whose old version the user names.
     pub is_new: bool,
 }
 

@@ -1,9 +1,9 @@
-//! Finds the Flux and Argo CD objects in the rendered targets, and queues the manifests that they deploy. The results
-//! may have such objects in turn.
+//! Finds the Flux and Argo CD objects in the rendered targets, and queues the manifests that they deploy. Those
+//! manifests may contain further Flux and Argo CD objects, so this repeats in rounds.
 //!
-//! Directories that are built with Flux or Argo CD settings come first, because the settings may change the other
-//! objects in them. `ApplicationSet` objects and charts follow. Both versions of a change advance together, so that
-//! they get the same kinds of targets.
+//! Directories that are built with Flux or Argo CD settings come first, because the settings may change the Flux and
+//! Argo CD objects in those directories. `ApplicationSet` objects and charts follow. Both versions of a change advance
+//! together, so that they get the same kinds of targets.
 
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -90,7 +90,8 @@ fn queue_builds(versions: &mut [&mut Version], canonical: Canonical<'_>) {
     destinations.retain(|_, all| matches!(&all[..], [new, old] if new != old && !new.is_empty() && !old.is_empty()));
     let mut wanted: HashSet<PathBuf> = versions.iter().flat_map(|it| &it.built_inputs).cloned().collect();
     let mut candidates: Vec<Vec<Candidate>> = versions.iter().map(|_| Vec::new()).collect();
-    // Make two passes. The second finds the objects that apply a directory which the first pass chose to build.
+    // Make two passes. If the first pass chooses to build a directory, the second finds the other objects that apply
+    // it.
     for index in (0..versions.len()).chain(0..versions.len()) {
         let tested: HashSet<&Path> = versions[index].plain_overlays().collect();
         let is_wanted = |it: &mut Synced| {
@@ -158,7 +159,7 @@ impl Candidate {
 }
 
 /// Drops the overlays and plain manifests that are built with Flux or Argo CD settings instead. If the new version
-/// still tests one without settings, the old version keeps it too, so that it does not look new.
+/// still tests such an input without settings, the old version keeps the input too, so that it does not look new.
 fn drop_built_inputs(versions: &mut [&mut Version], canonical: Canonical<'_>) {
     let [new, older @ ..] = versions else { return };
     let built = new.built_inputs.clone();

@@ -1,8 +1,9 @@
-//! Gives each target a copy of the objects in other targets that apply to it, such as a NetworkPolicy, its Namespace, a
-//! ConfigMap that it mounts, or the definition of its custom kinds.
+//! Copies into each target the objects from other targets that apply to it. Examples are a NetworkPolicy, the target's
+//! Namespace, a ConfigMap that it mounts, and the definitions of its custom kinds.
 //!
 //! The files do not say which targets share a cluster. Targets that define the same workload count as different
-//! environments. An object goes to the environment whose path is most similar to the path of the object's target.
+//! environments. An object goes to the environment with the most similar path: a policy in `policies/dev` goes to
+//! `apps/dev`, and not to `apps/prod`.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -71,7 +72,7 @@ impl Offers {
         offers
     }
 
-    /// Adds to `target` the offered objects that apply to it or to `other`, the documents of its other version.
+    /// Adds to `target` the offered objects that apply to it or to its other version, whose documents are `other`.
     pub fn lend(&self, target: &mut Target, other: &[Document]) {
         let own: HashSet<ObjectId> = target.ids().collect();
         let documents: Vec<&Document> = target.documents.iter().chain(other).collect();
@@ -122,9 +123,9 @@ pub fn share(targets: &mut [Target]) {
 
 /// Returns the objects of a target that may apply to other targets.
 ///
-/// A target with workloads is an app, and offers less. It keeps its policies and settings to itself if they are in the
-/// default namespace, which unrelated apps often share only because they specify none. It also keeps them if it is a
-/// chart, because a chart means them for its own pods.
+/// A target with workloads is an app, and offers less. It does not offer policies and settings in the default
+/// namespace, because unrelated apps often end up there just by specifying no namespace. If the app is a chart, it
+/// offers no policies or settings at all, because they are meant for the chart's own pods.
 pub fn offered(target: &Target) -> impl Iterator<Item = &Document> {
     let is_app = target.documents.iter().any(workload::is_workload);
     let is_chart = matches!(target.kind, TargetKind::Chart { .. });

@@ -222,7 +222,8 @@ impl Version {
         }
     }
 
-    /// Drops the charts that are tested with the values of their releases instead of their defaults.
+    /// Drops the target of each chart that a release installs. The chart is tested with the release's values instead of
+    /// its defaults.
     pub fn drop_installed_charts(&mut self) {
         let mut releases = gitops::read_releases(&self.targets, &self.requests);
         releases.retain(|release| !self.earlier_releases.contains(&release.object.json.to_string()));

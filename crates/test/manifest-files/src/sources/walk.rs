@@ -58,8 +58,8 @@ pub fn check_source(path: &Path, boundary: &Boundary) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Walks the paths of a request. `tracked` has the canonical paths that git tracks although it would ignore them, and
-/// their directories.
+/// Walks the paths of a request. `tracked` has the canonical paths of the files that git tracks although they match
+/// `.gitignore`, and of their parent directories.
 pub fn walk(request: &Request, tracked: &HashSet<PathBuf>) -> anyhow::Result<Found> {
     let visited = request.other_version.iter().filter_map(|path| path.canonicalize().ok()).collect();
     let mut walker =
@@ -166,8 +166,8 @@ impl Walker<'_> {
         Ok(())
     }
 
-    /// Walks depth first and returns the visited directories. Symbolic links are visited last, so that a file that is
-    /// in the tree is reported under its own path and not under a link's path.
+    /// Walks depth first and returns the visited directories. Symbolic links are visited last, so that a file in the
+    /// tree is reported under its own path, and not under the path of a link to it.
     fn walk_tree(&mut self, root: Pending, exclusions: &Exclusions) -> anyhow::Result<Vec<PathBuf>> {
         let mut directories = Vec::new();
         let mut queue = VecDeque::from([root]);

@@ -34,7 +34,7 @@ impl Editor<'_> {
         }
     }
 
-    /// Writes out the field at `pointer`, which so far gets its value from a YAML anchor.
+    /// Gives an explicit value to the field at `pointer`, which inherits its value from a YAML anchor.
     ///
     /// `new` is the whole object after the edit. An alias of a mapping becomes a merge key, so that the other fields
     /// still follow the anchor.
@@ -172,7 +172,7 @@ impl Editor<'_> {
         }
     }
 
-    /// Whether a value ends in a block such as `|+`, to which the empty lines after it belong.
+    /// Whether a value ends in a block scalar such as `|+`, which includes the empty lines that follow it.
     fn keeps_empty_lines(&self, mut value: &Node) -> bool {
         while let Some(last) = value.entries.last() {
             value = &last.value;

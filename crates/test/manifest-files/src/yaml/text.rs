@@ -162,8 +162,10 @@ impl Draft {
         }
     }
 
-    /// Makes an edit if it is possible. A field behind an alias may get its value from an edit of the anchor, so only
-    /// the final comparison decides whether an edit is missing.
+    /// Makes an edit if it is possible.
+    ///
+    /// An impossible edit is not an error yet, because a field behind an alias may get its value from an edit of the
+    /// anchor. The final comparison detects any edit that is really missing.
     fn edit(&mut self, object: usize, edit: impl FnOnce(&Editor<'_>) -> Option<String>) {
         let Self { text, newline } = self;
         let edited = syntax::parse(text).and_then(|root| {

@@ -15,7 +15,7 @@ use squall_why::{Clients, Diagnosis, Target};
 use crate::objects::{claims, described_pod, field, get, is_evictable, is_workload, list, selector};
 use crate::operation::Operation;
 
-/// The longest chain of simulated owners is that from a pod to its ReplicaSet and Deployment.
+/// The maximum number of owners above an object in the simulation: a pod has a ReplicaSet, which has a Deployment.
 const MAX_OWNERS: usize = 2;
 const MAX_NODES_FOR_ONE_RESPONSE: usize = 400;
 /// The annotation with which `rolling-update` links a ReplicationController to its replacement.
@@ -214,7 +214,8 @@ async fn read_environment(source: Clients<'_>, originals: &mut Originals) -> any
     let namespaced = namespaces.iter().flat_map(|namespace| kinds.iter().map(|kind| (*kind, *namespace)));
     let collections = cluster_kinds.into_iter().map(|kind| (kind, "")).chain(namespaced);
     let lists = try_join_all(collections.map(|(kind, namespace)| list(source.objects, kind, namespace, "")));
-    // Few users may list Secrets. Without the names, a verified fix states the assumption that the Secrets exist.
+    // Few users may list Secrets. If their names cannot be read, a verified fix states the assumption that the Secrets
+    // exist.
     let secrets = async {
         let client = source.secret_names?;
         try_join_all(namespaces.iter().map(|namespace| list(client, "secrets", namespace, ""))).await.ok()

@@ -19,8 +19,8 @@ use crate::objects::{field, is_node_ready, is_workload};
 use crate::operation::Operation;
 
 pub const NODE_LEASE_NAMESPACE: &str = "kube-node-lease";
-/// The API version of references to owners that were not copied. The garbage collector does not know it, and so leaves
-/// their dependents alone.
+/// The API version of references to owners that were not copied. The garbage collector does not know this version, and
+/// so does not delete the dependents of those owners.
 pub const ABSENT_OWNER: &str = "absent.squall.dev/v1";
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
@@ -130,8 +130,8 @@ fn prepare(mut object: Object, uids: &BTreeSet<String>) -> Object {
             **secret =
                 Secret { metadata: ObjectMeta { name, namespace, uid, ..ObjectMeta::default() }, ..Secret::default() };
         }
-        // Set the defaults now, because they differ between versions of Kubernetes. If the first patch added them, that
-        // would start a new revision.
+        // Set the defaults now, because they differ between versions of Kubernetes. Otherwise, the first patch of a fix
+        // would add the missing defaults, and so start a new revision.
         workload if is_workload(workload.kind()) => workload.set_defaults(),
         Object::Kept(_) => return reencode_revision(&object).unwrap_or(object),
         _ => {}

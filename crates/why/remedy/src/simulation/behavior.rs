@@ -30,8 +30,8 @@ impl Behavior {
         let statuses = pod.status.init_container_statuses.iter().chain(&pod.status.container_statuses);
         let ready: BTreeSet<&str> = statuses.filter(|status| status.ready).map(|status| status.name.as_str()).collect();
         let is_ready = |container: &Container| ready.contains(container.name.as_str());
-        // If the main container is ready, a readiness gate or an injected container may be failing. Then treat all
-        // images as broken.
+        // If the main container is ready, the cause is unclear: a readiness gate or an injected container may be
+        // failing. Then treat all of the pod's images as broken.
         let is_main_ready = pod.spec.containers.first().is_some_and(is_ready);
         let suspects = containers(&pod.spec).filter(|container| is_main_ready || !is_ready(container));
         self.broken_images.extend(suspects.map(|container| (short_image(container).to_owned(), name.clone())));

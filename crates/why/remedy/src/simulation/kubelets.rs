@@ -78,7 +78,8 @@ impl Kubelets {
             if let Some(deadline) = pod.metadata.deletion_timestamp {
                 kubelets.overdue.extend((deadline.timestamp() < now()).then(|| pod.metadata.uid.clone()));
             } else if !is_involved(&pod) {
-                // Its configuration and volumes were not copied, so its state says nothing about the involved pods.
+                // This pod belongs to another workload. Its configuration and volumes were not copied, so its state
+                // says nothing about the involved pods.
                 kubelets.frozen.insert(pod.metadata.uid.clone());
             } else if is_pod_ready(&pod) || pod.status.phase == "Succeeded" {
                 kubelets.behavior.add_working(&pod);

@@ -41,7 +41,8 @@ pub async fn remaining_blocker(client: &Client, subjects: &[Object]) -> anyhow::
     for subject in subjects {
         current.extend(get(client, &Target::from(subject)).await?);
     }
-    // One missing subject is normal, because a `rolling-update` ends by deleting one of its two controllers.
+    // Report a deletion only if all subjects are gone, because a `rolling-update` ends by deleting one of its two
+    // controllers.
     if current.is_empty() && subjects.iter().any(|subject| subject.meta().deletion_timestamp.is_none()) {
         return Ok(Some(Finding { cause: "the object is deleted".to_owned(), ..Finding::default() }));
     }

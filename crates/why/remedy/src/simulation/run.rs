@@ -28,7 +28,7 @@ use crate::objects::{field, get, is_evictable, list};
 use crate::operation::Operation;
 use crate::trial::{Outcome, Progress, Request};
 
-/// The controllers have reacted to a change after this long.
+/// How long to wait for the controllers to react to a change.
 const REACTION_TIME: Duration = Duration::from_secs(2);
 /// The time between two commands that are pasted into a shell together.
 const COMMAND_INTERVAL: Duration = Duration::from_millis(50);

@@ -1,7 +1,8 @@
 //! Watches with back-off (client-go: `tools/cache/reflector.go`).
 //!
-//! [`squall_client::Watch`] reopens a stream as soon as it ends, and reports only an error that occurs while opening. So
-//! a failed attempt keeps its stream open during the back-off, and leaves its error for the next attempt to return.
+//! [`squall_client::Watch`] reopens a stream as soon as it ends, and reports only an error that occurs while opening.
+//! To delay the reopening, a failed attempt keeps its stream open during the back-off. To report its error, it stores
+//! the error for the next attempt to return.
 
 use std::collections::HashMap;
 use std::io;

@@ -129,7 +129,8 @@ impl Kubeconfigs {
     }
 }
 
-/// Removes null and empty fields, which Go does not distinguish from missing fields. Extensions are opaque.
+/// Removes null and empty fields, which Go does not distinguish from missing fields. The contents of extensions are
+/// left as they are.
 fn remove_unset(value: &mut Value) {
     match value {
         Value::Object(fields) => fields.retain(|name, field| {

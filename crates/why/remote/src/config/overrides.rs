@@ -6,7 +6,8 @@ use super::Target;
 
 const HEADING: &str = "Connection options";
 
-// A doc comment would replace the description of the command that includes these flags.
+// This struct has no doc comment, because clap would use it as the description of the command that includes these
+// flags.
 #[derive(Debug, Clone, Default, Args)]
 pub struct Overrides {
     /// Kubeconfig context to use [default: the current context]

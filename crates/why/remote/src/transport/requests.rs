@@ -56,7 +56,7 @@ impl Transport {
         })
     }
 
-    /// Logs in now instead of at the first request. `renewals` applies to all later logins.
+    /// Logs in now instead of at the first request. `renewals` says whether later logins may prompt the user.
     pub async fn log_in(&self, renewals: Prompts) -> Result<(), Error> {
         let mut sessions = self.sessions.lock().await;
         sessions.get(None).await?;

@@ -19,7 +19,8 @@ use crate::config::Target;
 use crate::connector;
 use crate::login::{self, Credentials, Prompts};
 
-/// After a login that failed or did not help, wait this long. Otherwise every request would prompt the user.
+/// The pause after a login that failed, or whose credentials the server rejected. Without the pause, every request
+/// would prompt the user.
 const LOGIN_PAUSE: Duration = Duration::from_secs(10);
 
 /// A client with fixed credentials. It has its own connections, because a certificate is sent only in the handshake.

@@ -96,8 +96,10 @@ pub fn documents(releases: Releases) -> Vec<Document> {
     documents
 }
 
-/// Returns the objects that a release has in its second revision. `helmfile template` renders only the first, so this
-/// gives helmfile a copy of the chart that sets the revision.
+/// Returns the objects that a release has in its second revision.
+///
+/// `helmfile template` renders only the first revision, so this function gives helmfile a copy of the chart that sets
+/// `.Release.Revision` to 2.
 pub async fn second_revision(
     helmfile: impl Fn() -> Invocation,
     Release { namespace, name }: &Release,

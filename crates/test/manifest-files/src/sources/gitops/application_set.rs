@@ -20,7 +20,7 @@ use crate::sources::workspace::Workspace;
 use crate::sources::{appearance, placeholders, template};
 use crate::target::{Document, Target};
 
-/// The maximum number of rows of a generator, and of generators that run.
+/// The maximum number of rows of a generator. It also limits how many generators run.
 const MAX_ROWS: usize = 1_000;
 
 /// Returns whether an object is an `ApplicationSet`.
@@ -93,7 +93,7 @@ struct Generators<'a> {
     request: &'a Request,
     files: &'a mut Vec<PathBuf>,
     runs: usize,
-    /// Whether a git generator found nothing. It may be meant for another repository.
+    /// Whether a git generator found nothing. The generator may be meant for another repository.
     has_unmatched_pattern: bool,
 }
 
@@ -133,7 +133,7 @@ impl Generators<'_> {
     async fn matrix(&mut self, settings: &Value, outer: &Value) -> Result<Vec<Value>> {
         let [first, second] = items(settings, "/generators") else { bail!("a matrix needs exactly two generators") };
         let left = self.rows(first, outer).await?;
-        // The `values` of the second generator refer to its own parameters too, so they are filled in later.
+        // The `values` of the second generator may refer to that generator's parameters, so they are filled in later.
         let mut second = second.clone();
         let values = second.pointer_mut("/git/values").map(|values| json!({"git": {"values": values.take()}}));
         let mut rows = Vec::new();

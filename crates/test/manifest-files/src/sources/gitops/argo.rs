@@ -16,7 +16,7 @@ use crate::target::{Document, HelmOptions};
 
 /// The finalizer with which deleting an `Application` deletes its objects.
 pub const FINALIZER: &str = "resources-finalizer.argocd.argoproj.io";
-/// The start of the names of the files that override the settings of a source.
+/// The file name prefix of the files that override the settings of a source.
 const OVERRIDE_FILE: &str = ".argocd-source";
 
 /// Returns whether an object is an `Application`.
@@ -42,7 +42,7 @@ pub fn read(application: &Document, scope: &Scope<'_>) -> Vec<Result<Installatio
     sources(application).iter().map(read_source).filter_map(Result::transpose).collect()
 }
 
-/// Returns whether a file overrides the settings of the sources that name its directory.
+/// Returns whether a file overrides the settings of any source that points at the file's directory.
 pub fn is_override_file(file: &Path) -> bool {
     file.file_name().is_some_and(|name| name.to_string_lossy().starts_with(OVERRIDE_FILE))
 }

@@ -90,8 +90,8 @@ impl Build {
     }
 }
 
-/// Maps each name or namespace in which a variable was substituted to the name that Squall would make up if the
-/// variable were unknown.
+/// Finds the names and namespaces that contain a substituted variable. Maps each to the name that Squall would make up
+/// if the variable were unknown.
 fn names_without_variables(documents: &[Document], request: &Request) -> HashMap<String, String> {
     let mut names = HashMap::new();
     for document in documents {

@@ -1,4 +1,4 @@
-//! Takes the releases out of the targets that contain them.
+//! Removes the releases (Flux and Argo CD objects that install a chart) from the targets that contain them.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -58,8 +58,8 @@ pub fn read_releases(targets: &[Target], requests: &HashMap<String, Arc<Request>
     releases
 }
 
-/// Returns whether the targets lack an object that supplies the values of a `HelmRelease` or the variables of a
-/// `Kustomization`.
+/// Returns whether a `valuesFrom` object of a `HelmRelease`, or a `substituteFrom` ConfigMap of a `Kustomization`, is
+/// in none of the targets.
 pub fn lacks_values(targets: &[Target]) -> bool {
     let catalog = Catalog::new(targets);
     targets.iter().any(|target| {

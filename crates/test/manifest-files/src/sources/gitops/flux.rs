@@ -155,7 +155,8 @@ pub fn entry(object: &Document, key: &str) -> Option<String> {
     scalar(&object.json["stringData"][key]).or_else(decoded)
 }
 
-/// Returns what identifies the Helm release of a `HelmRelease`. If it changes, Flux uninstalls the release first.
+/// Returns what identifies the Helm release of a `HelmRelease`. If that identity changes, Flux uninstalls the release
+/// first.
 pub fn installed_as(object: &Document) -> Option<[String; 3]> {
     let namespace =
         |field: &str| scalar(&object.json["spec"][field]).unwrap_or_else(|| object.namespace_or("").to_owned());

@@ -2,8 +2,9 @@
 //!
 //! A *release* is a Flux `HelmRelease`, or an Argo CD `Application` with a chart. `flux` and `argo` read what a release
 //! installs, with the help of `scope`, and `rendering` turns it into a target. `synced` reads the objects that apply a
-//! directory, `build` renders such a directory with their settings, and `tools` covers the directories without settings.
-//! `application_set` generates `Application` objects, and `owner` says what all of these objects delete.
+//! directory, and `build` renders the directory with the object's settings. `tools` infers the deploy tool of the
+//! directories without settings. `application_set` generates `Application` objects, and `owner` says what all of these
+//! objects delete.
 
 mod release;
 

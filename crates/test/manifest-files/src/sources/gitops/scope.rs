@@ -47,7 +47,8 @@ impl<'a> Catalog<'a> {
 
     /// Finds an object for the target `from`. An empty namespace matches any, because Flux may set it later.
     ///
-    /// The same target is preferred, and then one with a similar path: `sources/staging` for `apps/staging`.
+    /// An object in `from` is preferred, and then an object in a target with a similar path, such as `sources/staging`
+    /// for `apps/staging`.
     pub fn find(&self, from: &Target, title: &str, namespace: &str) -> Option<&'a Document> {
         let is_visible = |it: &&Listed<'_>| namespace.is_empty() || it.document.namespace_or(namespace) == namespace;
         let closeness = |it: &&Listed<'a>| {
@@ -59,7 +60,8 @@ impl<'a> Catalog<'a> {
 }
 
 impl Roots {
-    /// Returns the directory that the user named, which may be a copy of a repository, and the repository around it.
+    /// Returns the candidate roots: first the directory that the user named, which may be a copy of a repository, and
+    /// then the repository that contains it.
     pub fn of(request: &Request) -> Self {
         let repository_of = |path: &Path| {
             paths::absolute(path).ancestors().find(|directory| directory.join(".git").exists()).map(paths::shorten)
@@ -79,7 +81,7 @@ impl Roots {
     /// Returns the directory at a path that is relative to the root.
     pub fn directory(&self, path: &str) -> Option<PathBuf> {
         let mut found = self.candidates(path).filter(|path| path.is_dir());
-        // The root path exists in every candidate directory, so prefer the last candidate, which is the repository.
+        // The path `.` exists in every candidate directory, so prefer the last candidate, which is the repository.
         if paths::is_root(path) { found.last() } else { found.next() }
     }
 

@@ -193,7 +193,7 @@ fn reads_work_tree(object: &Document, scope: &Scope<'_>) -> bool {
     };
     match source.zip(scope.catalog.find(scope.target, BOOTSTRAP_SOURCE, "")) {
         Some((source, own)) => repository(source) == repository(own),
-        // The root path exists in every repository, so it does not show that the source is this one.
+        // The path `.` exists in every repository, so it does not show that the source is this repository.
         None => flux::title(reference) == BOOTSTRAP_SOURCE || !paths::is_root(object.text("/spec/path")),
     }
 }

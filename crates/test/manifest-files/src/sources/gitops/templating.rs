@@ -15,7 +15,8 @@ use crate::sources::workspace::Workspace;
 const MAX_BYTES: usize = 32 << 20;
 /// What a Go template prints for a missing parameter.
 const NO_VALUE: &str = "<no value>";
-/// Prints one document for each set of parameters, with the results of the templates `0`, `1` and so on.
+/// A Helm template that prints one document for each set of parameters, with the results of the templates `0`, `1` and
+/// so on.
 const DRIVER: &str = r#"
 {{- define "normalize" }}{{ regexReplaceAll "[^-a-z0-9.]" (lower .) "-" | trunc 253 | trimAll "-." }}{{ end }}
 {{- $input := .Files.Get "input.json" | fromJson }}

@@ -42,9 +42,9 @@ pub struct UntestedSync {
 
 /// Sets the tool of each target that is not a chart. `others` has the absolute paths of further targets.
 ///
-/// Also removes each `Application` and Flux `Kustomization` from its target, and returns those whose effect the other
-/// targets do not cover. `built` lists the objects that already have a target of their own, each with the name of the
-/// target that defines it.
+/// Also removes each `Application` and Flux `Kustomization` from its target, and returns those whose result is not
+/// tested by any target. `built` lists the objects that already have a target of their own, each with the name of the
+/// target that contains the object.
 pub fn infer_tools(
     targets: &mut [Target],
     requests: &HashMap<String, Arc<Request>>,
@@ -96,8 +96,8 @@ fn reason_to_skip(synced: &[SyncedDirectory], covered: &HashSet<&Path>) -> Optio
     }
 }
 
-/// Returns the paths that a [`SyncedDirectory`] could have if it includes `directory`: first the directory's ancestors,
-/// and then the suffixes of its path.
+/// Returns the paths by which a [`SyncedDirectory`] could include `directory`. For `/a/b`, these are first the
+/// ancestors (`/a/b`, `/a`, `/`), and then the suffixes (`b`, `a/b`).
 fn spellings(directory: &Path) -> impl Iterator<Item = &Path> {
     let suffixes = directory.ancestors().skip(1).filter_map(|ancestor| directory.strip_prefix(ancestor).ok());
     directory.ancestors().chain(suffixes)

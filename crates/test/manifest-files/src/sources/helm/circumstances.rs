@@ -15,7 +15,7 @@ use crate::sources::contents::Contents;
 use crate::sources::workload::items;
 use crate::target::{Document, Target, TargetKind};
 
-/// The error with which a chart fails if it looks up an object that is not known. The name and a semicolon follow.
+/// The start of the error for a `lookup` of an unknown object. The object's name and a semicolon follow.
 pub const FOREIGN_LOOKUP: &str = "squall: lookup outside the release: ";
 const LOOKUP: Replacement<'_> =
     Replacement { function: "lookup", head: "list", tail: " | include `squall.lookup` | fromJson " };

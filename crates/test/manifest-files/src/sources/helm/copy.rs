@@ -1,5 +1,5 @@
-//! Copies a chart into the workspace. Helm renders only such copies, because it would follow any link in the original,
-//! and would let a chart at the root of a repository read `.git`.
+//! Copies a chart into the workspace. Helm is given only such copies. In the original, Helm would follow any symbolic
+//! link, and would let a chart at the root of a repository read `.git`.
 
 use std::path::{Path, PathBuf};
 

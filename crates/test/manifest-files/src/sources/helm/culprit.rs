@@ -43,8 +43,8 @@ pub async fn explain_error(new: &mut Target, old: &Target, workspace: &Workspace
     Ok(())
 }
 
-/// Describes a hunk that causes the error: reverting it in `new` removes the error. `prepare` says how to render a
-/// variant of the chart.
+/// Describes a hunk that causes the error: reverting it in `new` removes the error. `prepare` turns an edited chart
+/// into the files and the request to render.
 pub async fn find(
     new: &Contents,
     old: &Contents,

@@ -22,8 +22,8 @@ pub fn is_extra_values(file: &Path) -> bool {
 
 /// Returns a reason to skip a chart that was rendered without values, if the chart is not meant to be used that way.
 ///
-/// A chart can demand values with `required`, `fail` or its schema. If it has extra values files, it also needs them
-/// when it has no default values, or when a template fails on a missing value.
+/// A chart can demand values with `required`, `fail` or its schema. A chart with extra values files also counts as
+/// needing values if it has no default values, or if a template fails on a missing value.
 pub fn missing(chart: &Path, contents: Option<&Contents>, options: &HelmOptions, outcome: &Outcome) -> Option<String> {
     let output = match outcome {
         _ if !options.values.is_empty() || !options.set.is_empty() => return None,

@@ -1,8 +1,8 @@
 //! Finds the user's values that a new version of a chart ignores. Helm accepts any value, so a renamed one silently
 //! falls back to its default.
 //!
-//! A value is lost if Helm's output does not depend on it. The charts' sources only decide which values are tried
-//! first.
+//! A value is lost if Helm's output does not depend on it. The text of the templates is used only to choose which
+//! values are tried first.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -121,7 +121,7 @@ impl Chart {
     }
 }
 
-/// Lets Helm merge the values files and flags, with a chart that has no defaults.
+/// Returns the user's merged values. Helm merges the values files and flags by rendering a chart that has no defaults.
 async fn user_values(target: &Target, input: &ChartInput, workspace: &Workspace) -> Result<Value> {
     let template = "apiVersion: v1\nkind: Values\nmetadata: {name: a}\nspec: {{ toJson .Values }}";
     let mut chart = Contents::default();
@@ -168,7 +168,7 @@ fn other_than(value: &Value) -> Value {
                 json!([])
             }
         }
-        // An empty string would select the default again.
+        // Do not use an empty string, because the chart would fall back to its default.
         _ => json!(if *value == "other" { "another" } else { "other" }),
     }
 }

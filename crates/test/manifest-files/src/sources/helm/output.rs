@@ -71,7 +71,8 @@ pub fn has_other_objects(installation: &str, upgrade: &str) -> bool {
         || installed.iter().any(|document| document.kind() == "Job" && !upgraded.contains(&describe(document)))
 }
 
-/// Copies the content of Secrets from the installation to the upgrade, in which the chart could not look them up.
+/// Copies the content of Secrets from the installation to the upgrade. The upgrade was rendered without a cluster, so
+/// the chart could not look up the installed Secrets.
 pub fn restore_secrets(documents: &mut [Document], installation: &str) {
     let secrets = parse(installation).into_iter().filter(|it| it.kind() == "Secret");
     let mut installed: HashMap<_, _> = secrets.map(|it| (it.json["metadata"].clone(), it.json)).collect();

@@ -72,7 +72,7 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
     let tells_apart = |contents: &Contents| contents.mentions(".IsUpgrade") || contents.mentions(".IsInstall");
     let is_told = role != Role::Old && target.tool.is_helm() && copy.unpacked.as_ref().is_ok_and(tells_apart);
     let upgrade = is_told.then(|| as_upgrade(&request));
-    // The next version can be rendered at the same time unless it depends on this one.
+    // Render the made-up next version concurrently, unless it depends on the objects of this version.
     let early =
         copy.unpacked.as_ref().ok().filter(|it| role == Role::Only && !upgrade::differs_from_installation(&target, it));
     let early = OptionFuture::from(early.map(|contents| next::render(contents, &request, workspace)));
@@ -82,7 +82,8 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
     let renderings = renderings?;
     let stable_output = copy.unpacked.as_ref().ok().and_then(|contents| renderings.stable_output(contents, &request));
     let Renderings { outcome, marked, installation } = renderings;
-    // A chart that requires values works as intended, so that is an error only if the user named the chart.
+    // A chart that fails without values may be working as intended. So the failure is an error only if the user named
+    // the chart.
     let missing = extra_values::missing(&chart.path, copy.unpacked.as_ref().ok(), &request.helm, &outcome);
     if let Some(reason) = missing.filter(|_| !chart.is_named) {
         return Ok(Rendered::Skipped(skipped(reason.replace(&*copy.path.to_string_lossy(), &name))));
@@ -150,8 +151,8 @@ fn set_next_version(target: &mut Target, next: anyhow::Result<Target>) {
     }
 }
 
-/// Returns whether an object is a hook of Argo CD that Helm would treat as an ordinary object. Its chart is then
-/// written for Argo CD.
+/// Returns whether an object is a hook of Argo CD that Helm would treat as an ordinary object. Such a hook shows that
+/// the chart is written for Argo CD.
 fn is_hook_only_for_argo(document: &Document) -> bool {
     DeployTool::ARGOCD.is_hook(document) && !DeployTool::HELM.is_hook(document)
 }
@@ -171,7 +172,9 @@ struct Renderings {
 }
 
 impl Renderings {
-    /// Renders a chart as an installation, or as `upgrade` if that gives other objects, such as a migration hook. Many
+    /// Renders a chart as an installation.
+    ///
+    /// If the request `upgrade` renders other objects, such as a migration hook, its output is used instead. Many
     /// charts refuse an upgrade without the current passwords, so a failure of `upgrade` is not an error.
     async fn make(chart: &Path, request: &Request, upgrade: Option<Request>, role: Role) -> anyhow::Result<Self> {
         let name = command::release(&request.helm);

@@ -1,5 +1,5 @@
-//! Decides whether Helm may validate values against the schemas of a chart. A schema can refer to any file or URL, which
-//! Helm then reads, and quotes in its errors.
+//! Decides whether Helm may validate values against the schemas of a chart. A schema can refer to any file or URL. Helm
+//! would read that file, and quote it in its errors.
 
 use serde_json::Value;
 

@@ -24,8 +24,8 @@ use crate::target::{ChartInput, Document, Input, Location, Refusal, Target};
 const DATA_FIELDS: [&str; 2] = ["data", "stringData"];
 /// The fields that a real cluster fills, and that the result of `lookup` lacks.
 const SERVER_FIELDS: [&str; 6] = ["status", "clusterIP", "nodePort", "volumeName", ".uid", ".secrets"];
-/// The maximum number of lookups of external objects that are tested as the cause of an error. Each takes one
-/// rendering.
+/// A `lookup` of an object outside the release may be the cause of an error. At most this many such lookups are tested,
+/// with one rendering each.
 const MAX_FOREIGN_LOOKUPS: usize = 8;
 
 /// The upgrade of a release to a chart.
@@ -150,7 +150,7 @@ impl Upgrade<'_> {
         Ok([target, again])
     }
 
-    /// Interprets an error of [`Self::render`]. Succeeds only if a real upgrade would probably have the same error.
+    /// Converts an error of [`Self::render`] to a [`Refusal`], if a real upgrade would probably have the same error.
     pub async fn refusal(&self, error: anyhow::Error) -> anyhow::Result<Refusal> {
         let message = error.to_string();
         let is_certain = message.contains("execution error at") || message.contains("expected string");
@@ -260,7 +260,7 @@ impl Upgrade<'_> {
                 }
                 None => document.is_install_only = true,
             }
-            // Generated values that the upgrade does not apply do not count as a change.
+            // If the upgrade does not update an object, its newly generated values do not count as a change.
             let has_unused_values = (document.is_install_only || !document.regenerated.is_empty())
                 && (tool.stage(document).is_none() || tool.only_creates(document));
             let is_same = |it: &&Document| it.name() == document.name() && it.id(namespace) == document.id(namespace);

@@ -34,8 +34,8 @@ pub fn has_none(contents: &Contents, first: &str, second: &str) -> bool {
 
 /// Gives `other` the volatile values of `target`, if `target` is a chart.
 ///
-/// `other` must have been rendered after `target`. This function renders `target` again. If the clock ticked before
-/// `other` was rendered, the new rendering shows that too.
+/// This function finds the volatile values by rendering `target` again. `other` must have been rendered after `target`.
+/// Then any timestamp that differs between `target` and `other` also differs in the new rendering.
 pub async fn stabilize(target: &Target, other: &mut Target) -> anyhow::Result<()> {
     let Input::Chart(chart) = &target.input else { return Ok(()) };
     if chart.stable_output.is_some() || other.documents.is_empty() || have_same_objects(target, other) {
@@ -84,7 +84,8 @@ pub fn copy_volatile(target: &Target, repeated: &Target, other: &mut Target) {
     }
     for (document, original) in other.documents.iter_mut().zip(original) {
         if document.name() != original.name() {
-            // Keep a random name. It makes each release create a new object, so no immutable field changes.
+            // Undo the copy for an object with a random name. Each release creates a new object, so no immutable field
+            // changes.
             *document = original;
         } else if has_new_configuration
             && let Some(metadata) = document.json.pointer_mut(POD_METADATA)

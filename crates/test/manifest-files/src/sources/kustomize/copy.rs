@@ -1,7 +1,8 @@
 //! Builds a kustomization in a temporary copy that has only what the [`Boundary`] permits.
 //!
 //! kustomize reads files only below a kustomization's directory, and other directories only if a kustomization lists
-//! them. The copy has each kustomization as Squall parsed it, so kustomize lists nothing that Squall has not checked.
+//! them. Each kustomization in the copy is written from what Squall parsed, so kustomize sees no entry that Squall has
+//! not checked.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -20,7 +21,7 @@ use crate::sources::{background, paths};
 
 /// The commands that build a kustomization, in the order in which they are tried.
 const BUILDERS: [(Tool, &str); 2] = [(Tool::Kustomize, "build"), (Tool::Kubectl, "kustomize")];
-/// The size up to which a file is copied although no kustomization lists it.
+/// Plugins may read files that no kustomization lists. Such files are copied up to this size.
 const MAX_UNLISTED_BYTES: u64 = 4 << 20;
 /// The number of files and directories that are searched for the inputs of plugins.
 const MAX_UNLISTED_ENTRIES: usize = 20_000;

@@ -51,7 +51,7 @@ pub struct Kustomization {
     pub inputs: Vec<PathBuf>,
     /// The absolute paths in the list entries that are commented out.
     pub disabled: Vec<PathBuf>,
-    /// The canonical path of each listed path that passes through a symbolic link.
+    /// Maps each listed path that passes through a symbolic link to its canonical path.
     pub links: BTreeMap<PathBuf, PathBuf>,
     /// The resources that are fetched from the network.
     pub remotes: Vec<String>,
@@ -258,7 +258,8 @@ fn is_remote(entry: &str, local: &Path) -> bool {
     let is_word = |text: &str| !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "+-:".contains(c));
     let starts_with_word_and = |sign: &str| entry.split_once(sign).is_some_and(|(start, _)| is_word(start));
     let lowercase = entry.to_lowercase();
-    // kustomize prefers a repository to a local directory of the same name, but not to a file.
+    // If an entry looks like a repository, kustomize fetches it even if a local directory has that name. Only a local
+    // file takes precedence.
     let is_repository = starts_with_word_and("@") || lowercase.trim_start_matches("git::").starts_with("github.com");
     let is_host = |first: &str| first.contains('.') && !first.starts_with('.') && !first.contains(char::is_whitespace);
     starts_with_word_and("://")

@@ -37,7 +37,7 @@ pub struct Selection {
     /// The kustomizations that cannot be tested: unrendered templates, and components that have workloads but that no
     /// overlay includes.
     pub skipped: Vec<Skipped>,
-    /// What became of the files of the kustomizations that are neither tested nor included by a tested one.
+    /// What became of the files of the unused kustomizations, which are neither tested nor included by a tested one.
     pub files: FileUses,
     inputs: HashSet<PathBuf>,
     inputs_of_named: HashSet<PathBuf>,

@@ -18,7 +18,7 @@ pub struct Uses<'a> {
     pub old: &'a FileUses,
     /// The requests of the new version.
     pub requests: &'a [Request],
-    /// The requests that the old project file makes, with the paths of the new version.
+    /// The requests of the old project file, translated to the paths of the new version.
     pub earlier_requests: &'a [Request],
     /// The targets of the new version.
     pub targets: &'a [Target],
@@ -107,7 +107,8 @@ impl Uses<'_> {
         }
     }
 
-    /// Returns whether a values file merely lies in the chart of the targets `readers`, and none of them passes it to Helm.
+    /// Returns whether `file` is an unused values file: it is in the chart of each target in `readers`, but none of
+    /// those targets passes it to Helm.
     fn has_unused_values(&self, file: &Path, readers: &BTreeSet<String>) -> bool {
         readers.iter().all(|name| {
             let input = self.targets.iter().find(|target| target.name == *name).map(|target| &target.input);

@@ -25,8 +25,8 @@ pub struct OldVersion {
     pub tree: OldTree,
     /// The requests that find its targets, with the paths of the old files.
     pub requests: Vec<Request>,
-    /// The requests of the old project file, with the paths of the new version. They reveal a change that edits files
-    /// and also excludes them from the test.
+    /// The requests of the old project file, translated to the paths of the new version. They reveal a change that
+    /// edits files and also excludes them from the test.
     pub earlier_requests: Vec<Request>,
 }
 
@@ -145,7 +145,7 @@ impl Comparison {
     }
 }
 
-/// Whether the upgrade to a chart does something that its objects do not show.
+/// Whether the upgrade to a chart has an effect that a comparison of the rendered objects would miss.
 fn has_upgrade_effect(new: &Target) -> bool {
     new.refusal.as_ref().is_some_and(|it| it.is_caused_by_change) || new.documents.iter().any(|it| it.is_install_only)
 }

@@ -1,4 +1,4 @@
-//! Gives a chart of an old revision its subcharts, which git usually ignores.
+//! Restores the subcharts of a chart in an old revision. They are usually missing, because git ignores them.
 //!
 //! A dependency that did not change is taken from the work tree. A changed `file://` dependency is taken from the old
 //! revision, and any other is downloaded.

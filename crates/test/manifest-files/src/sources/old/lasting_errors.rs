@@ -1,4 +1,4 @@
-//! Handles the read errors that both versions have. The change did not cause them, so they must not fail it.
+//! Handles the read errors that both versions have. The change did not cause them, so they must not fail the test.
 
 use std::collections::HashMap;
 use std::path::Path;

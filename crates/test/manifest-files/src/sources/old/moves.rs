@@ -11,7 +11,8 @@ use crate::sources::git::Rename;
 /// too much for git to recognize them.
 pub fn former_paths(path: &Path, renames: &[Rename]) -> BTreeSet<PathBuf> {
     let former = |rename: &Rename| {
-        // Go no higher than `path` itself. If `envs` became `clusters`, then `clusters/prod` was only `envs/prod`.
+        // Go up only to the level of `path`. If `envs` became `clusters`, the former path of `clusters/prod` is
+        // `envs/prod`, not all of `envs`.
         let depth = rename.to.strip_prefix(path).ok()?.iter().count();
         rename.from.ancestors().take(depth + 1).take_while(|it| !it.exists()).last().map(Path::to_owned)
     };

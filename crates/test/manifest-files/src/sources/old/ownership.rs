@@ -61,8 +61,8 @@ impl Consequences {
         let mut pending = Vec::new();
         let places: HashSet<Place> = after.iter().map(|owner| owner.object.place()).collect();
         for (owner, _) in before.iter().zip(&successors).filter(|(_, successor)| successor.is_none()) {
-            // If the owner still exists, its release has changed. The old release is then uninstalled even without
-            // pruning.
+            // If the owner still exists but has no successor, it installs a different Helm release. The old release is
+            // then uninstalled even without pruning.
             let is_automatic = owner.object.target.tool.prunes() || places.contains(&owner.object.place());
             pending.push((owner.object, owner.removal(is_automatic, tree)));
             result.disposals.extend(owner.members.values().map(|member| (member.place(), Disposal::Orphaned)));
@@ -204,8 +204,10 @@ fn owners<'a>(version: &'a Version, tree: &OldTree) -> Vec<Owner<'a>> {
     owners
 }
 
-/// Returns the index of the new version of each owner. Several clusters may have owners of the same name, so the owner
-/// in the same target is preferred, and then the one with the same directories.
+/// Returns the index of the new version of each owner.
+///
+/// Several clusters may have owners of the same name. Among those, the owner in the same target is preferred, and then
+/// the owner with the same directories.
 fn successors(before: &[Owner<'_>], after: &[Owner<'_>]) -> Vec<Option<usize>> {
     let mut free: HashMap<ObjectId, Vec<usize>> = HashMap::new();
     after.iter().enumerate().for_each(|(index, owner)| free.entry(owner.object.id()).or_default().push(index));

@@ -1,7 +1,7 @@
 //! Decides which old target each new target replaces.
 //!
-//! Targets are paired by path, and the remaining ones by the objects that they share. An object that leaves one target
-//! and joins another has moved: its old version goes with it, so that it does not count as deleted.
+//! Targets are paired first by path, and then by the objects that they share. If an object moves from one target to
+//! another, its old version is moved too, so that the object does not count as deleted.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -28,7 +28,7 @@ pub type Gaps = BTreeMap<TargetKey, String>;
 pub struct Side {
     /// The targets, including those with errors.
     pub targets: Vec<Target>,
-    /// What is missing from them.
+    /// The targets that are missing or incomplete.
     pub gaps: Gaps,
 }
 
@@ -186,8 +186,8 @@ fn find_partners(new: &[Target], old: &[Target]) -> Vec<Option<usize>> {
             *shared.entry((index, *holder)).or_default() += 1;
         }
     }
-    // Environments have the same objects, so rank by the end of the path first: `deploy/prod` replaces `k8s/prod`
-    // rather than `k8s/staging`.
+    // Shared objects cannot tell environments apart, so rank by the end of the path first: `deploy/prod` replaces
+    // `k8s/prod` rather than `k8s/staging`.
     let mut candidates: Vec<_> = shared.into_iter().collect();
     candidates.sort_by_cached_key(|&((index, holder), count)| {
         let parts = new[index].name.rsplit('/').zip(old[holder].name.rsplit('/'));

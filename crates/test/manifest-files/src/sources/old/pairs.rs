@@ -52,7 +52,7 @@ async fn render_upgrade(pair: &mut Pair, redeploy: Redeploy, tree: &OldTree) {
     }
 }
 
-/// Gives both versions of each target the objects of other targets that apply to either of them.
+/// Adds objects from other targets to both versions of each target, if the objects apply to either version.
 fn share(pairs: &mut [Pair]) {
     // Objects are borrowed from the targets with the most similar names. Give the old version of a moved target the new
     // name, so that both versions borrow from the same targets.

@@ -63,7 +63,7 @@ pub fn untested(new: &Version, old: &Version, tree: &OldTree) -> Vec<Skipped> {
     all
 }
 
-/// Returns the objects that make Flux or Argo CD apply a directory, by their target and their identity.
+/// Returns the objects that make Flux or Argo CD apply a directory, keyed by their target and their identity.
 fn syncs(version: &Version) -> HashMap<(TargetKey, ObjectId), &Document> {
     let all = version.targets.iter().flat_map(|target| target.delegated.iter().map(move |it| (target, it)));
     let is_release =

@@ -159,7 +159,8 @@ impl Comparison {
             offered.map(|document| &document.json).collect::<HashSet<_>>()
         });
         let changed: Vec<String> = new.symmetric_difference(&old).map(|object| scope_of(object).to_owned()).collect();
-        // A release states its namespace, so most of the charts that would have to be downloaded can be ruled out.
+        // A release states its namespace, so skip it if no changed object applies there. That avoids most downloads of
+        // charts.
         let may_be_affected = |job: &Job| match &job.source {
             Source::Release(release) => {
                 let installation = release.installation.as_ref();

@@ -1,6 +1,6 @@
 //! Takes the old version of each target from the objects of a cluster. The caller reads the cluster.
 //!
-//! Secrets are never requested, and Helm keeps its record of a release in a Secret. The objects that the new version
+//! Helm keeps its record of a release in a Secret, but Squall never requests Secrets. The objects that the new version
 //! drops are therefore recognized by the ownership labels and annotations of the deploy tool.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -210,7 +210,8 @@ fn owner(object: &Document, tool: DeployTool) -> Option<Owner> {
 fn as_applied(object: &Document) -> Document {
     let recorded = object.json["metadata"]["annotations"][LAST_APPLIED].as_str();
     let applied = recorded.and_then(|text| serde_json::from_str::<Value>(text).ok()).filter(|applied| {
-        // Helm does not update the annotation of an object that it adopted, so the annotation may be stale.
+        // Ignore the annotation if Helm owns the object. Helm does not update it after adopting an object, so it may be
+        // stale.
         owner(object, DeployTool::HELM).is_none()
             && ["/apiVersion", "/kind", "/metadata/name"]
                 .iter()

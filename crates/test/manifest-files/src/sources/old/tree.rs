@@ -28,7 +28,7 @@ pub struct OldTree {
     counterparts: Vec<Counterpart>,
     /// The old paths, if they do not correspond to the new paths one by one.
     unmatched: Vec<PathBuf>,
-    /// The former places of each tested path that the old version does not have. All paths are absolute.
+    /// For each tested path that the old version lacks, the paths from which it was moved. All paths are absolute.
     moved: HashMap<PathBuf, BTreeSet<PathBuf>>,
     /// The absolute paths that git ignores in the work tree.
     ignored: HashSet<PathBuf>,
@@ -193,7 +193,8 @@ impl OldTree {
         for request in &mut requests {
             let former = request.paths.iter().filter_map(|path| self.moved.get(&paths::absolute(path))).flatten();
             let former = former.filter(|path| !path.ancestors().any(|it| requested.contains(it)));
-            // Several former paths were not tested by name: they have become the entries of the tested directory.
+            // If several paths were moved into one tested directory, treat them as its entries, and not as paths that
+            // the user named.
             request.has_found_paths = former.clone().count() > request.paths.len();
             request.paths = request.paths.iter().chain(former).map(relocate).filter(|path| is_present(path)).collect();
             request.left_out = request.left_out.iter().map(relocate).collect();
@@ -206,7 +207,8 @@ impl OldTree {
         requests
     }
 
-    /// Excludes each version's files from the search of the other version. `squall test . --from old` needs this.
+    /// Excludes each version's files from the search for the other version's manifests. `squall test . --from old`
+    /// needs this.
     pub(super) fn separate(&self, new: &mut [Request], old: &mut [Request]) {
         for pair in &self.counterparts {
             let old_path = paths::absolute(&pair.old);

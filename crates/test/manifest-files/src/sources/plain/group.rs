@@ -64,8 +64,8 @@ pub fn group<'a>(units: &'a [Unit], named_directories: &[PathBuf], namespace: &'
             }
         }
     }
-    // A unit that a group with workloads has borrowed is tested there. It needs no target of its own, unless it has
-    // errors to report.
+    // If a group with workloads has borrowed a unit, the unit is tested with that group. It needs no target of its own,
+    // unless it has errors to report.
     let is_needed = |member: &usize| {
         let unit = &units[*member];
         !lent.contains(member) || unit.is_named || unit.files.iter().any(|file| !file.errors.is_empty())
@@ -94,8 +94,10 @@ impl Groups {
         }
     }
 
-    /// Returns the unit that represents a directory that the user named. This is the unit with the directory's own
-    /// files. Without such files, it is a unit of the only group below the directory.
+    /// Returns the unit that represents a directory that the user named.
+    ///
+    /// This is the unit with the directory's own files. If there are no such files and only one group is below the
+    /// directory, it is a unit of that group.
     fn main_unit(&self, units: &[Unit], directory: &Path) -> Option<usize> {
         let directory = directory.strip_prefix(".").unwrap_or(directory);
         let is_below = |index: &usize| !units[*index].is_named && units[*index].path.starts_with(directory);

@@ -12,8 +12,9 @@ use super::unit::Unit;
 use crate::sources::references::{self, Reference};
 use crate::target::Document;
 
-/// How many definitions of an object are searched on each side of a unit, with units sorted by path. Nearby directories
-/// are adjacent in that order, and the limit keeps the search linear.
+/// The search for an object's definition examines this many definitions before a unit, and as many after it.
+///
+/// Units are sorted by path, so these are the nearby directories. The limit keeps the search linear.
 const WINDOW: usize = 64;
 /// The kinds that many independent apps use.
 const SHARED_KINDS: [&str; 5] =
@@ -29,8 +30,8 @@ pub struct Link {
     pub consumer: usize,
     /// The index of the unit that provides the needed object.
     pub provider: usize,
-    /// Whether the needed object is one that many apps share, such as a Namespace. Such a link does not merge the units
-    /// that need the object into one app.
+    /// Whether the needed object is one that many apps share, such as a Namespace. Units are not merged into one app
+    /// just because they all need such an object.
     pub is_shared: bool,
 }
 
@@ -118,8 +119,8 @@ impl<'a> Linker<'a> {
             } else if self.units[unit].has_workloads {
                 self.join(unit, nearest.first().copied());
             } else {
-                // A unit without workloads, such as one with an autoscaler or an Ingress, is linked to all copies of
-                // the workload that tie for nearest.
+                // A unit without workloads, such as one with an autoscaler or an Ingress, is linked to the nearest copy
+                // of the workload. If several copies are equally near, it is linked to all of them.
                 self.serve(unit, &nearest);
             }
         }

@@ -9,9 +9,10 @@ use super::file::ManifestFile;
 use crate::sources::workload;
 use crate::target::Document;
 
-/// The number of objects that two files in a directory must both define to count as alternatives, such as
-/// `install.yaml` and `install-ha.yaml`. One of those objects must be a workload. A smaller overlap is more likely an
-/// accidental duplicate.
+/// Two files in a directory, such as `install.yaml` and `install-ha.yaml`, count as alternatives if they have at least
+/// this many objects in common.
+///
+/// One of those objects must be a workload. A smaller overlap is more likely an accidental duplicate.
 const MIN_SHARED_BY_ALTERNATIVES: usize = 3;
 
 /// Files that are always tested together.

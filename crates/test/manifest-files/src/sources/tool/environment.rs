@@ -1,4 +1,4 @@
-//! Builds the environment of a tool from a list of the variables that the tool has a use for.
+//! Builds the environment of a tool from an allowlist of the variables that the tool needs.
 //!
 //! Nothing else is inherited. In a git hook, for example, `GIT_DIR` and `GIT_INDEX_FILE` would make the git commands
 //! that kustomize runs for a remote base change the user's repository.
@@ -79,11 +79,12 @@ pub fn build(tool: Tool, network: Network, mut own: BTreeMap<OsString, OsString>
         let name = name.to_string_lossy();
         patterns().any(|pattern| pattern.strip_suffix('*').map_or(name == pattern, |start| name.starts_with(start)))
     });
-    // The result must not depend on the cluster that the user happens to be connected to, and nobody answers a prompt.
+    // Hide the kubeconfig, so that the result does not depend on the user's cluster. Disable git's prompts, because
+    // nobody would answer them.
     let mut fixed =
         vec![("KUBECONFIG", "/nonexistent/kubeconfig"), ("GIT_TERMINAL_PROMPT", "0"), ("GIT_OPTIONAL_LOCKS", "0")];
     if network == Network::Denied {
-        // These settings also work where `offline` has no kernel filter.
+        // These settings also work on systems where the `offline` module has no seccomp filter.
         fixed.extend(["HTTP_PROXY", "HTTPS_PROXY"].map(|name| (name, UNREACHABLE_PROXY)));
         fixed.push(("GIT_ALLOW_PROTOCOL", "none"));
     }

@@ -6,7 +6,8 @@ use std::process::Stdio;
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::process::{Child, Command};
 
-/// The script of the group's leader. Its input ends when this process exits, for whatever reason.
+/// The script of the group's leader. It kills the group when its standard input closes, which happens whenever this
+/// process exits.
 const WATCHDOG: &str = "read -r _; kill -s KILL 0";
 
 /// A process group that is killed on drop.
