@@ -46,7 +46,7 @@ impl Connection {
 
     /// Returns a client whose reads go to the cluster, and whose writes fail without being sent.
     pub fn client(&self, secrets: Secrets) -> Result<Client, squall_client::Error> {
-        // The address is only a label, because the client connects to the bridge.
+        // The address is only a label, because the client talks to the in-process `Bridge`.
         let label = format!("http://{}", &self.url[Position::BeforeHost..Position::AfterPort]);
         let bridge = Bridge::new(self.transport.clone(), secrets, self.warnings);
         // The transport enforces the time limits.
@@ -60,7 +60,7 @@ impl Connection {
     }
 
     /// Returns a gRPC client if the server is a Squall cluster whose kubeconfig was written by another program, such as
-    /// envtest. Returns `None` without a request if the gRPC client cannot use this kubeconfig.
+    /// envtest. If the gRPC client cannot use this kubeconfig, returns `None` and sends no request.
     pub async fn squall_client(&self) -> anyhow::Result<Option<Client>> {
         let Ok(entry) = self.target.to_squall_kubeconfig()?.current() else { return Ok(None) };
         match self.version().await {

@@ -1,7 +1,8 @@
 //! The typed details of an explanation, from which [`Explanation::remedy`](crate::Explanation::remedy) is chosen.
 
-/// The details of a problem. They add to the explanation's gate, which is only a one-word name for what blocks the
-/// object.
+/// The details of a problem, such as the name of a missing claim.
+///
+/// An explanation also has a [gate](crate::Explanation::gate), which only names the type of problem in one word.
 ///
 /// A workload that is blocked by a pod has the same cause as that pod.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

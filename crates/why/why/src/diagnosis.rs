@@ -24,7 +24,7 @@ pub struct Diagnosis {
     pub reason: Reason,
     /// The steps from the root cause, which is first, to the diagnosed object, which is last.
     pub chain: Vec<Link>,
-    /// The roots of further chains that also block the object.
+    /// The root causes of other problems that also block the object.
     pub other_causes: Vec<Link>,
     /// How the failing revision differs from the last one that worked.
     pub changes: Vec<String>,
@@ -99,8 +99,8 @@ impl Survey {
 
 impl Diagnosis {
     fn has_root_of(&self, other: &Self) -> bool {
-        // Two diagnoses of the same deadlock may have different roots, because each chain starts where its walk entered
-        // the cycle.
+        // Two diagnoses of the same deadlock may name different root causes, because each one entered the cycle at a
+        // different object.
         let is_in_cycle = |root: &Link| self.chain.iter().any(|link| link.target == root.target);
         self.chain.first() == other.chain.first()
             || ([self.reason, other.reason] == [Reason::Deadlock; 2] && other.chain.first().is_some_and(is_in_cycle))

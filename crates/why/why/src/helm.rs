@@ -1,7 +1,7 @@
 //! Helm releases as objects.
 //!
-//! Helm stores each revision in a Secret, with its status in a label. Only the names of Secrets are read, so the status
-//! is found by asking which Secrets a label selector matches.
+//! Helm stores each revision in a Secret, with its status in a label. Squall reads only the names of Secrets, and not
+//! their labels. To learn a status, it lists the Secrets that match a selector such as `status=deployed`.
 
 use std::collections::BTreeMap;
 

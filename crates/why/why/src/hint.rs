@@ -32,7 +32,7 @@ impl Explanation {
 
     fn hint(&self) -> Option<String> {
         let message = self.cause.reported_message();
-        // Check for a missing object first, because that can be the cause behind any gate.
+        // Check for a missing object first, because it can be the cause whatever the gate is.
         if let Some(remedy) = missing_dependency_remedy(message) {
             return Some(remedy);
         }
@@ -72,7 +72,7 @@ impl Explanation {
         find_missing_dependency(self.cause.reported_message())
     }
 
-    /// Returns the fix for a gate whose fix depends on the cause.
+    /// Returns the fix for the explanation's [`Cause`]. It is used when the gate alone does not determine the fix.
     fn cause_remedy(&self) -> Option<String> {
         Some(match &self.cause {
             Cause::ImagePull { message, missing_secrets } => image_remedy(message, missing_secrets),

@@ -45,7 +45,7 @@ pub use snapshot::{Log, Snapshot, Unread};
 pub use survey::explainable_kinds;
 pub use text::printable;
 
-/// The gate of a claim that waits for its first consumer. That is the normal state of an unused claim.
+/// The gate of a PersistentVolumeClaim that waits for its first pod. That is the normal state of an unused claim.
 const UNUSED_CLAIM: Option<Reason> = Some(Reason::Consumer);
 
 /// Returns whether objects of `kind` have a state of their own to explain. [`diagnose`] accepts every kind.

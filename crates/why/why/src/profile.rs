@@ -1,6 +1,6 @@
-//! What `squall test` infers about a container.
+//! A container's profile: what `squall test` infers about the program in the container.
 //!
-//! The crates of `squall test` depend on this crate, so it cannot call them. The caller passes in a `Profiler` instead.
+//! This crate cannot call the crates of `squall test`, because they depend on it. The caller passes in a `Profiler`.
 
 use squall_api::Object;
 use squall_api::core::v1::{Pod, PodSpec, Service};

@@ -70,7 +70,7 @@ impl Clients<'_> {
             Query::Log { pod, .. } => format!("the log of {pod}"),
             Query::CustomKinds => "custom resources".to_owned(),
             _ if error.is_not_found() => return Ok((query, Response::objects(Vec::new()))),
-            // A user of one namespace may be denied hundreds of custom kinds, so they share one entry.
+            // A user who is limited to one namespace may be denied hundreds of custom kinds. Report them as one.
             Query::List { kind, .. } if kind.is_custom() && is_forbidden => "some custom resources".to_owned(),
             Query::List { kind: Kind::Pod, namespace, .. } if namespace.is_empty() && is_forbidden => {
                 "pods of other namespaces".to_owned()

@@ -4,7 +4,8 @@ use std::fmt::{self, Display};
 
 use serde::{Deserialize, Serialize};
 
-/// Names the [gate](crate::Explanation::gate) that an object waits at, or the [root cause](crate::Diagnosis::reason).
+/// Names what directly blocks an object (its [gate](crate::Explanation::gate)), or the
+/// [root cause](crate::Diagnosis::reason).
 ///
 /// The JSON output contains the names of the variants, so they must not change.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -90,8 +90,8 @@ impl Remedy {
 }
 
 impl Action {
-    /// Returns the unquoted arguments for kubectl. Those of `HelmRollback` are for Helm, and those of `Run` for
-    /// `squall`.
+    /// Returns the unquoted arguments of the command. The program is Helm for `HelmRollback`, `squall` for `Run`, and
+    /// kubectl otherwise.
     #[must_use]
     pub fn arguments(&self) -> Vec<String> {
         match self {
@@ -155,7 +155,7 @@ impl Action {
 }
 
 impl Target {
-    /// Returns the target of a request for the object.
+    /// Returns the reference with which a client addresses the object.
     #[must_use]
     pub fn resource(&self) -> ResourceRef {
         ResourceRef::object(self.kind, &self.namespace, &self.name)

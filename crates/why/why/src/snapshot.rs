@@ -149,7 +149,7 @@ impl Snapshot {
 
     /// Looks up one object. `Some(None)` means that the object is known not to exist.
     pub(crate) fn find(&self, target: &Target) -> Option<Option<&Object>> {
-        // Some names come from messages, and must not change the path of the request.
+        // Some names are parsed from messages. Reject any name that would change the path of the request.
         let is_unsafe = |name: &str| matches!(name, "" | "." | "..") || name.contains(['/', '%', '?', '#', ' ']);
         if is_unsafe(&target.name) || (target.kind.info().is_namespaced() && is_unsafe(&target.namespace)) {
             return None;
@@ -159,8 +159,7 @@ impl Snapshot {
         Some(listing.objects.iter().find(|object| is_target(object.meta())))
     }
 
-    /// Returns an object from any earlier response. If no response has the object and its kind is built in, requests
-    /// it.
+    /// Looks for an object in all earlier responses. If it is not there and its kind is built in, requests the object.
     pub(crate) fn known(&self, target: &Target) -> Option<&Object> {
         let listings = self.responses.values().filter_map(Response::listing).map(|listing| &listing.objects);
         let mut all = listings.filter(|objects| objects.first().is_some_and(|it| it.kind() == target.kind)).flatten();

@@ -71,7 +71,7 @@ pub fn built_in_objects<'a>(snapshot: &'a Snapshot, namespace: &str) -> Vec<&'a 
                 meta.deletion_timestamp.is_some()
                     || !used_claims.contains(&(meta.namespace.as_str(), meta.name.clone()))
             }
-            // The diagnosis of a CronJob covers only its finished Jobs.
+            // Always examine an active Job, because the diagnosis of a CronJob covers only its finished Jobs.
             Object::Kept(job) if object.kind() == Job::kind() && job.at(".status.active").is_some() => true,
             _ => meta::controller_of(meta).is_none_or(|owner| !owners.contains(owner.uid.as_str())),
         }

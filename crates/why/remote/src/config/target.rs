@@ -13,7 +13,7 @@ use url::Url;
 /// The extension that marks the clusters in Squall's own kubeconfig files.
 const SQUALL_EXTENSION: &str = "squall.dev/endpoints";
 
-/// A cluster and a user, after the flags were applied.
+/// The cluster and the user to connect with, after the command-line flags were applied.
 #[derive(Clone, Default)]
 pub struct Target {
     /// The name of the context. There is none if the cluster comes from flags or from a pod's service account.
@@ -85,7 +85,7 @@ impl Target {
         self.cluster.extensions.iter().flatten().find(|named| named.name == name).map(|named| &named.extension)
     }
 
-    /// Rejects a user whose identity is ambiguous.
+    /// Rejects a user entry whose settings conflict, such as one with both a token and a password.
     pub(crate) fn validate(&self) -> anyhow::Result<()> {
         let Self { user, user_name, .. } = self;
         let has_basic_auth = user.username.is_some() || user.password.is_some();

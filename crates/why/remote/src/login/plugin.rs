@@ -16,7 +16,7 @@ use crate::tls::Identity;
 
 const V1: &str = "client.authentication.k8s.io/v1";
 const V1BETA1: &str = "client.authentication.k8s.io/v1beta1";
-/// The extension of a cluster that is passed to the plugin.
+/// The name of the kubeconfig extension whose value is passed to the plugin.
 const CLUSTER_EXTENSION: &str = "client.authentication.k8s.io/exec";
 const MAX_OUTPUT_BYTES: u64 = 1 << 20;
 

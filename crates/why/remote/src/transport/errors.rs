@@ -10,7 +10,8 @@ use squall_api::runtime::Unknown;
 
 /// The first bytes of a response in the protobuf encoding.
 pub const PROTOBUF_PREFIX: &[u8] = b"k8s\0";
-/// The reason of an error that did not come from the server. The bridge can pass only API errors to its client.
+/// The reason in an error that did not come from the server. Such errors are disguised as API errors, because the
+/// `bridge` module can pass nothing else to its client.
 const CONNECTION_FAILED: &str = "ConnectionFailed";
 /// How much of a response that is not a `Status` is quoted in an error.
 const MAX_QUOTED_CHARS: usize = 200;

@@ -96,7 +96,8 @@ impl Transport {
         }
     }
 
-    /// Returns the error for a connection that failed. Only the root cause is shown; the others name library layers.
+    /// Returns the error for a connection that failed. It shows only the innermost cause, because the outer errors just
+    /// name library layers.
     pub fn broken(&self, error: &(dyn StdError + 'static)) -> Error {
         self.unreachable(&causes(error).last().unwrap_or(error).to_string())
     }

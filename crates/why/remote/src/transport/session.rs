@@ -31,7 +31,7 @@ pub struct Session {
     is_in_doubt: AtomicBool,
 }
 
-/// The source of sessions.
+/// Logs in to create a [`Session`], and caches the result.
 pub struct Sessions {
     target: Target,
     proxy: Option<Url>,

@@ -33,8 +33,8 @@ const NEEDED_PRIVILEGES: [&str; 11] = [
     "apparmor",
 ];
 
-/// Diagnoses the message `rejection`, with which the apiserver refused to create a pod for `creator`. `creator` is the
-/// last link of the chain.
+/// Diagnoses why the apiserver refused a new pod of `creator`, such as a ReplicaSet. `rejection` is the apiserver's
+/// message. `creator` is the last link of the chain.
 pub fn diagnose(workload: &Workload<'_>, creator: Target, rejection: &str) -> Finding {
     let diagnosers = [
         quota::diagnose,

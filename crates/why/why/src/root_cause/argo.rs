@@ -153,7 +153,7 @@ impl Rollout<'_> {
         }
     }
 
-    /// Puts the AnalysisRun that has not succeeded in front of a chain.
+    /// Adds the Rollout's unsuccessful AnalysisRun, if any, as the cause of `finding`.
     fn after_analysis(&self, mut finding: Finding) -> Finding {
         let current = ANALYSES
             .iter()

@@ -17,7 +17,7 @@ use crate::remedy::{Action, Remedy, Target};
 use crate::snapshot::{Snapshot, as_pod};
 use crate::text::counted;
 
-/// Diagnoses a budget that allows no eviction. Returns `None` if its status says all that is known.
+/// Diagnoses a budget that allows no eviction. Returns `None` if there is nothing to add to the budget's status.
 pub fn diagnose(snapshot: &Snapshot, budget: &PodDisruptionBudget) -> Option<Finding> {
     let status = &budget.status;
     let failure = status.conditions.iter().find(|condition| condition.reason == "SyncFailed");

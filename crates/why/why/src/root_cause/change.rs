@@ -53,8 +53,8 @@ impl Workload<'_> {
         }
     }
 
-    /// Extends a change of the template so that it also replaces the unready pods. Some controllers do not do that
-    /// themselves.
+    /// Extends a remedy that changes the template, so that it also replaces the unready pods. Some controllers do not
+    /// replace those pods themselves.
     pub fn replacing_blocked_pods(&self, remedy: Remedy) -> Remedy {
         let is_affected = |pod: &Pod| !(remedy.is_rollback() && self.is_old(pod));
         let blocked = broken_pods(self.active_pods().filter(|pod| is_affected(pod)));

@@ -34,7 +34,7 @@ pub fn blocking(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
     Some(cause.so(Target::of(pod), "cannot start without this claim").remedies(rollback))
 }
 
-/// Diagnoses a claim. Returns `None` if it is bound, or only waits for `user`, the pod that needs it, to get a node.
+/// Diagnoses a claim. Returns `None` if it is bound, or only waits for the pod in `user` to be scheduled.
 pub fn diagnose(
     snapshot: &Snapshot,
     claim: &PersistentVolumeClaim,
@@ -149,7 +149,7 @@ fn terminating(snapshot: &Snapshot, claim: &PersistentVolumeClaim) -> Finding {
         meta::controller_of(&pod.metadata).is_some_and(|owner| owner.kind == "ReplicaSet") || is_pod_terminal(pod)
     };
     let rescue = volume_of(snapshot, claim).and_then(|volume| {
-        // Make retaining the volume a separate remedy. In one list, the deletions would run even if that step failed.
+        // Retain the volume in a separate remedy. Otherwise the deletions below would run even if retaining it failed.
         if volume.to_json()["spec"]["persistentVolumeReclaimPolicy"] != "Retain" {
             let retain = Action::merge(volume, json!({"spec": {"persistentVolumeReclaimPolicy": "Retain"}}));
             return Some(Remedy::new("protect the data by retaining the volume, and then diagnose again", [retain]));
@@ -441,7 +441,7 @@ impl Pending<'_> {
             ));
         }
         spec[field] = value.clone();
-        // Skip a claim of a StatefulSet or another owner. The owner would recreate it from the old template first.
+        // Skip a claim of a StatefulSet or another owner. Once deleted, it would come back with its old spec.
         (!is_stateful && self.claim.metadata.owner_references.is_empty()).then(|| {
             Remedy::new(format!("recreate the unbound claim with {field} {value}"), recreate(self.claim, spec))
                 .but("do this only while the claim is Pending, and so has no data")

@@ -34,8 +34,8 @@ fn split_name(text: &str) -> (&str, &str) {
     text.split_at(text.find(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_').unwrap_or(text.len()))
 }
 
-/// Finds the address variables that a script uses but that have no value. Other variables are ignored, because the
-/// image may set them.
+/// Finds variables like `DB_HOST` that a script uses, but that have no value. Only variables for addresses count,
+/// because the image may set other variables.
 pub fn unset_variables(pod: &Pod, container: &Container) -> Option<Finding> {
     let line = [container.command.join(" "), container.args.join(" ")].join(" ");
     let is_unset = |(name, rest): &(&str, &str)| {
@@ -102,7 +102,7 @@ pub fn awaited_objects(snapshot: &Snapshot, pod: &Pod, container: &Container, li
     })
 }
 
-/// Recognizes an init container whose calls go through a proxy that starts only after it.
+/// Recognizes an init container that needs a proxy, although the proxy's container starts only after it.
 pub fn proxy_starts_later(pod: &Pod, container: &Container, calls: &str) -> Option<Finding> {
     let (earlier, _) =
         pod.spec.init_containers.split_at(pod.spec.init_containers.iter().position(|it| it == container)?);

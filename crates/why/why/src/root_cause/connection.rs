@@ -1,4 +1,4 @@
-//! A pod waits for the Services and objects that its log, its command or its settings name.
+//! Diagnoses a pod that waits for a Service or another object. The names come from its log, command and settings.
 //!
 //! A name is blamed only if the objects confirm it: the Service is missing or has no ready pod, or a NetworkPolicy
 //! blocks the connection.
@@ -33,7 +33,7 @@ const LOOKUP_FAILURES: [&str; 9] = [
 ];
 const CALL_FAILURES: [&str; 9] =
     ["connect", "dial ", "timeout", "timed out", "refused", "reach", "waiting", "no response", "unavailable"];
-/// The words after which an error message or a command has a host name.
+/// The words that come right before a host name in an error message or a command.
 const BEFORE_HOST: [&str; 8] = ["lookup", "nslookup", "address", "resolve", "host", "name", "enotfound", "-z"];
 const DNS_PORT: u16 = 53;
 
@@ -53,7 +53,8 @@ struct Caller<'a> {
     hosts: Hosts,
 }
 
-/// Adds what a pod waits for as the cause of its finding, unless the finding already has a deeper cause.
+/// Finds what a pod waits for, and adds that as the cause of the pod's finding `own`. Does nothing if `own` already has
+/// a deeper cause.
 pub fn follow(workload: &Workload<'_>, pod: &Pod, mut own: Finding) -> Finding {
     use Reason::{CrashLoop, Failed, Init, Probe, ProbeKills, Running};
     let is_open = matches!(own.reason, CrashLoop | Failed | Init | Probe | ProbeKills | Running);
@@ -104,7 +105,7 @@ fn awaited(workload: &Workload<'_>, pod: &Pod, own: &Finding) -> Option<Finding>
         address.is_certain &= logged.iter().any(|other| is_named(&other.host));
         address.is_certain || !names_host
     });
-    // The addresses in a command are certain to be called only if the command waits for something.
+    // If the log names only other hosts, ignore an address in the command, unless the command waits for something.
     let mut scripted = addresses(&command);
     scripted.retain(|address| is_waiting || !names_host || logged.iter().any(|other| other.host == address.host));
     let mut all: Vec<Address> = logged.into_iter().chain(scripted).chain(configured).collect();
@@ -236,7 +237,8 @@ impl<'a> Caller<'a> {
         }
         let from = Peer::Pod(from);
         let finding = denial(&blocks_ingress(&theirs, &from, &to, "TCP", port)?, &format!("ingress {call}"))?;
-        // A policy may allow this call to the caller's own revision, but not select the server's revision.
+        // Look for a policy that would allow the call if the server had the caller's labels. Such a policy selects only
+        // one revision of the workload.
         let revision = PodView { labels: self.pod.metadata.labels.clone(), ..to };
         let narrow = theirs.iter().filter(|_| self.workload.owns(server)).find_map(|policy| {
             let allows = policy.isolates(&revision, squall_network_policy::Direction::Ingress)

@@ -19,7 +19,7 @@ use crate::text::{counted, trimmed};
 /// A standby controller-manager takes over within about 17 seconds. If the Lease is older than this, there is no
 /// standby.
 const ABANDONED_LEASE_SECONDS: i64 = 60;
-/// How many pods must fail before the failures are reported. One is normal, for example after a node restarts.
+/// How many pods must fail before that is reported. A single failure is normal, for example after a node restarts.
 const REPEATED_FAILURES: i32 = 3;
 
 /// Diagnoses a ReplicaSet or ReplicationController. `workload` is the object itself, or its Deployment.
@@ -95,7 +95,7 @@ pub fn failing_pods(workload: &Workload<'_>) -> Option<Finding> {
     )
 }
 
-/// Diagnoses a workload whose controller is the next to act.
+/// Diagnoses a workload that waits only for its controller to take the next step.
 pub fn idle(workload: &Workload<'_>) -> Finding {
     let snapshot = workload.snapshot;
     let observed = workload.json["status"]["observedGeneration"].as_i64();

@@ -23,7 +23,7 @@ const LASTING_RESTARTS: i32 = 3;
 const RECOVERY_SECONDS: i64 = 30;
 /// The least memory limit that is proposed: 256Mi.
 const MODEST_MEMORY: Milli = Milli(256_000 << 20);
-/// Phrases that indicate a held lock without using the word "lock".
+/// Phrases that say that another process holds a lock, without using the word "lock".
 const RIVAL_PHRASES: [&str; 5] =
     ["attempting to acquire leader lease", "not the leader", "another instance", "another process", "already running"];
 const LOCK_WORDS: [&str; 8] = ["flock", "leadership", "lease", "lock", "locked", "lockfile", "locking", "locks"];

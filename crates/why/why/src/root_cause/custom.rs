@@ -13,7 +13,7 @@ use crate::snapshot::Snapshot;
 
 use crate::text::{items, mentions, string, trimmed};
 
-/// Words in the type of a condition that is bad when true, or in a reason or phase that means failure.
+/// Words that mean failure in a reason or a phase. A condition whose type has such a word is bad if it is `True`.
 const FAILURES: [&str; 15] = [
     "degraded",
     "fail",
@@ -108,7 +108,7 @@ pub fn diagnose(snapshot: &Snapshot, object: &Object) -> Finding {
     match own.outlook {
         _ if kind == gitops::APPLICATIONS => gitops::application(snapshot, object, own),
         Outlook::NeedsPerson => own,
-        // A healthy owner may keep failed Jobs and pods as history, so only its workloads count.
+        // A healthy owner may keep failed Jobs and pods as history, so check only its long-running workloads.
         Outlook::Complete => {
             let kinds = WORKLOADS.into_iter().filter_map(Kind::from_user_name);
             let owned = kinds.filter_map(|kind| snapshot.owned(kind, object.meta(), "")).flatten().collect();
@@ -157,7 +157,7 @@ fn blocker(snapshot: &Snapshot, object: &Object, own: &Finding) -> Option<Findin
         .or_else(|| {
             let is_examined = own.reason != Reason::Unspecified || snapshot.is_named(object);
             let found = is_examined.then(|| operator::blocker(snapshot, object, object.kind().info().group))??;
-            // Controllers also log errors that their next attempt clears.
+            // A logged error may clear on the controller's next attempt, so it does not prove that the object is stuck.
             let is_lasting = own.outlook == Outlook::Stuck || found.reason != Reason::Controller;
             Some(found.only_if(is_lasting))
         })
@@ -260,7 +260,7 @@ fn own_state(snapshot: &Snapshot, object: &Object) -> Finding {
     }
 }
 
-/// Compares whole words, so that `Inactive` and `Not Ready` are not goals.
+/// Returns whether a phase has one of the `GOALS` as a whole word. `Inactive` and `Not Ready` do not match.
 fn is_goal(phase: &str) -> bool {
     let has_word = |word: &str| phase.split_whitespace().any(|other| other.eq_ignore_ascii_case(word));
     GOALS.into_iter().any(has_word) && !has_word("not")

@@ -55,7 +55,7 @@ pub fn diagnose(workload: &Workload<'_>, set: &DaemonSet, explanation: &Explanat
     }
     let dead_nodes: BTreeSet<&str> =
         nodes.iter().filter(|node| !is_node_ready(node)).map(|node| &*node.metadata.name).collect();
-    // Without access to nodes, a kubelet that does not confirm a deletion is the only sign of a dead node.
+    // If the nodes cannot be read, the only sign of a dead node is a pod whose deletion is overdue.
     let is_silent = |pod: &Pod| {
         nodes.is_empty() && pod.metadata.finalizers.is_empty() && termination::is_overdue(workload.snapshot, pod)
     };

@@ -44,7 +44,7 @@ pub fn diagnose(snapshot: &Snapshot, object: &Object) -> Finding {
     })
 }
 
-/// Diagnoses an entry in the `spec.finalizers` of a namespace. Kubernetes removes only its own entry there.
+/// Diagnoses an entry in the `spec.finalizers` of a namespace. Kubernetes removes only the entry `kubernetes`.
 fn finalizer_in_spec(snapshot: &Snapshot, object: &Object, namespace: &Namespace) -> Option<Finding> {
     let name = namespace.spec.finalizers.iter().find(|it| *it != NAMESPACE_CONTENT)?;
     let (controller, cause) = match is_built_in(name) {
@@ -286,7 +286,8 @@ fn claim_of_volume(snapshot: &Snapshot, volume: &Object) -> Option<Finding> {
     })
 }
 
-/// Diagnoses the VolumeAttachments that have `name` in the field at `pointer`, and should go away.
+/// Diagnoses the VolumeAttachments of the node or volume `name`, which should go away. `pointer` is the field that
+/// holds the name, like `/spec/nodeName`.
 pub fn attachment(snapshot: &Snapshot, pointer: &str, name: &str) -> Option<Finding> {
     graph::worst(snapshot.all("volumeattachments", "").into_iter().filter_map(|attachment| {
         let json = attachment.to_json();

@@ -19,7 +19,7 @@ use crate::remedy::{Action, Remedy};
 use crate::snapshot::{Snapshot, typed};
 use crate::{helm, symptom};
 
-/// Diagnoses an object. The caller fills in the snapshot, and what could not be read.
+/// Diagnoses an object. The caller fills in the result's fields `snapshot` and `unread`.
 pub fn diagnose(snapshot: &Snapshot, object: &Object) -> Diagnosis {
     conclude(snapshot, object, graph::visit(snapshot, object))
 }
@@ -134,7 +134,7 @@ fn without_symptom(snapshot: &Snapshot, object: &Object) -> Finding {
     found.unwrap_or_else(|| Finding::complete(object, "is waiting for nothing"))
 }
 
-/// Returns `None` if nothing more than the symptom is known.
+/// Diagnoses a workload. Returns `None` if there is nothing to add to `explanation`.
 fn of_workload(workload: &Workload<'_>, object: &Object, explanation: &Explanation) -> Option<Finding> {
     if let Object::Pod(pod) = object {
         return of_pod(workload, pod, explanation);
@@ -169,7 +169,7 @@ fn of_pod(workload: &Workload<'_>, pod: &Pod, explanation: &Explanation) -> Opti
     (explanation.gate.is_some() || must_end || is_deleted || is_stale).then(|| pod::diagnose(workload, pod))
 }
 
-/// Makes a finding whose only link is the symptom.
+/// Converts an explanation to a finding with a single link.
 pub fn from_symptom(object: &Object, explanation: &Explanation) -> Finding {
     let message = explanation.message_without_countdown();
     let Some(gate) = explanation.gate else { return Finding::complete(object, message) };

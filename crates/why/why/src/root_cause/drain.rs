@@ -57,7 +57,7 @@ fn unblocked(snapshot: &Snapshot, node: &Node, own: Finding) -> Finding {
     if !snapshot.unread().is_empty() {
         return own;
     }
-    // An empty node may be about to restart, so uncordoning it is never offered as the fix.
+    // The node may have been emptied for a restart, so uncordoning it is only a last resort and not a remedy.
     let own = Finding { remedies: Vec::new(), ..own }.last_resort(UNCORDON);
     if let Some(cause) = pods.iter().all(|pod| stays(pod)).then(|| departed(snapshot, node)).flatten() {
         return cause
@@ -187,7 +187,7 @@ fn by_budgets(snapshot: &Snapshot, pod: &Pod, object: &Object) -> Option<Finding
     if !is_pod_ready(pod) {
         let patch = Action::merge(Target::of(budget), json!({"spec": {"unhealthyPodEvictionPolicy": "AlwaysAllow"}}));
         let allow = Remedy::new("let the budget release unready pods (unhealthyPodEvictionPolicy)", [patch]);
-        // The eviction does not depend on why the pod is unready, so a simulation can reproduce the refusal.
+        // A simulation can reproduce the refused eviction, whatever made the pod unready.
         cause.is_reproducible = true;
         cause.remedies.insert(0, allow.but("an unready pod is evicted even if it was about to recover"));
     } else if cause.reason == Reason::Budget {

@@ -1,4 +1,4 @@
-//! A root cause with its remedies. As the walk returns, each caller appends how the cause affects the caller's object.
+//! A root cause with its remedies. Each object that waits for the cause appends a link that says how it is affected.
 
 use crate::diagnosis::{Link, Outlook};
 use crate::reason::Reason;
@@ -62,7 +62,7 @@ impl Finding {
         self
     }
 
-    /// Puts a deeper cause in front of the chain. Its remedies and advice replace those of the symptom.
+    /// Puts a deeper cause in front of the chain. The remedies and advice of `cause` replace those of `self`.
     pub fn because(self, cause: Option<Self>) -> Self {
         let Some(mut cause) = cause else { return self };
         if cause.remedies.is_empty() && cause.advice.is_empty() {
@@ -83,7 +83,8 @@ impl Finding {
         self
     }
 
-    /// Returns whether something is wrong, even if it may still clear. A start or an intentional hold is not a fault.
+    /// Returns whether something is wrong, even if it may still clear. A pod that is starting is not a fault, and
+    /// neither is an intentional hold.
     pub fn is_fault(&self) -> bool {
         use Reason::{Eviction, MinReadySeconds, Running, Starting, Terminating, Unreadable, Unspecified};
         self.outlook == Outlook::Stuck
@@ -122,7 +123,7 @@ impl Finding {
         Self { log: log.filter(|log| !log.lines.is_empty()).cloned(), ..self.external() }
     }
 
-    /// Sets the outlook to `Progressing` unless `is_certain`, because the cause may then still clear by itself.
+    /// If `is_certain` is false, sets the outlook to `Progressing`, because the cause may still clear by itself.
     pub fn only_if(self, is_certain: bool) -> Self {
         if is_certain { self } else { Self { outlook: Outlook::Progressing, ..self } }
     }

@@ -35,8 +35,8 @@ pub fn dependency(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     })
 }
 
-/// Returns the objects that a Kustomization has applied. They are also searched by Flux's labels, because the status
-/// omits pruned objects and the objects of an unfinished reconciliation.
+/// Returns the objects that a Kustomization has applied. It also searches by Flux's labels, because the status omits
+/// pruned objects and the objects of an unfinished reconciliation.
 pub fn inventory<'a>(snapshot: &'a Snapshot, object: &Object) -> Vec<&'a Object> {
     let (json, meta) = (object.to_json(), object.meta());
     if object.kind().info().kind != "Kustomization" || is_remote(&json) {

@@ -1,6 +1,6 @@
 //! An Argo CD Application waits for its hooks and what it has deployed.
 //!
-//! The functions that find where and what an object deploys also work for Flux objects.
+//! The functions that find an Application's destination and deployed objects also work for Flux objects.
 
 use serde_json::Value;
 use squall_api::{Kind, Object};

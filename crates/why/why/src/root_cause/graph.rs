@@ -48,7 +48,8 @@ pub fn related(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     found.filter(|found| found.reason != Reason::Unspecified)
 }
 
-/// Runs `diagnose` with `target` on the path of the walk, unless that closes a cycle or exceeds a limit.
+/// Adds `target` to the walk's path while `diagnose` runs. If that would close a cycle or exceed a limit, returns a
+/// finding that says so instead.
 pub fn enter(snapshot: &Snapshot, target: Target, diagnose: impl FnOnce() -> Option<Finding>) -> Option<Finding> {
     let mut walk = snapshot.walk();
     if walk.path.contains(&target) {
@@ -75,7 +76,7 @@ pub fn worst(blockers: impl IntoIterator<Item = Finding>) -> Option<Finding> {
     let mut blockers = blockers.into_iter();
     let mut worst = blockers.next()?;
     let causes = |other: Finding| {
-        // Keep two links for a Service, because the second names the webhook or the API that needs it.
+        // For a Service, also keep the second link, which names the webhook or the API that needs the Service.
         let is_service = other.chain.first().is_some_and(|root| root.target.kind == Kind::Service);
         other.chain.into_iter().take(if is_service { 2 } else { 1 }).chain(other.other_causes)
     };

@@ -1,4 +1,4 @@
-//! Judges every remedy by what its writes would lose, whichever module proposed it.
+//! Checks what each remedy would cost the user, such as data or capacity. This applies to the remedies of all modules.
 
 use serde_json::Value;
 use squall_api::core::v1::{PersistentVolumeClaim, Pod};

@@ -54,7 +54,7 @@ pub fn diagnose(workload: &Workload<'_>, job: &Job, own: Finding) -> Finding {
     pods.sort_by_key(|pod| std::cmp::Reverse(urgency(pod)));
     let waiting = pods.into_iter().take(3).map(|pod| pod::diagnose(workload, pod));
     if let Some(cause) = graph::worst(waiting) {
-        // Prefer the previous failure to a retry that has only just started.
+        // If a retry has only just started, report the failure of the previous pod instead.
         let earlier = (cause.reason == Reason::Starting).then(last_failure).flatten();
         return match earlier {
             Some(earlier) => earlier.so(object, "is retrying with another pod").only_if(false),

@@ -1,4 +1,4 @@
-//! Explains a well-known error message that leads to no further object. The messages are in `known_errors.yaml`.
+//! Explains well-known error messages that name no other object to examine. The messages are in `known_errors.yaml`.
 
 use std::sync::LazyLock;
 
@@ -29,7 +29,8 @@ struct KnownError {
 /// Adds the meaning of a finding's error as its first advice, unless the finding already has a fix.
 pub fn explain(mut finding: Finding) -> Finding {
     use Reason::{BackOff, BackoffLimit, Condition, CrashLoop, Failed, Init, Probe, ProbeKills, Running, Sync};
-    // If the root is a definite cause, the errors in later links and in the log are only its effects.
+    // Search the later links and the log only if the root cause is vague, like a crash loop. Otherwise their errors are
+    // just effects of the root cause.
     let is_symptom = matches!(
         finding.reason,
         BackOff | BackoffLimit | Condition | CrashLoop | Failed | Init | Probe | ProbeKills | Running | Sync

@@ -1,4 +1,4 @@
-//! Collects what looks wrong when no definite cause was found, so that silence is not mistaken for health.
+//! Collects what looks wrong when no definite cause was found, so that the user does not assume that all is well.
 
 use squall_api::core::v1::{Event, Pod};
 use squall_api::kinds::{is_pod_ready, is_pod_terminal};
@@ -16,7 +16,7 @@ use crate::snapshot::{Snapshot, as_event, as_pod, event_time};
 use crate::text::{counted, mentions, string, trimmed};
 
 const MAX_SHOWN: usize = 10;
-/// The kinds that a survey reads only if it has found no problem, and only if the user may list the nodes.
+/// The kinds that a namespace's survey reads only if it has found no problem, and the user may list the nodes.
 const FURTHER_KINDS: [&str; 6] =
     ["namespaces", "customresourcedefinitions", "horizontalpodautoscalers", "networkpolicies", "roles", "rolebindings"];
 

@@ -48,7 +48,7 @@ pub fn stopped(workload: &Object) -> Option<Finding> {
 
 /// Guesses the controller for `duty`, which is a finalizer, a provisioner or an API group.
 pub fn find<'a>(snapshot: &'a Snapshot, object: &Object, duty: &str) -> Option<&'a Object> {
-    // The workloads of all namespaces are listed only once everything else has been read.
+    // Listing the workloads of all namespaces is expensive, so wait until everything else has been read.
     if !snapshot.unanswered().is_empty() {
         return None;
     }

@@ -37,7 +37,7 @@ pub fn known_cause(workload: &Workload<'_>, pod: &Pod, log: Option<&Log>) -> Opt
     })
 }
 
-/// Puts a fatal error from the log in front of a finding. A probe that fails after such an error is not at fault.
+/// Adds a fatal error from the log as the cause of `own`. A probe that fails after such an error is not at fault.
 pub fn with_fatal_error(pod: &Pod, mut own: Finding) -> Finding {
     let Some(log) = &own.log else { return own };
     let is_fatal = |line: &&str| {

@@ -59,8 +59,8 @@ fn inputs(container: &Container) -> BTreeSet<String> {
         .collect()
 }
 
-/// Finds the only node on which a revision fails. StatefulSets are skipped, because a member may fail because of its
-/// data and not its node.
+/// Recognizes a revision that fails on only one node. StatefulSets are skipped, because a member may fail because of
+/// its data and not its node.
 fn only_node(workload: &Workload<'_>, pod: &Pod, own: &Finding) -> Option<Finding> {
     let peers = || workload.active_pods().filter(|it| workload.is_old(it) == workload.is_old(pod));
     let node = &pod.spec.node_name;

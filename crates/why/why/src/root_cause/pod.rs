@@ -227,7 +227,7 @@ fn readiness_gate(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
 /// Diagnoses a scheduled pod that has no running container.
 fn starting(workload: &Workload<'_>, pod: &Pod) -> Finding {
     let events = workload.snapshot.events(&pod.metadata);
-    // A kubelet pulls images only after it has set up the volumes and the sandbox, so earlier warnings are resolved.
+    // Ignore the warnings from before an image pull. A kubelet pulls only after the volumes and the sandbox are set up.
     let current = events
         .iter()
         .take_while(|event| !matches!(event.reason.as_str(), "Pulling" | "Pulled" | "Created" | "Started"));

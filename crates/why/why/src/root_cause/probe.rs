@@ -143,7 +143,7 @@ impl Failure<'_> {
         mentions(self.message, phrases)
     }
 
-    /// Restores the previous probes, if they checked something else on the same image.
+    /// Restores the previous revision's probes, if the image is unchanged and those probes made a different check.
     fn restore(&self) -> Option<Remedy> {
         let old =
             self.workload.previous_container(&self.container.name).filter(|old| old.image == self.container.image)?;

@@ -12,7 +12,7 @@ use crate::remedy::Target;
 use crate::snapshot::{Snapshot, typed};
 use crate::symptom::container_statuses;
 
-/// Returns the container that the finding of a pod is about.
+/// Returns the failing container of `pod`. `own` is the pod's finding.
 pub fn suspect<'a>(pod: &'a Pod, own: &Finding) -> Option<&'a Container> {
     let started = container_statuses(pod).filter(|it| it.state.running.is_some() || it.restart_count > 0);
     let unready = started.min_by_key(|status| status.ready).map(|status| &status.name);
@@ -26,7 +26,7 @@ pub fn services(snapshot: &Snapshot, namespace: &str) -> (Vec<Service>, Hosts) {
     (services, Hosts { services: names, ..Hosts::default() })
 }
 
-/// Returns the profile of a container, or `None` without a profiler.
+/// Returns what the profiler infers about a container, or `None` if there is no profiler.
 pub fn profile(workload: &Workload<'_>, pod: &Pod, container: &Container) -> Option<Profile> {
     let (snapshot, namespace) = (workload.snapshot, &pod.metadata.namespace);
     let profiler = snapshot.profiler?;

@@ -135,7 +135,8 @@ fn raise(workload: &Workload<'_>, quota: Target, lines: &[Line]) -> Remedy {
         .but("the namespace may use more of the cluster, which is for the quota's owner to decide")
 }
 
-/// Diagnoses a demand like `limits.cpu for: app,proxy; limits.memory for: app`.
+/// Diagnoses pods that omit a request or limit that the quota requires. `demand` is the list in the rejection, like
+/// `limits.cpu for: app,proxy; limits.memory for: app`.
 fn unspecified(workload: &Workload<'_>, target: Target, quota: &ResourceQuota, demand: &str) -> Finding {
     let template = &workload.template.spec;
     let parts = || demand.split("; ").map(|part| part.split_once(" for: ").unwrap_or((part, "")));

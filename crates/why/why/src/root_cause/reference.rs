@@ -1,4 +1,4 @@
-//! Follows the objects that a message, a log line or the fields of a custom object name.
+//! Follows references to other objects. They come from messages, log lines and the fields of custom objects.
 
 use std::collections::BTreeSet;
 
@@ -107,7 +107,7 @@ pub fn deleted_child(snapshot: &Snapshot, owner: &Target, age_seconds: i64) -> O
     })
 }
 
-/// Starts a chain with an object that does not exist, or with the custom object that should create it.
+/// Starts a chain with an object that does not exist. If a blocked custom object should create it, that is the cause.
 pub fn absent(snapshot: &Snapshot, target: Target) -> Finding {
     let cause = producer(snapshot, &target);
     let namespace = snapshot.known(&Target::new(Kind::Namespace, "", &target.namespace));
@@ -196,7 +196,8 @@ fn in_fields(snapshot: &Snapshot, object: &Object, parts: &[&str]) -> Vec<Target
             }
             (None, Value::String(name)) if field.ends_with("Name") => {
                 let kind = snapshot.kind(&field.trim_start_matches("bound").trim_end_matches("Name").to_lowercase());
-                // Fields like `secretName` and `roleName` often name an output, or something outside the cluster.
+                // Ignore fields like `secretName` and `roleName`, which often name an object yet to be created, or
+                // something outside the cluster.
                 let is_input = mentions(field, &["nodename", "accountname", "classname", "claimname"]);
                 let kind = kind
                     .filter(|it| *it != object.kind() && (is_input || it.info().group == object.kind().info().group));

@@ -58,8 +58,8 @@ pub fn diagnose(snapshot: &Snapshot, release: &Object, namespace: &str) -> Findi
     };
     objects.retain(belongs);
     if let Some(record) = record.filter(|_| status.starts_with("pending")) {
-        // Skip the hooks of earlier operations, which Helm does not wait for. The limit is generous because the age of
-        // the release's Secret is rounded down.
+        // Skip the hooks of earlier operations, which Helm does not wait for. They are older than the release's Secret.
+        // The apiserver rounds the age of a Secret down, so allow twice that age.
         let limit = snapshot.age(record.secret).saturating_mul(2).saturating_add(CLOCK_SKEW_SECONDS);
         objects.retain(|it| {
             !it.meta().annotations.contains_key(HOOK)
@@ -135,7 +135,7 @@ fn uninstalling(snapshot: &Snapshot, release: &Object, objects: &[&Object]) -> F
         .because(outage(snapshot, &release.meta().namespace))
 }
 
-/// Finds what makes the writes of any release in a namespace fail.
+/// Finds an outage that would block any release in a namespace, such as a webhook that is down.
 fn outage(snapshot: &Snapshot, namespace: &str) -> Option<Finding> {
     let configurations = webhook::CONFIGURATIONS.into_iter().flat_map(|kind| snapshot.all(kind, ""));
     let outages = configurations.filter_map(|it| webhook::of_configuration(snapshot, it));
@@ -311,7 +311,7 @@ pub fn managed(mut finding: Finding) -> Finding {
     finding
 }
 
-/// Extends the finding of a workload with the consequences of its role in a release.
+/// Adds caveats and advice to the finding of a workload that is a hook, or that belongs to a Helm release.
 pub fn with_role(snapshot: &Snapshot, workload: &Object, mut finding: Finding) -> Finding {
     let annotations = &workload.meta().annotations;
     let hook = [("Argo CD", "argocd.argoproj.io/hook"), ("Helm", HOOK)];

@@ -30,7 +30,7 @@ const DEFAULT_SCHEDULER: &str = "default-scheduler";
 const REACTION_SECONDS: i64 = 60;
 /// The default `--max-node-provision-time` of the Cluster Autoscaler.
 const PROVISIONING_SECONDS: i64 = 900;
-/// With more candidate nodes than this, only the pods of one node are read.
+/// If there are more candidate nodes than this, only the pods of the first node are read.
 const MAX_NODES_TO_READ: usize = 8;
 
 /// Diagnoses a pod that has no node.
@@ -123,7 +123,7 @@ fn is_in_cloud(node: &Node) -> bool {
     node.spec.provider_id.split_once("://").is_some_and(|(provider, _)| !matches!(provider, "kind" | "k3s" | "squall"))
 }
 
-/// Reads what decides where `pod` fits, including the pods that its affinity and spread rules select.
+/// Reads the objects that determine where `pod` fits, including the pods that its affinity and spread rules select.
 ///
 /// If the scheduler's `message` blames resources, host ports or the anti-affinity of existing pods, this also reads
 /// what runs on the candidate nodes.

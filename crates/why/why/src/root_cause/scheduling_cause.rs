@@ -131,7 +131,7 @@ fn describe(workload: &Workload<'_>, fit: &Fit<'_>, node: &Node, obstacle: Obsta
     }
 }
 
-/// Returns the selector of a required anti-affinity of either pod that matches both.
+/// Returns a selector that matches both pods, from the required anti-affinity of either one.
 fn shared_labels(one: &Pod, other: &Pod) -> Option<Selector> {
     let rules = [one, other].into_iter().filter_map(|pod| pod.spec.affinity.as_ref()?.pod_anti_affinity.as_ref());
     let terms = rules.flat_map(|rule| &rule.required_during_scheduling_ignored_during_execution);

@@ -93,7 +93,7 @@ struct Trial<'a> {
 }
 
 impl Trial<'_> {
-    /// Returns whether the pod has a node or a volume of its own, so that the other replicas cannot take its place.
+    /// Returns whether the pod is tied to its own node or volume. If so, only this pod needs to fit, not all replicas.
     fn is_tied(&self) -> bool {
         match self.workload.controller {
             Controller::StatefulSet(_) => !self.fit.cluster.volumes.is_empty(),
@@ -158,7 +158,7 @@ impl Trial<'_> {
         }
         match &workload.controller {
             Controller::Deployment(_) => Some(workload.stop_old_pod_first().into_iter().fold(remedy, Remedy::and)),
-            // The controller replaces no running pod while another one is pending, so the remedy must replace one.
+            // A StatefulSet replaces no running pod while another pod is pending. The remedy must delete one itself.
             Controller::StatefulSet(set) => {
                 let running = workload.active_pods().filter(|pod| !pod.spec.node_name.is_empty()).last()?;
                 let restart = super::stateful_set::replace_pods(set, &[running]);
@@ -177,8 +177,8 @@ impl Trial<'_> {
         let template = &self.workload.template.spec;
         let mut pod = self.fit.pod.clone();
         pod.metadata.labels.insert(HASH_LABEL.to_owned(), "next".to_owned());
-        // Take the spread and affinity rules from the template. The pod's copies select only the present revision,
-        // because the apiserver has merged `matchLabelKeys` into their selectors.
+        // Take the spread and affinity rules from the template. In the pod, these rules select only the present
+        // revision, because the apiserver has merged `matchLabelKeys` into their selectors.
         pod.spec.topology_spread_constraints.clone_from(&template.topology_spread_constraints);
         if node_affinity::pinned_to(&pod.spec).is_none() {
             pod.spec.affinity.clone_from(&template.affinity);

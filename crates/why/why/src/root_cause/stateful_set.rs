@@ -188,7 +188,7 @@ fn name_conflict(workload: &Workload<'_>, set: &StatefulSet) -> Option<Finding> 
     )
 }
 
-/// Returns the remedy for a deadlock: a member needs its peers to become ready, but they wait for this member.
+/// Returns the remedy for a deadlock: a member is not ready without its peers, but the peers wait for it to be ready.
 fn peer_remedy(workload: &Workload<'_>, set: &StatefulSet, cause: &Finding) -> Option<Remedy> {
     let log = cause.log.iter().flat_map(|log| &log.lines);
     let output = log.chain(cause.chain.iter().map(|link| &link.message)).cloned().collect::<Vec<_>>().join("\n");

@@ -13,7 +13,7 @@ use crate::snapshot::Snapshot;
 use crate::symptom::{claims_of, container_statuses};
 use crate::text::{format_duration, trimmed};
 
-/// How long a kubelet or a finalizer's controller may take after the grace period.
+/// How long a pod may remain after its grace period, while its kubelet or a finalizer's controller cleans up.
 const CLEANUP_SECONDS: i64 = 30;
 /// A node that restarts is back within this time.
 const REBOOT_SECONDS: i64 = 120;

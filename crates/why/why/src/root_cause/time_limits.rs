@@ -1,6 +1,6 @@
 //! The time limits that the diagnoses of several kinds share.
 
-/// How long to allow for a workload's dependencies to be applied after the workload itself.
+/// How long a missing dependency, such as a ConfigMap, is tolerated. It may be applied just after its workload.
 pub const APPLY_SECONDS: i64 = 20;
 /// How long an error that a kubelet retries, such as a failed mount, may last.
 pub const RETRY_SECONDS: i64 = 180;

@@ -18,7 +18,8 @@ use crate::symptom::{Children, urgency};
 
 /// The label with the template hash of a ReplicaSet that belongs to an Argo Rollout.
 pub const ROLLOUT_HASH_LABEL: &str = "rollouts-pod-template-hash";
-/// How long a pod may be slow, unless its workload sets `progressDeadlineSeconds`. This is that field's default.
+/// How long a pod may be unready before it counts as stuck. This is the default of `progressDeadlineSeconds`, and
+/// applies if the workload does not set that field.
 const DEFAULT_UNREADY_SECONDS: i64 = 600;
 
 /// A workload with its pods. A pod without a controller is its own workload.

@@ -120,7 +120,7 @@ impl Facts {
         };
         self.storage = Arc::new(Storage::of(snapshot, &meta.namespace, &claims));
         let unbound = self.storage.claims.iter().flatten().filter(|claim| claim.status.phase != "Bound");
-        // Schema-defined kinds, such as Jobs and StatefulSets, report some problems only in their own events.
+        // Kinds that are held as JSON, such as Jobs and StatefulSets, report some problems only in their own events.
         let subject = pod.map(|pod| &pod.metadata).or(matches!(object, Object::Kept(_)).then_some(meta));
         let subjects = unbound.map(|claim| &claim.metadata).chain(subject);
         self.events = subjects.flat_map(|subject| snapshot.events(subject).into_iter().rev()).cloned().collect();

@@ -81,8 +81,10 @@ pub fn explain_pod(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timest
     Explanation::unblocked("is ready").with_evidence([evidence(&format!("ready for {}", format_duration(ready_for)))])
 }
 
-/// Returns a key that is greatest for the pod that most likely blocks its workload. An unscheduled pod ranks below a
-/// starting pod. It often just waits for an old pod to leave, which happens once the starting pod is available.
+/// Returns a key that is greatest for the pod that most likely blocks its workload.
+///
+/// An unscheduled pod ranks below a starting pod, because it often just needs the room of an old pod. That old pod
+/// stops once the starting pod is available.
 pub fn urgency(pod: &Pod) -> impl Ord + use<> {
     let is_failing = |status: &ContainerStatus| {
         let is_starting = |reason: &str| matches!(reason, "ContainerCreating" | "PodInitializing");
