@@ -193,10 +193,10 @@ impl Project {
     ///
     /// If both versions have an entry for a target, the old files are rendered with the old entry.
     ///
-    /// The returned project also keeps an old entry whose path no longer exists. An added entry is used for both
-    /// versions, because adding an entry changes what is tested, not what is deployed.
+    /// The returned project also keeps each old entry whose path no longer exists. An entry that only the new project
+    /// has is used for both versions, because adding an entry changes what is tested, not what is deployed.
     ///
-    /// The second result has the path and name of each entry that the change drops although its path still exists.
+    /// The second result lists the entries that the change removes although their paths still exist, by path and name.
     #[must_use]
     pub fn pair_with(&mut self, old: &Self) -> (Self, Vec<String>) {
         let mut old = old.targets.clone();
@@ -204,7 +204,7 @@ impl Project {
             let is_same = |other: &TargetEntry| other.path == entry.path && other.name == entry.name && is_match(other);
             old.iter().position(is_same).map(|index| old.remove(index))
         };
-        // Entries for one path may differ only in their values files.
+        // Match by values files first, because two entries for one path may differ in nothing else.
         let exact: Vec<_> = self.targets.iter().map(|entry| take(entry, &|old| old.values == entry.values)).collect();
         let mut targets = Vec::new();
         for (entry, exact) in self.targets.iter_mut().zip(exact) {
@@ -335,7 +335,7 @@ pub fn with_cluster(text: &str, name: &str, mut cluster: ClusterShape) -> anyhow
     Ok(updated)
 }
 
-/// Deserializes a key without a value as the default.
+/// Deserializes a value, and returns the default if the YAML key has no value.
 fn or_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(deserializer: D) -> Result<T, D::Error> {
     Ok(Option::deserialize(deserializer)?.unwrap_or_default())
 }

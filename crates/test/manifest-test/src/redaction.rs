@@ -48,7 +48,7 @@ impl SecretValues {
         self.0.iter().any(|value| text.contains(value))
     }
 
-    /// Redacts the parts of a record that may repeat the output of a container.
+    /// Redacts the parts of a run's record that may quote the output of a container.
     pub fn redact_record(&self, record: &mut Record) {
         let mut texts: Vec<&mut String> = Vec::new();
         texts.extend(record.logs.iter_mut().flat_map(|log| &mut log.lines).map(|line| &mut line.text));

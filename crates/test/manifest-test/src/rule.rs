@@ -29,12 +29,12 @@ pub struct Declaration {
     /// The kind of evidence that decides the rule.
     pub proof: Proof,
     /// The identifiers of the rules whose findings this rule explains better. A finding of this rule hides their
-    /// findings for the same workload. If this rule lists `checks`, it does not hide a finding from a check in which
-    /// this rule found nothing.
+    /// findings for the same workload. If this rule lists `checks`, its finding must also cover every check of the
+    /// hidden finding.
     pub supersedes: &'static [&'static str],
     /// Whether the rule is still being tried out. Such a rule reports advice instead of errors, so it never fails a test.
     pub is_preview: bool,
-    /// What verification, real runs and reports have to know about the rule.
+    /// The attributes that affect how the rule's findings are verified, compared with real runs, and reported.
     pub properties: &'static [Property],
     /// The checks whose manual pages show the failing example of this rule.
     pub example_of: &'static [Check],
@@ -84,16 +84,17 @@ pub enum Property {
     OftenIntended,
     /// A finding is about all failed requests of a check, including those that other findings explain.
     CountsAllLosses,
-    /// If a check exposes the problem, it counts as harmful only for a workload that has users.
+    /// A problem that a check exposes is harmful only if the workload has users, that is, if it serves requests.
     NeedsUsers,
     /// The findings depend on the nodes and the storage classes of the cluster.
     DependsOnCluster,
     /// The findings depend on how an app starts and stops, so a run with real containers can refute them.
     Refutable,
-    /// The fix also guards against a broken future version. A real run of the current version cannot refute that part
-    /// of a finding.
+    /// The fix also guards against a broken future version. If a finding comes from a check with such a version, a
+    /// successful real run of the current version does not refute it.
     GuardsBrokenVersions,
-    /// The rule explains only the loss of open requests. A real app may respond too quickly to show that loss.
+    /// The rule explains only the loss of requests that are in flight when a pod stops. A real app may respond too
+    /// quickly to show that loss.
     AboutOpenRequests,
     /// The findings depend on how pods are replaced, and the controller of a custom kind may replace them differently.
     DependsOnStrategy,
@@ -102,7 +103,7 @@ pub enum Property {
     DependsOnPlacement,
     /// The problem blocks every rollout, including the rollout of an unrelated change.
     BlocksRollout,
-    /// Clients that retry can hide the problem, and the report says how well.
+    /// Clients that retry can hide the problem. The report compares the failed requests with and without retries.
     HiddenByRetries,
     /// Fixing one container makes the requests fail at the next container, until that container is fixed too.
     FixMovesLoss,
@@ -110,11 +111,11 @@ pub enum Property {
     FixNeeds(&'static str),
     /// Some charts render the fix only if the values for the named rule's fix are set too.
     ChartNeeds(&'static str),
-    /// The rule reports the failures of the application checks that have this outcome.
+    /// The rule reports an application that does not meet this requirement, such as `PodsStart`.
     Reports(squall_application::Outcome),
     /// If one of the named rules has a finding for the same object, this rule's finding is merged into that finding.
     ExplainedBy(&'static [&'static str]),
-    /// A baseline of format 1 lists the findings as `never works`.
+    /// In version 1 of the baseline format, the rule's findings are listed as `never works`.
     NeverWorksInFormat1,
 }
 

@@ -30,7 +30,7 @@ pub struct Task<'a> {
     pub document: &'a Document,
 }
 
-/// When an object of the first version is created in the test cluster.
+/// The round of the initial installation in which the test cluster creates an object.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Round {
     /// The configuration and the data stores, which already exist in the user's cluster.
@@ -143,7 +143,7 @@ impl<'a> Task<'a> {
 /// Returns the steps that start `tasks` together and wait for them. Helm hooks instead run one by one, in the order of
 /// their names.
 ///
-/// A failure does not stop the arm. `deployed` are the workloads of the earlier stages.
+/// If a task fails, the later steps still run. `deployed` lists the workloads of the earlier stages.
 pub fn run(
     tasks: &[Task<'_>],
     deployed: &[&Workload],

@@ -12,7 +12,7 @@ use super::size::{ADDED_REPLICAS, tested_replicas};
 
 /// The maximum number of steps of an Argo Rollout that are run. Each of them costs simulated time.
 pub const MAX_STEPS: usize = 40;
-/// The test keeps the old pods of a Rollout for at most this long after the last request could need them.
+/// The margin of [`scale_down_delay`]. It is added to the time that the old pods need to finish their requests.
 const SCALE_DOWN_MARGIN: Duration = Duration::from_secs(30);
 /// The longest hook, grace period, readiness delay, readiness period and `minReadySeconds` of a simulated pod, in
 /// seconds. Every simulated second costs CPU, so an absurd value must not be waited for.
@@ -93,8 +93,8 @@ fn longest_stop_time(workload: &Workload) -> Duration {
     if workload.is_real() { grace } else { grace.min(MAX_DELAY) + POD_OVERHEAD }
 }
 
-/// Returns how long the first new pod may have to wait for an old pod. An unknown app exits promptly, except in the
-/// check `rollout`.
+/// Returns how long the first new pod may have to wait for an old pod to exit. If an app's shutdown behavior is
+/// unknown, the simulated app exits promptly. Only the check `rollout` tries other behaviors.
 fn first_stop_time(workload: &Workload) -> Duration {
     let is_prompt = !workload.is_real()
         && workload.running_containers().count() == 1
@@ -144,8 +144,8 @@ pub fn replacement_timeout(workload: &Workload, backend: Backend) -> Duration {
     waited + first_pod_timeout(workload) + min_ready_time(workload)
 }
 
-/// Returns the part of a pod's toleration of a dead node that the test cluster skips. It is zero in a simulation, and
-/// for a toleration that is not waited for anyway.
+/// Returns by how much the test shortens a pod's toleration of a dead node. The result is zero in a simulation. It is
+/// also zero for a toleration above Kubernetes' default, which the test never waits for.
 #[must_use]
 pub fn skipped_toleration(workload: &Workload, backend: Backend) -> Duration {
     let toleration = toleration(workload);
@@ -163,7 +163,7 @@ fn seconds(count: i64) -> Duration {
     Duration::from_secs(count.max(0).unsigned_abs())
 }
 
-/// Returns how long the test keeps the old pods after their Service has been switched.
+/// Returns how long the test keeps the old pods of an Argo Rollout after its Service has switched to the new pods.
 pub fn scale_down_delay(workload: &Workload) -> Duration {
     let open = workload.longest_request().max(workload.facts.traffic.stream).unwrap_or_default();
     let useful = workload.needed_hook().saturating_add(open).saturating_add(SCALE_DOWN_MARGIN).min(MAX_DELAY);

@@ -1,4 +1,5 @@
-//! The arms of the checks `upgrade` and `rollback`.
+//! Plans the checks `upgrade` and `rollback`. A plan consists of [`Arm`]s, which are lists of steps that run in
+//! parallel.
 //!
 //! The arm of each namespace imitates the deploy tool: it installs the old version, and applies the new one in stages.
 //! The arm of each workload sends requests meanwhile, and waits for the new pods.
@@ -32,9 +33,9 @@ use crate::upgrade::{Fate, Transition};
 const HOOK_SECONDS: u64 = 10;
 /// How long an autoscaler may take to notice that its workload has too few pods, in seconds.
 const AUTOSCALER_SECONDS: u64 = 15;
-/// How long requests continue after a real task before the next stage begins, in seconds.
+/// How long to pause after a Job or a hook with real images, in seconds. Requests continue during the pause.
 const AFTER_TASK_SECONDS: u64 = 3;
-/// How long requests continue to a workload whose pods the upgrade does not replace, in seconds.
+/// How long to keep sending requests to a workload if the upgrade does not replace its pods, in seconds.
 const OBSERVATION_SECONDS: u64 = 10;
 
 /// One run of the deploy tool.
@@ -53,7 +54,7 @@ struct Builder<'a> {
     deploys: &'a [Deploy<'a>],
 }
 
-/// Returns the arms, the files and the images of a check with two versions.
+/// Returns the arms, the files and the images of the check `upgrade` or `rollback`.
 pub(super) fn parts(transition: &Transition<'_>, batch: &Batch, check: Check, setup: Setup, rate: u32) -> Parts {
     let Versions { old, new, old_batch, images, real_secrets } = Versions::new(transition, batch, check);
     let rollback = (check == Check::Rollback).then(|| transition.reversed());
@@ -155,8 +156,8 @@ impl Builder<'_> {
                 steps.extend(deploy.run_hooks(stage, namespace));
                 let file = format!("{}.{}-{number}-in-{namespace}.tasks.yaml", self.check, deploy.check);
                 steps.extend(deploy.run_tasks(stage, namespace, file, &mut self.files));
-                // Do not wait for a workload whose replicas the deploy resets. It reaches its full size only later,
-                // when its own arm acts as the autoscaler.
+                // Do not wait for a workload whose replicas the deploy resets. The workload's arm scales it up again
+                // later, as an autoscaler would.
                 let awaited = updates()
                     .filter(|it| deploy.transition.tool.waits_for_workloads() && deploy.reset(&it.origin).is_none());
                 steps.extend(awaited.filter_map(|object| deploy.wait_for(&object.origin)));
@@ -168,7 +169,7 @@ impl Builder<'_> {
         arm(format!("namespace+{namespace}"), namespace, steps)
     }
 
-    /// Returns the steps of a workload's arm, and the range of them that belongs to the last deploy.
+    /// Returns the steps of a workload's arm, and the range of steps that belongs to the last deploy.
     fn workload_steps(&self, old: &Workload, new: &Workload, load: Option<Step>) -> (Vec<Step>, Window) {
         let mut steps = vec![barrier(DEPLOYED), started(old)];
         steps.extend(load);
@@ -232,7 +233,8 @@ impl Deploy<'_> {
         self.transition.failing_stage().is_none_or(|failing| stage <= failing)
     }
 
-    /// Returns when an object is applied; `None` if it is unchanged, rejected, or after the stage that fails.
+    /// Returns the stage that applies an object. Returns `None` if the object is unchanged or rejected, or if an
+    /// earlier stage fails.
     fn update_stage(&self, object: &Adapted) -> Option<Stage> {
         let transition = self.transition;
         let is_unchanged = self.from.iter().any(|old| old.origin == object.origin && old.json == object.json)

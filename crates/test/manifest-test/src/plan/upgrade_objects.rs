@@ -22,7 +22,7 @@ const OLD_SUFFIX: &str = "-old";
 #[derive(Debug, Clone)]
 pub struct Adapted {
     pub json: Value,
-    /// The object of the manifests that it stands for. The kinds differ for a custom workload.
+    /// The object in the manifests from which this one was made. The kinds differ for a workload of a custom kind.
     pub origin: ObjectId,
 }
 
@@ -50,7 +50,7 @@ impl Adapted {
 }
 
 impl Versions {
-    /// Adapts a batch of new workloads, and the old workloads that they update or replace.
+    /// Adapts the new workloads that share a test cluster (`batch`), and the old workloads that they update or replace.
     pub fn new(transition: &Transition<'_>, batch: &Batch, check: Check) -> Self {
         let predecessors = |new: &BTreeSet<usize>| -> BTreeSet<usize> {
             new.iter().filter_map(|index| transition.predecessors.get(index).copied()).collect()
@@ -88,8 +88,8 @@ impl Versions {
         versions
     }
 
-    /// Gives the old version the Service address of the new one. The load uses a single address, so it models clients
-    /// that follow a new name or port at once, as an Ingress does.
+    /// Gives the old version the Service address of the new one. The test sends all requests to that one address. This
+    /// models clients that follow a new name or port at once, as an Ingress does.
     fn let_clients_follow(&mut self, transition: &Transition<'_>, old: &Workload, new: &Workload) {
         let Some((before, after)) = old.entry.as_ref().zip(new.entry.as_ref()) else { return };
         let old_service = &transition.old.model.services[before.service];
@@ -140,7 +140,8 @@ impl Versions {
     }
 }
 
-/// Whether the Service port that an old workload's users call still exists, and leads only to workloads of the batch.
+/// Whether the new version keeps the Service port through which users reach `old`. The port must lead only to workloads
+/// of `batch`.
 pub fn keeps_address(transition: &Transition<'_>, batch: &Batch, old: &Workload) -> bool {
     old.entry.as_ref().is_some_and(|entry| {
         let key = &transition.old.item(transition.old.model.services[entry.service].object.document).key;
@@ -201,8 +202,8 @@ fn mark_as_old(image: &mut Value) {
     }
 }
 
-/// Returns a pod that stands for a hook while it runs; `None` unless a Service would send requests to it. The pod
-/// refuses them.
+/// Returns a pod that imitates a running hook, and refuses all requests. Returns `None` unless a Service would send
+/// requests to the hook.
 pub fn hook_pod(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Value> {
     let labels = hook.pod_labels()?;
     let mut services = transition.old.model.services.iter().chain(&transition.new.model.services);

@@ -7,11 +7,11 @@ use squall_manifest_model::{Model, Workload};
 
 use crate::plan::{Task, limits_for_real_containers, placeholders};
 
-/// A task that the deploy tool waits for, and that did not succeed.
+/// A Job or a hook Pod that did not succeed, and that the deploy tool waits for.
 pub struct FailedHook<'a> {
     pub task: Task<'a>,
     pub failure: &'a FailedJob,
-    /// Why the test cluster may be the cause, as a clause.
+    /// Why the test cluster may be at fault, such as `the test cluster has no outside network`.
     pub excuse: Option<String>,
 }
 

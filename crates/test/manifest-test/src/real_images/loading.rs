@@ -131,7 +131,7 @@ impl ImageRequest {
         Ok(loaded)
     }
 
-    /// Returns the used images that a source provides, by their names in the manifests.
+    /// Reads a source, and returns the images in it that the manifests use. The keys are the names in the manifests.
     fn read(
         &self,
         store: &Store,

@@ -50,8 +50,8 @@ impl RealImages {
         !self.run.is_empty() || (!self.sources.is_empty() && self.facts != Selection::all())
     }
 
-    /// Whether a selected image must not run. If both `run` and `facts` match, the one that names the image wins over
-    /// the one that selects all images. In a tie, `facts` wins.
+    /// Whether a selected image must not run. If both `run` and `facts` match the image, a pattern wins over `true`. In
+    /// a tie, `facts` wins.
     pub(super) fn wants_only_facts(&self, image: &str) -> bool {
         let is_named_to_run = self.run.contains(image) && self.run != Selection::all();
         self.facts.contains(image) && !(is_named_to_run && self.facts == Selection::all())

@@ -15,7 +15,7 @@ use crate::rule::Harm;
 
 /// The width of the labels below a headline.
 const LABEL_WIDTH: usize = 9;
-/// The number of other occurrences that a problem names.
+/// The maximum number of other occurrences that are listed for a problem.
 const MAX_OCCURRENCES: usize = 24;
 
 /// Returns the part of a report that the user has to act on, as text.
@@ -163,7 +163,7 @@ fn advice_line(page: &mut Page, report: &Report, advice: &[Problem<'_>]) {
         1 => "it".to_owned(),
         count => format!("all {count} findings"),
     };
-    // Advice about the tested change, or about a harm that lasts, may matter more than any error.
+    // Advice may matter more than any error if it is about the tested change, or about lasting harm.
     let is_urgent = |it: &FindingReport| report.change.is_some() || it.impact.harm <= Harm::StuckRelease;
     let rules = outline(advice.iter().map(|problem| problem.first).collect(), is_urgent);
     remark(page, YELLOW, "ADVICE", &format!("{rules}; --verbose explains {all}"));

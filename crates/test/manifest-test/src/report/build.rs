@@ -29,7 +29,7 @@ use crate::observation::Behavior;
 use crate::plan;
 use crate::rule::Property;
 
-/// The number of successful comparisons that the description of a verification lists.
+/// The maximum number of successful before-and-after results, such as `rollout 23 → 0`, that are listed for a fix.
 const MAX_COMPARISONS: usize = 2;
 
 impl Report {

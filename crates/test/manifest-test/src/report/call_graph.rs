@@ -26,8 +26,8 @@ struct Place {
     top: usize,
 }
 
-/// Returns the failing connections that a finding is about, and the connections of all direct and indirect callers that
-/// those failures affect.
+/// Returns the failing connections that a finding is about, and all connections that lead to them. For example, if
+/// `api` cannot reach `db`, the connection from `web` to `api` is included too.
 pub fn around<'a>(finding: &FindingReport, all: &'a [Connection]) -> Vec<&'a Connection> {
     let is_subject = |peer: &Peer| match peer {
         Peer::Object(id) => finding.impact.workload.as_ref() == Some(id) || finding.object == id.to_string(),
@@ -43,7 +43,7 @@ pub fn around<'a>(finding: &FindingReport, all: &'a [Connection]) -> Vec<&'a Con
     found
 }
 
-/// Returns the picture, and next to it what goes wrong.
+/// Returns the picture, with a description of the failures next to it.
 pub fn call_graph(connections: &[&Connection]) -> Markup {
     let places = layout(connections);
     let right = places.values().map(|place| place.right).max().unwrap_or(0) + INDENT / 2;
@@ -72,7 +72,7 @@ pub fn call_graph(connections: &[&Connection]) -> Markup {
 
 fn arrow(connection: &Connection, from: Place, to: Place, margin: usize) -> Markup {
     let is_broken = connection.failure.is_some();
-    // A failing call has its own track, so that it is not confused with the other calls of the same peers.
+    // Shift the arrow of a failing call, so that it does not overlap the other arrows of the same peers.
     let offset = if is_broken { 7 } else { 0 };
     let y = to.top + BOX_HEIGHT / 2 + 2 - offset;
     let (line, head, cross) = if from.top < to.top {

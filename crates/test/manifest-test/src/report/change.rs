@@ -75,7 +75,8 @@ fn removed_workloads<'t, 'a>(transition: &'t Transition<'a>) -> impl Iterator<It
     })
 }
 
-/// Returns the skipped workloads that the change touches. Jobs and pods have no rollout to test, so they do not count.
+/// Returns the workloads that the change touches, but that the test skipped. Jobs and pods have no rollout to test, so
+/// they do not count.
 fn changed_but_skipped(model: &Model) -> Vec<&Skipped> {
     let transition = Transition::of(model);
     let has_changed = |document: &Document| {

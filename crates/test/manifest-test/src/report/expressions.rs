@@ -1,5 +1,5 @@
-//! Turns the values that Squall substituted back into the expressions that the user wrote, such as `${APP}` or `{{
-//! .Release.Name }}-web`.
+//! Restores the expressions that the user wrote, such as `${APP}` or `{{ .Release.Name }}-web`, in place of the values
+//! that Squall substituted for them.
 //!
 //! A fix often copies values, such as labels, from a workload. With the substituted values, the fix would match nothing
 //! on the user's cluster.

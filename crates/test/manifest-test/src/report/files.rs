@@ -22,7 +22,7 @@ pub struct FileSummary {
     pub no_effect: Vec<String>,
 }
 
-/// Returns whether a workload of a target finished a check, or the target got an error instead.
+/// Returns whether a target counts as tested: one of its workloads finished a check, or the target has an error.
 pub fn is_tested(target: &TargetOutcome) -> bool {
     target.behaviors.iter().any(|behavior| behavior.start_failure.is_some() || !behavior.observations.is_empty())
         || !target.application.components.is_empty()

@@ -29,8 +29,8 @@ pub struct Impact {
     pub timeline: Timeline,
     /// Who is affected, when, and for how long.
     pub sentence: Option<String>,
-    /// The name of the workload in the project file, if `mayBeDown` would accept the finding and no entry of
-    /// `availability` covers the workload yet.
+    /// The workload name to list under `availability` in the project file, so that `mayBeDown` accepts the finding.
+    /// `None` if `mayBeDown` cannot accept the finding, or if an entry already covers the workload.
     pub acceptable_as: Option<String>,
 }
 
@@ -40,7 +40,7 @@ pub struct Reach {
     /// Whether requests from outside the cluster reach the workload, directly or through its callers.
     pub is_public: bool,
     is_replicated: bool,
-    /// Whether it serves an apex domain or that domain's `www` host.
+    /// Whether the workload serves a main site, such as `example.com` or `www.example.com`.
     is_main_site: bool,
     is_exposed: bool,
     callers: usize,

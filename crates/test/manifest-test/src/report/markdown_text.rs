@@ -1,4 +1,4 @@
-//! Turns untrusted text into GitHub Flavored Markdown that shows the text and does nothing else.
+//! Escapes untrusted text for GitHub Flavored Markdown, so that GitHub shows it literally.
 
 use super::review::{Span, spans};
 

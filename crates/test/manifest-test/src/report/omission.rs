@@ -18,7 +18,7 @@ pub struct Omission {
     pub reason: String,
 }
 
-/// Returns `sentences`, after merging the sentences of the `omissions` that share a reason.
+/// Returns `sentences`, with one merged sentence for each group of `omissions` that have the same reason.
 pub fn merged(sentences: &[String], omissions: &[Omission]) -> Vec<String> {
     let mut by_reason: BTreeMap<&str, Vec<&Omission>> = BTreeMap::new();
     omissions.iter().for_each(|omission| by_reason.entry(&omission.reason).or_default().push(omission));

@@ -80,7 +80,7 @@ pub fn merge_patches(target: &Target, changes: &[Change]) -> BTreeMap<usize, Val
             let original = &target.documents[*document].json;
             let patch = patches.entry(*document).or_default();
             insert(patch, original, &format!("{from}/{index}"), json!({"name": item["name"], "$patch": "delete"}));
-            // Name the existing items too, since a patch would otherwise put the new item before them.
+            // List the existing items in the patch too. Otherwise, the new item would be placed before them.
             for (position, other) in items(original, to).enumerate() {
                 insert(patch, original, &format!("{to}/{position}/name"), other["name"].clone());
             }

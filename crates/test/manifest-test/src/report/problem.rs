@@ -12,7 +12,7 @@ use crate::rule::{Harm, Proof, Property};
 
 /// One cause, wherever it occurs.
 pub struct Problem<'a> {
-    /// The occurrence that harms users most. It stands for the others.
+    /// The occurrence that harms users most. Reports show it in full.
     pub first: &'a FindingReport,
     /// The other occurrences, the most harmful first.
     pub others: Vec<&'a FindingReport>,
@@ -28,8 +28,8 @@ pub fn problems(report: &Report) -> Vec<Problem<'_>> {
     for finding in open.iter().filter(|finding| finding.workload.is_some()) {
         by_workload.entry((&finding.target, &finding.workload, finding.severity)).or_default().push(finding);
     }
-    // If no workload with a finding is reachable from outside the cluster, the manifests do not tell which workloads
-    // are internal.
+    // Treat a workload as internal only if some workload with a finding is reachable from outside the cluster.
+    // Otherwise, the manifests give no way to tell internal workloads from public ones.
     let has_public = report.findings.iter().any(|finding| finding.impact.reach.is_public);
     let cause_of = |finding: &FindingReport| {
         let siblings = by_workload.get(&(&finding.target, &finding.workload, finding.severity))?;

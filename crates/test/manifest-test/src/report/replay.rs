@@ -21,7 +21,7 @@ pub struct Replay<'a> {
 }
 
 impl Report {
-    /// Returns the replay of the most harmful error that a check of a single workload shows.
+    /// Returns the replay of the most harmful error. Only the checks of single workloads are considered.
     #[must_use]
     pub fn replay(&self) -> Option<Replay<'_>> {
         let problems = problems(self);

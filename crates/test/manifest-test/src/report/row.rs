@@ -102,7 +102,7 @@ impl Row {
         (self.outage_seconds > 0.0).then(|| format!("{:.decimals$} s outage", self.outage_seconds))
     }
 
-    /// Describes the losses, the outage, and with how many seeds the check failed.
+    /// Describes the failed requests, the outage, and the number of seeds with which the check failed.
     pub(super) fn impact(&self) -> String {
         let has_seeds = self.seeds > 1 && self.failed_seeds > 0;
         let seeds = has_seeds.then(|| format!("{} of {} seeds", self.failed_seeds, self.seeds));

@@ -14,13 +14,14 @@ use crate::observation::StartFailure;
 
 /// The kinds that affect API requests on a real cluster, but have no effect on the test cluster.
 const UNENFORCED_KINDS: [&str; 3] = ["APIService", "MutatingAdmissionPolicy", "ValidatingAdmissionPolicy"];
-/// The custom kinds that describe the edge, and whose settings the test cluster imitates.
+/// The custom kinds that configure the edge (an ingress controller, a gateway or a load balancer). The test cluster
+/// imitates their settings.
 const EDGE_KINDS: [&str; 7] =
     ["BackendConfig", "GRPCRoute", "Gateway", "GatewayClass", "HTTPRoute", "ReferenceGrant", "TargetGroupBinding"];
 
 const NO_CHECK: &str = "no selected check applies to it, or none finished";
 
-/// Returns the entry of something that was skipped.
+/// Converts a skipped item into its entry in the report.
 pub fn skipped_report(skipped: &Skipped) -> SkippedReport {
     let reason = visible(&skipped.reason.split_whitespace().collect::<Vec<_>>().join(" "));
     SkippedReport {

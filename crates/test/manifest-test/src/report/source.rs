@@ -60,8 +60,8 @@ impl Report {
     }
 }
 
-/// Returns a line without its comment, if it is safe to quote. A safe line has a key without a value, or one of
-/// [`PUBLIC_KEYS`] with a single value.
+/// Returns a line without its comment, if it is safe to quote. A line is safe if its key has no value. It is also safe
+/// if its key is in [`PUBLIC_KEYS`] and has a single value.
 fn public_part(line: &str) -> Option<&str> {
     let line = line.split(" #").next().filter(|line| line.len() <= MAX_LINE_BYTES)?;
     let (key, value) = line.trim_start_matches("- ").split_once(':')?;

@@ -18,7 +18,7 @@ use crate::rules;
 const NO_HOOK: [&str; 2] = ["lifecycle: {preStop: {sleep: {seconds: 5}}}", "tty: false"];
 const HOSTILE: &str = r#"{apiVersion: argoproj.io/v1alpha1, kind: Rollout, metadata: {name: "a\e[31m\n::error::<b>"}}"#;
 
-/// Returns the outcome of a rollout in which each workload lost 22 requests to one kind of cause. With the fixes
+/// Returns the outcome of a rollout in which each workload lost 22 requests because of `cause_kind`. With the fixes
 /// applied, each workload still lost `after` requests.
 fn outcome(text: &str, cause_kind: CauseKind, after: usize) -> Outcome {
     let model = Model::new(target(text), &Context::default());

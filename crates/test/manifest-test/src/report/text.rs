@@ -130,7 +130,7 @@ pub fn evidence(finding: &FindingReport) -> Option<String> {
 /// Returns the lines that say how to make a fix.
 fn instructions(fix: &FixReport) -> Vec<String> {
     if fix.edits.iter().all(|edit| edit.diff.is_some() && edit.yaml == fix.yaml) {
-        // The patch is for the file that the headline names.
+        // Print only the patch, because the headline already names the file.
         return indented(&fix.yaml);
     }
     let steps = fix.edits.iter().map(|edit| format!("{}:\n{}", edit.instruction, indented(&edit.yaml).join("\n")));
@@ -141,7 +141,7 @@ fn indented(text: &str) -> Vec<String> {
     text.lines().map(|line| format!("  {line}")).collect()
 }
 
-/// Returns one line for each workload that has findings which the old version has too.
+/// Summarizes the findings that the old version has too, in one line for each workload.
 fn existing(findings: &[&FindingReport]) -> Vec<String> {
     let mut rules: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for finding in findings.iter().filter(|it| it.status == FindingStatus::Existing && it.severity != Severity::Note) {
@@ -173,7 +173,7 @@ fn table(page: &mut Page, workload: &WorkloadReport) {
         let why = if is_repeated { "same cause as above" } else { &row.why };
         add(&format!("  {}", row.title), row.impact(), why, row.causes.first().filter(|_| !is_repeated));
         for client in &row.clients {
-            // The row above may have shown the same log.
+            // Omit the cause if the check's own row lost requests too, because that row may show the same log.
             let cause = client.causes.first().filter(|_| row.lost == 0);
             add(&format!("    {}", client.title()), client.impact(), client.why, cause);
         }

@@ -60,7 +60,7 @@ pub fn workload_report(target: &TargetOutcome, index: usize) -> Option<WorkloadR
     let rows: Vec<Row> = observations
         .map(|(check, observation)| {
             let mut row = row(*check, observation, target.behaviors[index].trials(*check), bad.contains(check));
-            // An upgrade can fail without losing a request.
+            // An upgrade can fail without losing a request. The row then refers to the error instead.
             let explains = |finding: &&Finding| check.has_two_versions() && finding.checks.contains(check);
             if let Some(finding) = errors.clone().find(explains).filter(|_| row.why.is_empty()) {
                 row.why = format!("see the error {}", finding.rule);

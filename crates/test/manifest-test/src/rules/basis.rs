@@ -9,7 +9,7 @@ use crate::check::Check;
 use crate::finding::Symptom;
 use crate::observation::Observation;
 
-/// Returns the basis of a finding whose symptom depends on how the app shuts down.
+/// Returns the basis of a finding whose measured effect (`symptom`) depends on how the app shuts down.
 pub fn shutdown(case: &Case<'_>, symptom: Symptom) -> String {
     if case.runs_real_program() {
         return case.workload.real_basis().to_owned();
@@ -41,7 +41,8 @@ pub fn shutdown(case: &Case<'_>, symptom: Symptom) -> String {
     )
 }
 
-/// An unknown app is rolled out once per shutdown behavior. Returns the behaviors for which `shows` is true.
+/// Returns the shutdown behaviors for which `shows` is true. If an app's behavior is unknown, the test repeats the
+/// rollout with each behavior.
 pub fn affected(case: &Case<'_>, shows: impl Fn(&Observation) -> bool) -> Vec<Shutdown> {
     let alternatives = case.behavior.by_shutdown.iter();
     alternatives.filter(|(_, observation)| shows(observation)).map(|(shutdown, _)| *shutdown).collect()

@@ -1,4 +1,4 @@
-//! The input of the rules about one workload, and the parts that their findings share.
+//! [`Case`], the input of the rules that look at one workload, with helpers that build their findings.
 
 use serde_json::Value;
 use squall_manifest_files::change::Change;
@@ -29,7 +29,8 @@ impl Case<'_> {
         self.model.target.tool.applies_server_side(self.model.document(self.workload.object.document))
     }
 
-    /// Returns those of `checks` in which the workload showed `symptom` with any seed; `None` if there are none.
+    /// Returns the `checks` in which the workload showed `symptom` with any seed; `None` if there are none. A
+    /// [`Symptom`] is a measurable effect of a problem, such as failed requests.
     pub fn checks_showing(&self, symptom: Symptom, checks: &[Check]) -> Option<Vec<Check>> {
         let shows = |check: &Check| self.behavior.trials(*check).iter().any(|trial| symptom.measure(trial) > 0);
         Some(checks.iter().copied().filter(shows).collect::<Vec<_>>()).filter(|checks| !checks.is_empty())
@@ -37,8 +38,8 @@ impl Case<'_> {
 
     /// Returns the symptom of an outage, and those of `checks` that showed it.
     ///
-    /// Terminating pods may keep serving until the simulated app has started, so that no request fails. The real app
-    /// may start more slowly, so a period without a ready pod counts too, unless the user has stated the startup time.
+    /// A period without a ready pod counts as an outage too, unless the user has stated the startup time. In the
+    /// simulation, terminating pods may serve all requests during that period, but the real app may start more slowly.
     pub fn outage(&self, checks: &[Check]) -> Option<(Symptom, Vec<Check>)> {
         let gap = Symptom::Lost(CauseKind::Gap);
         self.checks_showing(gap, checks).map(|checks| (gap, checks)).or_else(|| {
@@ -142,7 +143,7 @@ impl Case<'_> {
         has_no_other_reason && profile.role.is_guessed() && self.workload.entry.is_some()
     }
 
-    /// Whether the workload serves users with one pod, and only a guess says that it keeps state in that pod.
+    /// Whether the workload serves users with one pod, and Squall only guesses that the pod keeps local state.
     pub fn may_keep_local_state(&self) -> bool {
         self.workload.role == Role::Singleton(Singleton::LocalState) && self.workload.profile.role.is_guessed()
     }

@@ -1,5 +1,7 @@
-//! Shared code for the rules about containers: their evidence, how long each container has to keep serving, and the
-//! changes that make it serve that long.
+//! Shared code for the rules about containers. It finds their evidence, computes how long each container has to keep
+//! serving, and builds the changes that make it serve that long.
+//!
+//! The *request path* is the containers that a request passes through: the proxies, the app, and the app's back ends.
 
 use std::time::Duration;
 
@@ -21,16 +23,16 @@ const STOP_CHECKS: [Check; 7] =
     [Check::Rollout, Check::Drain, Check::Failover, Check::Scale, Check::Undo, Check::Errors, Check::NodeDies];
 /// How much longer a container should serve than the one in front of it, so that requests in flight can finish.
 const MARGIN: Duration = Duration::from_secs(1);
-/// The longest hook that leaves enough of the default grace period.
+/// A `preStop` hook of up to this length leaves the app enough of the default grace period to shut down.
 const MAX_HOOK_IN_DEFAULT_GRACE: Duration = Duration::from_secs(10);
 
-/// A symptom, and the checks that showed it.
+/// A measured effect of a problem, such as failed requests, and the checks that showed it.
 pub struct Evidence {
     pub symptom: Symptom,
     pub checks: Vec<Check>,
 }
 
-/// How long after the pod's deletion a container on the request path gets requests, and how long it should serve.
+/// How long a container on the request path must keep serving. Both times count from the pod's deletion.
 pub struct Deadline<'a> {
     pub member: &'a Member,
     /// When the last request may arrive.
@@ -46,8 +48,8 @@ pub fn deadlines<'a>(case: &Case<'a>) -> Vec<Deadline<'a>> {
     let mut next = [needed; 2];
     let deadline = |member: &'a Member| {
         let [last_request, proposed] = next;
-        // A back end passes no requests on, so all back ends share one deadline, which follows from how long the app
-        // serves.
+        // Back ends do not forward requests to each other. They all get the same deadline, which depends on how long
+        // the app serves.
         if member.role != ContainerRole::Backend {
             let serves_for = member.serves_for();
             let fixed = if serves_for < last_request { proposed } else { serves_for };
@@ -74,7 +76,8 @@ impl Deadline<'_> {
 
 /// Returns the first of `symptoms` that showed while pods were deleted.
 pub fn stop_evidence(case: &Case<'_>, symptoms: &[Symptom]) -> Option<Evidence> {
-    // No other pod takes over from a singleton in a drain or a node failure. No fix can help, so skip those checks.
+    // Skip the drain and the node failure for a workload that must run as one pod. No other pod can take over, so no
+    // fix can help.
     let counts = |check: &Check| case.is_server() || !matches!(check, Check::Drain | Check::NodeDies);
     let checks: Vec<Check> = STOP_CHECKS.into_iter().filter(counts).collect();
     evidence(case, symptoms, &checks)

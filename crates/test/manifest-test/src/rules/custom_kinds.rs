@@ -9,8 +9,8 @@ use super::{budget, min_ready, replicas, strategy};
 use crate::finding::{Finding, Remedy, Severity};
 use crate::rule::{Property, Rule};
 
-/// Replaces a remedy that the custom kind may not support. Also lowers an error to advice if the kind's controller may
-/// prevent the problem.
+/// Replaces a proposed change with instructions if the custom kind may not support the change. Also lowers an error to
+/// advice if the kind's controller may prevent the problem.
 pub fn qualify(case: &Case<'_>, mut finding: Finding) -> Finding {
     let Some(custom) = case.workload.custom.as_ref().filter(|_| finding.severity != Severity::Note) else {
         return finding;

@@ -1,4 +1,5 @@
-//! Tests how the edge is found, and which mistakes in routes, policies and gates are reported.
+//! Tests how the edge (the ingress controller or load balancer) is detected, and which mistakes in routes, network
+//! policies and readiness gates are reported.
 
 use std::time::Duration;
 

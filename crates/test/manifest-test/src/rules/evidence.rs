@@ -4,7 +4,8 @@ use super::case::Case;
 use crate::finding::{Finding, Guess, Severity};
 use crate::rule::Property;
 
-/// Adds the guesses and the basis that follow from the properties of the finding's rule, such as `NeedsUsers`.
+/// Records what a finding depends on, according to the properties of its rule. For example, a `NeedsUsers` finding may
+/// depend on the guess that the app serves requests.
 pub fn add_declared(case: &Case<'_>, mut finding: Finding) -> Finding {
     let profile = &case.workload.profile;
     let is_observed = !finding.checks.is_empty();

@@ -23,7 +23,7 @@ fn secret_hook(events: &str, data: &str) -> String {
     object("Secret", &format!("name: s, annotations: {{helm.sh/hook: '{events}'}}"), &format!("stringData: {{{data}}}"))
 }
 
-/// Returns a hook that may do something with Secrets, and that names the Secret `s`.
+/// Returns a hook that has the permission `verb` for Secrets, and that names the Secret `s`.
 fn secret_writer(events: &str, verb: &str) -> String {
     let binding = "roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: r}\nsubjects: [{kind: ServiceAccount, name: a}]";
     object("Role", "name: r", &format!("rules: [{{apiGroups: [''], resources: [secrets], verbs: [{verb}]}}]"))

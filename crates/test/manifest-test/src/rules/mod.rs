@@ -1,4 +1,5 @@
-//! The rules, which derive findings from the model and the observations. Every function here is pure.
+//! The rules, which derive findings from the manifests (the [`Model`]) and from what the checks observed. Every
+//! function here is pure.
 //!
 //! Each rule is a directory with its declaration, detection, fix, manual page and cases, and has one line in the
 //! registry below. The files beside those directories hold what several rules share. `CONTRIBUTING.md` shows how to
@@ -155,7 +156,7 @@ pub fn find(model: &Model, behaviors: &[Behavior]) -> Vec<Finding> {
     DETECTION.of_target(model, behaviors)
 }
 
-/// Returns the findings that only the step between two versions shows, in the selected `checks`. `behaviors` has an
+/// Returns the findings that only an upgrade or a rollback shows, in the selected `checks`. `behaviors` has an
 /// entry for each new workload, and `others` are the findings about the new version alone.
 pub fn find_in_upgrade(
     transition: &Transition<'_>,
@@ -173,7 +174,7 @@ pub fn add_failures(model: &Model, failures: &[TracedFailure], findings: &mut Ve
     outcomes::add(Rule::ALL, model, failures, findings);
 }
 
-/// Returns the findings of the check `upgrade` that have a cause in the manifests.
+/// Returns the findings of the check `upgrade` that can be traced to a cause in the manifests.
 pub fn of_transition(transition: &Transition<'_>, behaviors: &[Behavior]) -> Vec<Finding> {
     DETECTION.of_upgrade(transition, behaviors)
 }

@@ -32,7 +32,7 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(anti_affinity)];
 /// The minor version of Kubernetes from which `matchLabelKeys` in affinity terms is on by default.
 const MATCH_LABEL_KEYS_SINCE: u32 = 31;
 
-/// Reports a rollout whose new pod may not run beside the old pod in any node or zone.
+/// Reports a rollout whose new pod fits on no node, because it must not share a node or a zone with an old pod.
 fn anti_affinity(case: &Case<'_>) -> Option<Finding> {
     let Some(SurgeConflict::AntiAffinity(index)) = case.workload.surge_conflict() else { return None };
     let can_match_versions = case.workload.template_hash_label() == Some("pod-template-hash")

@@ -50,7 +50,8 @@ fn describe_exposure(case: &Case<'_>, rollout: &Rollout) -> Option<String> {
                     .to_owned(),
             );
         }
-        // Without traffic routing, the canary gets at least the share of one additional pod, whatever its weight.
+        // Without traffic routing, the canary has at least one pod. It gets that pod's share of the requests, however
+        // low its weight is.
         Method::Canary if percent * (replicas + 1) < 100 => {
             format!("only the canary's share (one pod in {}, though its weight is {percent}%)", replicas + 1)
         }

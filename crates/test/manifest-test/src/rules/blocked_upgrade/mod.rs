@@ -26,7 +26,7 @@ pub const DETECTORS: &[Detector] = &[
     Detector::Upgrade(suspects::leftovers),
 ];
 
-/// An object that the tool waits for.
+/// An object that the deploy tool waits for.
 struct Awaited<'a> {
     case: &'a UpgradeCase<'a>,
     item: &'a Item<'a>,
@@ -141,8 +141,8 @@ impl Awaited<'_> {
             Some(_) => "is in a later wave",
         };
         finding.details.push(format!("{object} {reason}"));
-        // The problem does not count as recurring with Argo CD. Its users can sync single objects by hand, so they may
-        // have deployed an old version with the same problem.
+        // With Helm, the finding counts as new even if the old version has it too. With Argo CD it does not, because
+        // users may have deployed the old version by syncing single objects by hand.
         Some(if tool.is_helm() { finding.recurring() } else { finding })
     }
 

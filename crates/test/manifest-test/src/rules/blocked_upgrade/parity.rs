@@ -19,7 +19,8 @@ pub fn missing_pull_secret(transition: &Transition<'_>, hook: &Item<'_>) -> Opti
     })
 }
 
-/// Finds a hook that shares the program and the configuration of some workloads, but lacks a Secret that they all read.
+/// Finds a hook that lacks a Secret which every workload with the same image reads. The hook must otherwise share the
+/// configuration of those workloads.
 pub fn missing_input(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let lacking = |release: &Release<'_>, hook: &Item<'_>| {
         let image = |item: &Item<'_>| item.containers().next().map(|it| it.image.clone());
@@ -50,10 +51,10 @@ pub fn missing_input(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Sus
     })
 }
 
-/// Finds a hook that lacks a cluster-specific setting which every workload has.
+/// Finds a hook that lacks a cluster-specific setting which every workload has, such as a toleration.
 ///
-/// Ignores a setting that the old hook lacks too, if that hook runs in an installation: the cluster evidently does not
-/// need the setting.
+/// A setting is ignored if the old hook ran without it during the installation. The cluster evidently does not need
+/// that setting.
 pub fn missing_adaptation(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let tool = transition.tool;
     tool.stage(hook).filter(|_| hook.is_task())?;

@@ -40,7 +40,7 @@ pub fn hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports the first hook that is deleted only if it succeeds, and so blocks every attempt after a failed one.
+/// Reports the first hook that is deleted only if it succeeds. If it fails once, it stays and blocks later upgrades.
 pub fn leftovers(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let (transition, tool) = (case.transition, case.transition.tool);
     let stays = |hook: &&Item<'_>| {
@@ -124,7 +124,7 @@ fn late_product(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicio
     })
 }
 
-/// Finds a new hook that is never applied to an existing release.
+/// Finds a new hook that runs only in an installation, so that an existing release never gets it.
 fn never_applied(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let tool = transition.tool;
     let is_skipped = |item: &Item<'_>| {
@@ -151,7 +151,7 @@ fn never_applied(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspici
     })
 }
 
-/// Finds a migration for a new image that runs after that image's pods have started, or not at all.
+/// Finds a migration hook that runs only after the pods of the new image have started, or does not run at all.
 fn misplaced_migration(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let migrates = |item: &Item<'_>| {
         let containers = item.pods().into_iter().flat_map(|pods| &pods.template.spec.containers);

@@ -1,4 +1,4 @@
-//! The result of one test of a hook.
+//! A suspected problem of a hook, which is reported as advice.
 
 /// What may be wrong with a hook.
 pub struct Suspicion {

@@ -61,8 +61,8 @@ fn blocking(case: &Case<'_>) -> Option<Finding> {
     ))
 }
 
-/// Reports a budget that also selects pods without a replica count. Unless `minAvailable` is a number, the disruption
-/// controller needs that count, and allows no eviction without it.
+/// Reports a budget that also selects pods whose owner has no replica count. Unless `minAvailable` is a number, the
+/// disruption controller needs that count, and allows no eviction without it.
 fn uncountable(case: &Case<'_>) -> Option<Finding> {
     let (model, budget) = (case.model, &case.model.budgets[*case.workload.budgets.first()?]);
     let is_percentage = budget.spec.min_available.as_ref().is_some_and(|amount| amount.as_str().is_some());

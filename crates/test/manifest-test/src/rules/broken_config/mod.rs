@@ -68,7 +68,8 @@ fn damaged(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings
 }
 
-/// Returns the texts that a program interprets. The cluster interprets the other fields of built-in kinds.
+/// Returns the fields that a program interprets, such as `args` and `env`. The other fields of built-in kinds are left
+/// out, because Kubernetes itself interprets them.
 fn settings(item: &Item<'_>) -> Texts {
     let fields = ["/annotations/", "/args", "/caBundle", "/command", "/data/", "/env/", "/host", "/stringData/"];
     let mut texts = config::texts(item);
@@ -88,7 +89,7 @@ fn empty_in_upgrade(secret: &Item<'_>, key: &str) -> Damage {
     Damage { pointer: secret.data_pointer(key), subject: format!("`{key}`"), problem: problem.to_owned() }
 }
 
-/// Finds a credential that changes together with the version of its chart, and so probably not on purpose.
+/// Finds a credential that changes together with the version of its chart. Such a change is probably unintended.
 fn changed_credential(old: &Item<'_>, new: &Item<'_>) -> Option<Damage> {
     let [before, after] = [old, new].map(|item| &item.content.metadata.labels);
     let is_new_chart =

@@ -35,7 +35,7 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(missing)];
 /// The minor version of Kubernetes from which `unhealthyPodEvictionPolicy` is on by default.
 const EVICTION_POLICY_SINCE: u32 = 27;
 
-/// Reports a workload without a budget. Drains may then evict all of its pods at once.
+/// Reports a workload without a `PodDisruptionBudget`. Drains may then evict all of its pods at once.
 fn missing(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let is_replicated = match workload.role {

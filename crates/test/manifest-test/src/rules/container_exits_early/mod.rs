@@ -39,7 +39,7 @@ const ENDED: Symptom = Symptom::LostByAny(CauseKind::ContainerEnded);
 const CUT: Symptom = Symptom::LostByAny(CauseKind::CutShort);
 /// How much longer than the app an injected proxy should run, for the app's last requests and calls.
 const MESH_MARGIN: Duration = Duration::from_secs(5);
-/// The response time at which open requests start to outlast the default drain of Istio's proxy.
+/// If responses take this long, Istio's proxy may exit with its default settings before open requests have finished.
 const SLOW_RESPONSE: Duration = Duration::from_secs(2);
 const ANNOTATIONS: &str = "/spec/template/metadata/annotations";
 
@@ -58,8 +58,8 @@ struct Repair {
 
 /// Reports the containers that exit while requests still need them.
 ///
-/// If the first container on the request path exits early, no request reaches the others. The first container's
-/// symptom, `Misrouted`, therefore counts as evidence too.
+/// If the first container on the request path exits early, no request reaches the others. The failed requests then show
+/// up as `Misrouted`, so that symptom counts as evidence too.
 fn exits_early(case: &Case<'_>) -> Option<Finding> {
     let deadlines = container_edits::deadlines(case);
     let early: Vec<&Deadline<'_>> = deadlines.iter().filter(|deadline| is_early(case, deadline)).collect();
@@ -92,7 +92,7 @@ fn exits_early(case: &Case<'_>) -> Option<Finding> {
     Some(repair.propose(case, finding, evidence.symptom))
 }
 
-/// Adds the guesses about how requests use the container `member`.
+/// Records the guesses that `finding` depends on, such as whether requests need the container `member`.
 ///
 /// If a database proxy waits for its open connections, requests fail only if the app opens a new connection. An app
 /// with a connection pool may not do that.
@@ -105,10 +105,10 @@ fn resting_on_use(case: &Case<'_>, member: &Member, finding: Finding) -> Finding
     finding
 }
 
-/// Moves a finding about a main container behind an injected proxy to the rule `pre-stop`.
+/// Turns a finding into a finding of the rule `pre-stop`. This is for a main container behind a mesh's proxy.
 ///
-/// The mistake is the same as without the mesh. Using the same rule and cause lets the same baselines and `ignore`
-/// entries match.
+/// The mistake is the same as without the mesh. With the same rule and cause, baselines and `ignore` entries match the
+/// finding with or without the mesh.
 fn as_pre_stop(case: &Case<'_>, member: &Member, finding: Finding) -> Finding {
     let is_marginal =
         member.serves_for() >= MARGINAL_HOOK && case.workload.needed_hook().as_secs() <= ENDPOINT_PROPAGATION_SECONDS;

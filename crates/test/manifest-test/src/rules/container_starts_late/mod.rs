@@ -39,11 +39,11 @@ const HANDLERS: [&str; 4] = ["exec", "grpc", "httpGet", "tcpSocket"];
 
 /// Reports the containers that no probe waits for. The pod gets requests before these containers listen.
 ///
-/// If the first container on the request path starts late, no request reaches the app. The first container's symptom,
-/// `EarlyStart`, therefore counts as evidence too.
+/// If the first container on the request path starts late, no request reaches the app. The failed requests then show up
+/// as `EarlyStart`, so that cause counts as evidence too.
 fn starts_late(case: &Case<'_>) -> Option<Finding> {
     let chain = &case.workload.chain;
-    // `readiness` reports the container that takes the connections.
+    // Skip the container that accepts the pod's connections, because the rule `readiness` reports it.
     let behind = chain.path.iter().skip(chain.simulated_mesh().is_none().into());
     let late: Vec<&Member> = behind.filter(|member| is_late(case, member)).collect();
     let Some(first) = late.first() else { return mesh_advice(case) };

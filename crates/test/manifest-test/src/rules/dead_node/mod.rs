@@ -30,8 +30,8 @@ const DEFAULT_TOLERATION_SECONDS: i64 = 300;
 fn dead_node(case: &Case<'_>) -> Option<Finding> {
     let (index, seconds) = case.workload.dead_node_toleration()?;
     let is_long = seconds.is_none_or(|seconds| seconds > DEFAULT_TOLERATION_SECONDS);
-    // A pod on a dead node may still run. A singleton must not be replaced then, and a StatefulSet never replaces such
-    // a pod, so neither is reported.
+    // Skip a workload that must run as one pod, because its pod may still be running on the dead node. Also skip
+    // StatefulSets, which never replace such a pod.
     let is_replaceable =
         case.workload.kind == WorkloadKind::Deployment && !matches!(case.workload.role, Role::Singleton(_));
     let checks = case.checks_showing(Symptom::Stall, &[Check::NodeLost]).filter(|_| is_long && is_replaceable)?;

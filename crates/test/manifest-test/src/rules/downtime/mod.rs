@@ -37,7 +37,8 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Containers(in_one_version), Detector::BothDirections(in_upgrade)];
 
-/// Reports each limit that is exceeded, for the first check that exceeds it.
+/// Reports each downtime limit in the project file that the workload exceeds. The finding names the first check that
+/// exceeds the limit.
 fn in_one_version(case: &Case<'_>) -> Vec<Finding> {
     let mut occasions = BTreeSet::new();
     let checks = RULE.checks.iter().filter(|check| !check.has_two_versions());

@@ -68,7 +68,8 @@ fn entry(transition: &Transition<'_>, item: &Item<'_>) -> Option<Placeholder> {
     let is_all_blank = item.data().texts().all(|(_, text)| is_blank(&text));
     let writes = |pod: &&Item<'_>| {
         let is_named = || mentions(&old.instructions(pod), &item.key.name);
-        // A Secret that is named after its app usually holds optional settings.
+        // Skip a blank Secret that is named after its app. It usually holds optional settings, and is not a
+        // placeholder.
         let is_empty_secret = || item.key.is("Secret") && is_all_blank && item.key.name != pod.key.name;
         let is_mounted = || pod.needs().iter().any(|it| it.object == item.key && it.pointer.contains("/volumes/"));
         old.may_update(pod, &item.key)

@@ -1,5 +1,5 @@
-//! Finds problems that depend on the state of the cluster. The old version only suggests that state, so each finding is
-//! advice.
+//! Finds problems that depend on the state of the cluster. That state can only be guessed from the old manifests, so
+//! each finding is advice.
 
 use std::collections::BTreeMap;
 
@@ -37,7 +37,8 @@ pub fn existing_objects(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports an old object of a removed API version. Helm reads the installed manifests before it changes anything.
+/// Reports an object of the old release whose API version Kubernetes has removed. Helm reads the installed manifests
+/// before it changes anything, so such an object fails the upgrade.
 pub fn removed_apis(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let (transition, tool) = (case.transition, case.transition.tool);
     let removal = |item: &Item<'_>| removed_in(item.text("/apiVersion"), item.kind());

@@ -27,7 +27,7 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(kept_connections)];
 
-/// What an app must do so that kept connections lose nothing.
+/// What an app must do so that no request fails on a keep-alive connection.
 const ORDERLY_SHUTDOWN: &str = "Only the app can fix this; no preStop hook closes a connection. On SIGTERM, it must \
     stop accepting connections, close the idle ones, finish the open requests with `Connection: close` (GOAWAY in \
     HTTP/2 and gRPC), and then exit. As PID 1, a program needs a handler for SIGTERM, or it ignores the signal.";
@@ -35,8 +35,8 @@ const ORDERLY_SHUTDOWN: &str = "Only the app can fix this; no preStop hook close
 const USE_EXEC: &str = "The container's command runs in a shell, which may keep SIGTERM from the app. Put `exec` \
     before the last command, and do not run that command in a pipe or in the background.";
 
-/// Reports requests that fail on connections that clients keep. Such a connection stays with its pod after the pod has
-/// left the Service.
+/// Reports requests that fail on keep-alive connections. Such a connection stays with its pod after the pod has left
+/// the Service.
 fn kept_connections(case: &Case<'_>) -> Option<Finding> {
     let rollout = case.behavior.observations.get(&Check::Rollout).filter(|_| has_strict_users(case))?;
     // If the real image shows that a shell or a launcher blocks the signal, the rule `shell-signal` reports that.
@@ -119,7 +119,8 @@ fn behind_shell<'a>(case: &Case<'a>) -> Option<&'a Member> {
     case.workload.chain.path.iter().find(|member| member.is_behind_shell && member.role != ContainerRole::Backend)
 }
 
-/// Reports an app that loses requests if the shell of its image does not replace itself with the last command.
+/// Reports an app that is started by a shell, and would lose requests if the shell kept SIGTERM from it. Some shells
+/// avoid that by replacing themselves with the last command.
 fn depends_on_shell(case: &Case<'_>) -> Option<Finding> {
     let ignoring = case.behavior.by_shutdown.get(&Shutdown::Ignore)?;
     let member = behind_shell(case).filter(|_| cut_requests(case, ignoring) > 0)?;

@@ -40,7 +40,8 @@ fn long_requests(case: &Case<'_>) -> Option<Finding> {
     let (seconds, client) = stated.max()?;
     let subject = format!("{} of {seconds} s", if client == ClientKind::Long { "requests" } else { "streams" });
     let times = StopTimes::of(case);
-    // The last request reaches a pod just before the nodes or the edge drop it.
+    // The last request may arrive just before the nodes or the load balancer stop routing to the pod. The grace period
+    // must cover that request too.
     let grace = times.serving().max(times.needed).saturating_add(seconds + EXIT_SECONDS);
     let killed = format!("{subject} are cut when pods are killed after {} s", times.grace);
     if case.runs_real_program() {

@@ -77,7 +77,7 @@ fn deletion(case: &UpgradeCase<'_>, old: &Item<'_>, workload: Option<usize>, wha
 fn disowned(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let mut by_cause: BTreeMap<&Deletion, Vec<&Item<'_>>> = BTreeMap::new();
     let rank = |old: &Item<'_>| ["CustomResourceDefinition", "Namespace", CLAIM].iter().position(|it| old.key.is(it));
-    // If the manifests drop a workload, its deletion is intentional.
+    // Skip a workload that the new manifests remove, because its deletion is intentional.
     for old in
         case.transition.old.items().filter(|it| rank(it).is_some() || case.transition.fate(it) == Fate::Continued)
     {
@@ -113,7 +113,7 @@ fn owner_change<'a>(case: &UpgradeCase<'_>, old: &'a Item<'_>) -> Option<&'a Del
     old.document.deletion().filter(|_| is_change && case.transition.fate(old) != Fate::Deleted)
 }
 
-/// Reports a workload whose new pods no longer mount a claim that the old pods have their data in.
+/// Reports a workload whose new pods do not mount the claim that holds the data of the old pods.
 fn detached(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let findings = transition.pairs().filter_map(|(index, old, new)| {
@@ -152,7 +152,7 @@ fn detached(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports a claim that is a hook, and that the tool therefore deletes in each upgrade.
+/// Reports a claim that is annotated as a hook. The deploy tool deletes such a claim in each upgrade.
 fn deleted_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let tool = case.transition.tool.title();
     let findings = transition_findings::needed_hooks(case, RULE, |hook, name| {

@@ -46,7 +46,7 @@ fn unexplained_in(
 ) -> Option<(Option<CauseKind>, Finding)> {
     let rules: Vec<Rule> =
         findings.iter().filter(|finding| finding.checks.contains(&check)).map(|finding| finding.rule).collect();
-    // These rules explain only some of the losses in a check.
+    // A rule about in-flight requests explains only some of the losses in a check, so the other losses still count.
     let is_partial = |rule: &Rule| rule.has(Property::AboutOpenRequests);
     if !rules.iter().all(is_partial) || (observation.stall.is_some() && !case.runs_real_program()) {
         return None;
@@ -97,7 +97,7 @@ fn loss(case: &Case<'_>, check: Check, client: Option<ClientKind>, cause: &Cause
     let first = (!cause.error.is_empty()).then(|| format!("first error: {}", cause.error));
     let excuse = (!case.is_server()).then(|| "the clients of a data store are expected to retry".to_owned());
     let details = finding.details.iter().cloned().chain(first).chain(excuse).collect();
-    // If other workloads share the Service, they may have caused the loss.
+    // Give only advice if other workloads share the Service, because they may have caused the loss.
     Finding { severity, details, ..finding }
         .advice_if(severity == Severity::Error && case.workload.has_peers)
         .caused_by(format!("{check}/{}", cause_key(kind)))
@@ -107,7 +107,7 @@ fn loss(case: &Case<'_>, check: Check, client: Option<ClientKind>, cause: &Cause
 enum Suspect {
     /// The field of the workload at this JSON pointer.
     Field(String),
-    /// A setting of the edge, whose route or Service is in `document`.
+    /// A setting of the ingress controller or load balancer. `document` has the route or the Service.
     Edge { document: usize, hint: String },
 }
 
@@ -147,7 +147,8 @@ fn suspect(case: &Case<'_>, check: Check, client: Option<ClientKind>, cause: &Ca
     Some(Suspect::Field(pointer))
 }
 
-/// Reports an additional client that never got a healthy response, and so tested nothing.
+/// Reports an additional client, such as the keep-alive client, that never got a healthy response. Such a client tested
+/// nothing.
 fn silent_client(case: &Case<'_>, check: Check, observation: &Observation) -> Option<Finding> {
     let (kind, failure) =
         observation.clients.iter().find_map(|(kind, client)| Some((kind, client.failure.clone()?)))?;
