@@ -24,8 +24,8 @@ pub const DEFAULT_RELEASE: &str = "test";
 pub struct Target {
     /// The path by which the user knows the target, such as `charts/web`.
     pub name: String,
-    /// The names that the target has without the settings of Flux or Argo CD. A baseline file of known errors may refer
-    /// to the target by these names.
+    /// The names that the target would have if no Flux or Argo CD object deployed it with its own settings. A baseline
+    /// file of known errors may refer to the target by these names.
     pub former_names: Vec<String>,
     /// Maps each name or namespace that depends on Flux variables to its value without those variables.
     pub names_without_variables: HashMap<String, String>,
@@ -55,10 +55,10 @@ pub struct Target {
     pub refusal: Option<Refusal>,
     /// The user's values that have an effect in the old version of the chart, but not in this version.
     pub lost_values: Vec<LostValue>,
-    /// Whether the upgrade keeps the user's values, so that the chart causes every difference. It is false for a chart
-    /// that the tested commits edit.
+    /// Whether both versions get the same Helm values from the user, so that every difference comes from the new chart.
+    /// It is false if the tested commits edit the chart itself.
     pub keeps_values: bool,
-    /// Whether the chart looks up something that only the user's cluster can answer.
+    /// Whether the chart calls `lookup` for something that only the user's cluster knows.
     pub has_unknown_lookups: bool,
     /// The Secrets of other targets whose values were substituted into the documents.
     pub substituted_secrets: Vec<Document>,
@@ -74,8 +74,8 @@ pub enum OtherVersion {
     /// The version that the target replaces, as a cluster has it. Its objects have the fields that a server adds, and
     /// its Secrets have no data.
     Running(Arc<Target>),
-    /// The same chart with the next chart version and app version. Each document has the index, the kind and the
-    /// location of its original.
+    /// The same chart, rendered again with its chart version and app version increased. Each document has the same
+    /// index, kind and location as in the current version.
     Next(Arc<Target>),
 }
 
@@ -135,7 +135,8 @@ impl Target {
         });
     }
 
-    /// Applies `edit` to the documents, and to those of an [`OtherVersion::Next`], which must keep the same indexes.
+    /// Applies `edit` to the documents. An [`OtherVersion::Next`] gets the same edit, so that the indexes of both
+    /// versions still match.
     pub fn edit_documents(&mut self, edit: impl Fn(&mut Vec<Document>)) {
         edit(&mut self.documents);
         if let Some(OtherVersion::Next(next)) = &mut self.other_version {

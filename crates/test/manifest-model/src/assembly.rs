@@ -1,4 +1,4 @@
-//! The model of a target, and the order in which it is built.
+//! The model of a [`Target`] (objects that are deployed together), and the order in which the model is built.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
@@ -33,7 +33,7 @@ pub struct Model {
     pub workloads: Vec<Workload>,
     /// The Services that select their pods by label.
     pub services: Vec<Service>,
-    /// The backends of routes whose Services are not in the target.
+    /// The route backends that name a Service that the target lacks.
     pub dangling_backends: Vec<DanglingBackend>,
     /// The PodDisruptionBudgets.
     pub budgets: Vec<Budget>,
@@ -56,7 +56,7 @@ pub struct Model {
 }
 
 /// The other version of a target, and the workloads that an upgrade between the two versions affects. Workloads are
-/// identified by their titles.
+/// identified by their [titles](crate::WorkloadSpec::title).
 #[derive(Debug, Clone, Default)]
 pub struct Upgrade {
     /// The model of the other version.
@@ -142,7 +142,7 @@ impl Model {
         self.confirm_with_old_version();
     }
 
-    /// Confirms a guess about a workload if its old version has evidence for the same value.
+    /// Marks a guess about a workload as confirmed if the workload's old version has evidence for it.
     pub fn confirm_with_old_version(&mut self) {
         let is_upgraded = self.old_version().is_some();
         let Some(upgrade) = self.upgrade.as_ref().filter(|_| is_upgraded) else { return };

@@ -18,8 +18,8 @@ pub struct Chain {
     pub path: Vec<Member>,
     /// The containers that no request passes through.
     pub bystanders: Vec<Member>,
-    /// The names of the bystanders that may in fact get requests from the first container of `path`. Only those that
-    /// stop before that container are listed.
+    /// The names of the `bystanders` that may belong in `path` after all, because the first container of `path` may
+    /// forward requests to them. A bystander is listed only if it stops before that container.
     pub doubtful: Vec<String>,
     /// The proxy that a service mesh injects in front of `path`.
     pub mesh: Option<Mesh>,
@@ -48,13 +48,13 @@ pub struct Member {
     pub shutdown: Option<KnownShutdown>,
     /// The shutdown behavior that the user has stated, if a measurement contradicts it.
     pub overruled: Option<Shutdown>,
-    /// Whether its command runs in a shell that may keep the stop signal from the program.
+    /// Whether its command runs in a shell that may not forward the stop signal to the program.
     pub is_behind_shell: bool,
     /// Whether a measurement has shown that it still runs when the grace period ends.
     pub outlasts_grace: bool,
     /// Its stop signal; `None` if the container gets the default SIGTERM because nothing sets a signal.
     pub stop_signal: Option<String>,
-    /// The stated time until it listens.
+    /// How long it takes to start listening, if the user has stated that.
     pub starts_in: Option<Duration>,
     /// Whether its image has a shell and `sleep`; `None` if that is unknown.
     pub has_shell: Option<bool>,
@@ -101,8 +101,8 @@ impl Chain {
         self.path.len() > 1 || self.simulated_mesh().is_some()
     }
 
-    /// Whether rules such as `container-exits-early` and `hook-program` report an early exit of the pod, so that the
-    /// rule `pre-stop` does not.
+    /// Whether the rule `pre-stop` leaves an early exit of the pod to other rules, such as `container-exits-early` and
+    /// `hook-program`.
     ///
     /// That is the case if a container other than the main one accepts the connections, or if the main container's hook
     /// cannot run.

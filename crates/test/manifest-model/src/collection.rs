@@ -15,11 +15,11 @@ use super::reading::pod_template::Unusable;
 use super::reading::stand_in::{self, StandIn};
 use super::spec::{Strategy, WorkloadSpec};
 
-/// The maximum length of a title. Titles become parts of file names.
+/// The maximum length of a workload's title (its unique name in the test). Titles become parts of file names.
 const MAX_TITLE_LEN: usize = 100;
 
-/// Returns the workloads that are tested, in the order of their documents. `stated` holds the facts of the project
-/// file.
+/// Returns the workloads that are tested, in the order of their documents. `stated` holds what the project file says
+/// about each workload.
 pub fn collect(manifests: &mut Manifests, stated: &BTreeMap<String, Facts>) -> Vec<WorkloadSpec> {
     let autoscalers = autoscalers::by_workload(manifests);
     let mut specs = Vec::new();
@@ -69,7 +69,8 @@ fn tested_kind(object: &Object) -> Option<WorkloadKind> {
     }
 }
 
-/// Records that the pod template in the document `source` is tested as a part of the document `rollout`.
+/// Records that the document `source` is not tested by itself, because the Argo Rollout in the document `rollout` uses
+/// its pod template.
 fn set_aside(manifests: &mut Manifests, source: usize, rollout: usize) {
     let (document, rollout) = (manifests.document(source), manifests.document(rollout));
     let is_scaled_down = ["onsuccess", "progressively"].contains(&rollout.text("/spec/workloadRef/scaleDown"));
@@ -101,7 +102,7 @@ fn read(
     let is_declared = manifests.document(object.document).has(&pointer);
     let replicas = fields.replicas.unwrap_or(1);
     let kind_name = custom.as_ref().map_or(object.kind_name(), |custom| &custom.kind);
-    // A HorizontalPodAutoscaler ignores a workload with 0 replicas, but KEDA starts its first pod.
+    // A HorizontalPodAutoscaler ignores a workload with 0 replicas, but KEDA scales such a workload up.
     let acts = |scaler: &&Autoscaler| replicas > 0 || manifests.document(scaler.document).kind() == "ScaledObject";
     let autoscaler = autoscalers.get(&[&object.namespace, kind_name, &object.name].map(str::to_owned)).filter(acts);
     Ok(WorkloadSpec {

@@ -22,8 +22,8 @@ pub struct Context {
     pub cluster: ClusterShape,
     /// How much downtime the project file allows.
     pub availability: Vec<Availability>,
-    /// What the project file states about the edge in front of every app.
+    /// What the project file states about the edge (the ingress controller or load balancer) in front of every app.
     pub edge: squall_edge::Settings,
-    /// The Pod Security level of namespaces without a label, by name or `*`.
+    /// The Pod Security level of each namespace that has no label for it. The key is a namespace's name, or `*`.
     pub pod_security: BTreeMap<String, Standard>,
 }

@@ -1,5 +1,7 @@
-//! Maps the fields of a *stand-in*, the built-in workload that represents a custom object, back to that object. Rules
-//! name fields as they are in a Deployment.
+//! Maps the fields of a *stand-in* back to the user's object.
+//!
+//! A workload of a custom kind, such as an Argo Rollout, is tested as a built-in workload with the same pods: its
+//! stand-in. Squall's rules refer to each field by its path in a Deployment.
 
 use super::object::Object;
 use super::rollout::{Method, Rollout};
@@ -15,7 +17,8 @@ pub struct Custom {
     pub template: Field,
     /// The JSON pointer of the mapping that corresponds to a Deployment's `spec`.
     pub spec: String,
-    /// Whether the object has its own pod selector. Otherwise its controller adds labels, and may add much more.
+    /// Whether the object has its own pod selector. If not, its controller adds labels to the pods, and may change them
+    /// in many other ways.
     pub has_selector: bool,
     /// Whether the stand-in has the object's own strategy, as opposed to the default one.
     pub has_strategy: bool,

@@ -6,7 +6,7 @@ use schemars::{Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, de};
 use squall_api::duration;
 
-/// The maximum duration in a fact.
+/// The longest duration that the user may state.
 const MAX_DURATION: Duration = Duration::from_secs(30 * 60);
 
 /// Parses a duration of at most 30 minutes.

@@ -1,5 +1,4 @@
-//! The edge of a workload: the ingress controller, gateway or load balancer between its users and its entry (the
-//! Service port that serves them).
+//! The *edge* of a workload: the ingress controller, gateway or load balancer between its users and its Service.
 
 use std::collections::BTreeMap;
 
@@ -11,13 +10,13 @@ use super::route_references::RouteFault;
 /// The ingress controller, gateway or load balancer in front of a workload.
 #[derive(Debug, Clone)]
 pub struct Edge {
-    /// What is stated and detected about the edge. The test's edge runs with these settings.
+    /// The settings that the user has stated or that the manifests imply. The test imitates the edge with them.
     pub settings: Settings,
-    /// The behavior that follows from `settings`.
+    /// The edge's behavior, such as its delays, retries and timeout. It follows from `settings`.
     pub profile: Profile,
     /// Why the edge has this profile, for example "inferred from Ingress web".
     pub basis: String,
-    /// Whether the profile is a neutral stand-in, because the class of the route is unknown.
+    /// Whether `profile` describes a generic proxy, because it is unknown which controller serves the route.
     pub is_assumed: bool,
     /// Whether GKE's load balancer is assumed to send requests directly to the pods. That is its default, but it could
     /// also use the Service's node port.
@@ -39,7 +38,7 @@ pub struct Edge {
     /// Whether the manifests alone show that requests fail. A rule reports why, and no requests are sent through the
     /// edge.
     pub is_broken: bool,
-    /// Whether a new pod becomes ready only when the edge uses it. This is false for a broken edge, which is not run.
+    /// Whether a readiness gate keeps a new pod unready until the edge has registered it. Always false if `is_broken`.
     pub has_readiness_gates: bool,
 }
 
@@ -78,7 +77,7 @@ pub struct PolicyBlock {
     pub document: usize,
     /// What the policies lack.
     pub reason: BlockReason,
-    /// The condition under which the edge is blocked; `None` if it is blocked for certain.
+    /// The condition under which the edge is blocked, as text for the report; `None` if it is blocked for certain.
     pub condition: Option<&'static str>,
 }
 
@@ -93,7 +92,7 @@ pub enum BlockReason {
     Port,
     /// A rule allows the namespace of an ingress controller, but a different controller serves the route.
     OtherController(&'static str),
-    /// The rules allow only namespaces whose names suggest no ingress controller.
+    /// The rules allow only certain namespaces, and none of their names suggests an ingress controller.
     OtherNamespaces,
 }
 

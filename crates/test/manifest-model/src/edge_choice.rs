@@ -1,5 +1,7 @@
-//! Chooses the edge of each workload, from what the user states and from the routes and load balancers in front of the
-//! workload's entry (the Service port that serves its users).
+//! Chooses the [`Edge`] of each workload: the ingress controller, gateway or load balancer in front of it.
+//!
+//! The choice depends on what the user states, and on the routes and load balancers that lead to the workload's
+//! *entry*. The entry is the Service port that serves the workload's users.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -116,16 +118,17 @@ impl Finder<'_> {
         edge.is_broken = entry.container_port.is_none()
             || edge.faults.iter().any(|fault| fault.service == entry.service && breaks(fault))
             || edge.block.as_ref().is_some_and(PolicyBlock::is_certain);
-        // A pod gets a readiness gate only for the Services that select it at its creation. A Service that switches to
-        // the pod later adds none.
+        // A pod gets a readiness gate only for the Services that select it at its creation. If an Argo Rollout points
+        // the Service at the pod later, the pod has no gate.
         let is_switched = workload.rollout().is_some_and(Rollout::switches_service);
         if workload.rollout().is_some_and(|rollout| rollout.options.has_ping_pong) {
-            // With ping-pong, the pods stay in the target group that has registered them.
+            // With the `pingPong` option of Argo Rollouts, pods stay in their first target group. They never have to
+            // register again.
             edge.settings.registration_delay = Some(Duration::ZERO);
             edge.profile.registration_delay = Duration::ZERO;
         }
         edge.has_readiness_gates = !edge.is_broken && !is_switched && self.has_gates(workload, &edge.profile);
-        // Leave a stated `false` in place, because it is the evidence that the cluster adds no gates.
+        // If the user has stated `readinessGates: false`, keep that setting. It shows that the cluster adds no gates.
         if edge.has_readiness_gates || edge.profile.readiness_gates {
             edge.settings.readiness_gates = Some(edge.has_readiness_gates);
             edge.profile.readiness_gates = edge.has_readiness_gates;
@@ -134,7 +137,7 @@ impl Finder<'_> {
     }
 
     /// Returns what the user states about the edge of a workload. The project-wide settings fill in the rest, unless
-    /// the app states a different edge profile than the project does.
+    /// the app and the project name different kinds of edge (`profile`).
     fn stated(&self, workload: &App) -> Settings {
         layered(workload.facts.edge.clone(), self.project.clone())
     }
@@ -152,7 +155,8 @@ impl Finder<'_> {
         let balancer = self.objects.detect(None, &service.object);
         let stated = self.stated(workload);
         let local = node_checks::find(workload, service, balancer.as_ref()).filter(|_| stated.profile.is_none());
-        // The apiserver does not go through the project's edge, and an HTTP proxy cannot be in front of a data store.
+        // The project-wide edge does not apply to a Service that the apiserver calls, such as a webhook. If that edge
+        // is an HTTP proxy, it does not apply to a data store either.
         let takes_project_edge = || {
             entry.is_exposed
                 && !self
@@ -170,8 +174,8 @@ impl Finder<'_> {
         } else if balancer.is_some() || (candidates.is_empty() && is_stated) {
             candidates.extend(self.candidate(workload, entry.service, None));
         }
-        // Mistakes in routes are reported as part of an edge. So create an edge even if the faulty route leads to a
-        // Service of the workload other than the entry's. That edge gets no requests.
+        // Mistakes in routes are reported as part of an edge. So create an edge even if the faulty route leads to
+        // another of the workload's Services, and not to the entry. That edge gets no requests.
         let mut others = workload.services.iter().filter_map(|index| self.references.get(index)).flatten();
         if candidates.is_empty() && others.any(|reference| self.fault_kind(workload, reference).is_some()) {
             let basis = "no route leads to its entry".to_owned();
@@ -214,7 +218,7 @@ impl Finder<'_> {
         })
     }
 
-    /// Returns the broken backends that are meant to refer to one of a workload's Services.
+    /// Returns the mistakes in the route backends that refer, or are meant to refer, to a workload's Services.
     fn faults(&self, workload: &App) -> Vec<RouteFault> {
         let references = workload.services.iter().filter_map(|index| self.references.get(index)).flatten();
         let mut seen = BTreeSet::new();
@@ -266,8 +270,8 @@ impl Finder<'_> {
             && candidate.is_some_and(|candidate| candidate.settings.profile == Some(ProfileName::IngressNginx))
     }
 
-    /// Returns a fault if the edge times out before the app responds. The timeout of every route must cover
-    /// `answersIn`. For `longestRequest`, one route with a long enough timeout is sufficient.
+    /// Returns a fault if the edge times out before the app responds. Every route must allow the time of a usual
+    /// request (`answersIn`). Only one route has to allow the time of the longest request (`longestRequest`).
     fn timeout_fault(&self, workload: &App, entry: &Entry, edge: &Edge) -> Option<RouteFault> {
         let answers_in = workload.facts.answers_in.unwrap_or_default();
         let needed = answers_in.max(workload.facts.traffic.longest_request.unwrap_or_default());
@@ -289,7 +293,7 @@ impl Finder<'_> {
             service: entry.service,
             port_index: Some(entry.port_index),
             kind: FaultKind::Timeout { timeout, needed },
-            // A timeout that is only the profile's default is uncertain, because the cluster may override it.
+            // If the timeout is only the controller's default, the fault is uncertain: the cluster may override it.
             is_certain: edge.settings.request_timeout.is_some(),
             may_be_nginx: false,
         })

@@ -1,4 +1,4 @@
-//! Decides whether the NetworkPolicies of a target block an edge's connections to a workload's pods.
+//! Decides whether NetworkPolicies keep an [`Edge`], such as an ingress controller, from reaching a workload's pods.
 //!
 //! The manifests rarely say where an ingress controller runs or which labels it has. An unknown namespace or label is
 //! therefore assumed to match the policy.
@@ -17,7 +17,8 @@ use super::reading::network_policy::PolicyPeer;
 
 /// The label in which the apiserver repeats the name of each namespace.
 pub const NAMESPACE_NAME_LABEL: &str = "kubernetes.io/metadata.name";
-/// The maximum number of peers in the policies of one workload. With more, the policies are not judged.
+/// The maximum number of peers (`from` items) in the policies of one workload. With more, the edge is assumed to get
+/// through.
 const MAX_PEERS: usize = 100;
 
 /// The NetworkPolicies of a target.
@@ -27,7 +28,8 @@ pub struct Policies<'a> {
     objects: Vec<&'a Object>,
     /// The parsed form of each of `objects`.
     parsed: Vec<Policy>,
-    /// Whether the target also has policies of a network plugin, which may allow more.
+    /// Whether the target also has a network plugin's own policies, such as a `CiliumNetworkPolicy`. They may allow
+    /// more traffic.
     has_other_kinds: bool,
 }
 
@@ -42,7 +44,8 @@ impl<'a> Policies<'a> {
         Self { manifests, apps, objects, parsed, has_other_kinds }
     }
 
-    /// Returns how the policies block the requests of `edge` to an entry; `None` if they may get through.
+    /// Returns how the policies block the requests of `edge` to the Service port `entry`; `None` if they may get
+    /// through.
     pub fn block(&self, workload: &App, entry: &Entry, edge: &Edge) -> Option<PolicyBlock> {
         let port = u16::try_from(entry.container_port?).ok().filter(|_| !workload.pod().host_network)?;
         let pod = self.view(workload);

@@ -64,7 +64,7 @@ pub fn annotated(annotations: &str) -> String {
     edited(&[["version: v1}}", &format!("version: v1}}, annotations: {{{annotations}}}}}")]])
 }
 
-/// Returns the target of the file `k8s.yaml` with this text.
+/// Returns a [`Target`] with the objects in `text`, as if they were read from the file `k8s.yaml`.
 pub fn target(text: &str) -> Target {
     let documents = manifest::located_documents(text).unwrap_or_else(|error| panic!("{error}\n{text}")).into_iter();
     let documents = documents.map(|(json, position)| Document::parsed(json, "k8s.yaml", position)).collect();
@@ -78,9 +78,11 @@ pub fn model(text: &str) -> Model {
     model
 }
 
-/// Gives `shop/web:1` an image with three shells, some entry scripts, and a `server` with a file capability.
+/// Attaches an image named `shop/web:1` to the model. The image has three shells, some entry scripts, and a `server`
+/// with a file capability.
 ///
-/// `config` is the inside of a YAML flow mapping. The image's files are deleted before this function returns.
+/// `config` is the image's configuration, as a YAML flow mapping without the braces. The image's files are deleted
+/// before this function returns.
 pub fn with_image(mut model: Model, config: &str) -> Model {
     let net_bind_service = [0x0200_0001_u32, 1 << 10, 0, 0, 0].map(u32::to_le_bytes).concat();
     let programs = ["bash", "dash", "nginx", "npm", "sleep", "tini"].into_iter();

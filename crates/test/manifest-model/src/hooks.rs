@@ -32,10 +32,10 @@ pub enum PreStop {
     },
 }
 
-/// A `sleep` command that fails at once in any image.
+/// A `sleep` command that fails at once, regardless of the image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MalformedSleep {
-    /// Describes the mistake. The text follows the hook's name in a sentence.
+    /// Describes the mistake. The text completes the sentence "the `preStop` hook of container web ...".
     pub mistake: &'static str,
     /// The intended duration, if the hook is evidently meant to do nothing but sleep.
     pub intended: Option<Duration>,
@@ -48,7 +48,7 @@ pub struct MissingProgram {
     pub hook: &'static str,
     /// The name of the program.
     pub program: String,
-    /// The mistake in the command, if the hook fails in any image.
+    /// The mistake in the command, if the hook would fail regardless of the image.
     pub malformed: Option<MalformedSleep>,
 }
 

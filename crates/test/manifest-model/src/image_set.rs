@@ -1,4 +1,5 @@
-//! Adds real images to a model. Such a model has two forms: one simulates the containers, and the other runs them.
+//! Adds real images to a model. The model still simulates its containers, and [`Model::with_real_containers`] returns a
+//! copy that runs them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use super::measured::Measurement;
 use super::profile::app::App;
 
 impl Model {
-    /// Inspects the containers whose images are in `images`, also in the old version.
+    /// Inspects the containers whose images are in `images`, in both this version and the old one.
     pub fn attach_images(&mut self, images: &Arc<ImageSet>) {
         if let Some(old) = self.old_version_mut() {
             old.attach_images(images);
@@ -20,8 +21,8 @@ impl Model {
         self.reanalyze(|model, _, workload| App { inspections: model.inspect(workload), ..workload.app.clone() });
     }
 
-    /// Copies the images and the measurements of `original` to this model, which has fixes applied. They remain valid,
-    /// because no fix changes what a container runs.
+    /// Copies the images and the measurements of `original`, which is this model before fixes were applied. The
+    /// measurements remain valid, because no fix changes what a container runs.
     pub fn inherit_images(&mut self, original: &Self) {
         let Some(images) = &original.images else { return };
         self.images = Some(images.clone());
@@ -65,7 +66,7 @@ impl Model {
         self.workloads.iter().any(|workload| workload.runs_images)
     }
 
-    /// Whether a real program or a real image runs. It may then need any other object of the target.
+    /// Whether a real program or a real image runs. Real code may need any object in the manifests.
     #[must_use]
     pub fn has_real_containers(&self) -> bool {
         !self.programs.is_empty() || self.runs_images()

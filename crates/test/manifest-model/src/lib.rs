@@ -1,22 +1,23 @@
 //! The typed model of a target (a set of objects that are deployed together). The model is built once and is the only
-//! input of plans, rules and reports.
+//! input from which `squall test` plans its checks, applies its rules and writes its reports.
 //!
-//! [`Model::new`] in `assembly` builds it in layers. Each layer is complete when it is built, and knows only those
-//! before it:
+//! [`Model::new`] in `assembly` builds it in layers. Each layer is finished before the next one starts, and uses only
+//! earlier layers. The lower-case names below are modules.
 //!
-//! 1. [`Manifests`]: `reading`, the only code that sees JSON, decides which objects a cluster accepts, and turns each
-//!    document into its [`Content`].
-//! 2. [`WorkloadSpec`]: `collection` takes each workload with its autoscaler and the `facts` that the user states. A
-//!    workload of a custom kind gets a built-in stand-in with the same pods, and `custom` maps its fields back.
-//!    `rollout` is the strategy of an Argo Rollout, and `programs` decides which real programs may run.
-//! 3. [`LinkedWorkload`]: `links` adds the Services, budgets and `permissions`, and `cluster` the nodes and disks.
-//! 4. [`App`]: `profile`, the only code that guesses what an app is and does, finds its users and dependencies.
-//!    `image_set` adds what `image_inspection` reads in its real images, and what was `measured` when they ran.
-//! 5. [`Workload`]: the [`Profile`], the `chain` of containers that a request passes, and the `edge` in front.
-//!    `route_references` resolves the routes, `edge_choice` chooses the edge, `edge_policies` applies NetworkPolicies to
-//!    it, and `node_checks` describes a load balancer that sends only to nodes with pods.
+//! 1. [`Manifests`]: `reading` decides which objects a cluster accepts, and turns each document into its [`Content`].
+//!    No other code sees JSON.
+//! 2. [`WorkloadSpec`]: `collection` gathers each workload, its autoscaler and the `facts` that the user states. A
+//!    workload of a custom kind is tested as a built-in workload with the same pods, and `custom` maps the fields back.
+//!    `rollout` describes the strategy of an Argo Rollout, and `programs` decides which real programs may run.
+//! 3. [`LinkedWorkload`]: `links` adds the Services, budgets and `permissions`. `cluster` adds the nodes and disks.
+//! 4. [`App`]: `profile` infers the users and dependencies of each app. No other code guesses what an app is or does.
+//!    `image_inspection` reads the real images, `measured` describes how they ran, and `image_set` adds both results.
+//! 5. [`Workload`]: adds the [`Profile`], the `chain` of containers that a request passes through, and the `edge` (the
+//!    ingress controller or load balancer). `route_references` resolves the routes, and `edge_choice` chooses the edge.
+//!    `edge_policies` applies NetworkPolicies to the edge. `node_checks` describes a load balancer that sends only to
+//!    nodes with pods.
 //!
-//! `queries` holds the questions about several objects at once.
+//! `queries` has the lookups that involve several objects.
 
 mod assembly;
 mod availability;

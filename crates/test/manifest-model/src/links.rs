@@ -22,14 +22,15 @@ use super::spec::WorkloadSpec;
 /// The labels that the StatefulSet controller adds to each pod.
 const ORDINAL_LABELS: [&str; 2] = ["apps.kubernetes.io/pod-index", "statefulset.kubernetes.io/pod-name"];
 
-/// The workloads of a target, and the objects that select them. They refer to each other by index.
+/// The workloads in the manifests, and the objects that select them. They refer to each other by index.
 pub struct Links {
     pub workloads: Vec<LinkedWorkload>,
     pub services: Vec<Service>,
     pub budgets: Vec<Budget>,
 }
 
-/// A workload, with what the other objects and the cluster declare about it. It dereferences to its [`WorkloadSpec`].
+/// A workload together with its Services, PodDisruptionBudgets, permissions and placement. It dereferences to its
+/// [`WorkloadSpec`].
 #[derive(Debug, Clone)]
 pub struct LinkedWorkload {
     pub(super) spec: WorkloadSpec,
@@ -54,7 +55,7 @@ pub struct Service {
     pub spec: ServiceSpec,
     /// The indexes of the workloads that the Service selects.
     pub workloads: Vec<usize>,
-    /// Whether the Service selects no pod at all in the target, counting the pods that are not tested.
+    /// Whether the Service selects no pod in the manifests, not even a pod that is not tested.
     pub selects_nothing: bool,
     /// Whether the Service selects pods that are not tested.
     pub selects_untested: bool,
@@ -94,7 +95,7 @@ impl LinkedWorkload {
             || self.placement.disks.iter().any(|disk| disk.follows_other_user)
     }
 
-    /// Whether the pods have a node selector for a custom label, which is a common way to pin them to one node.
+    /// Whether the pods have a node selector for a custom label. Such a selector often pins them to one node.
     #[must_use]
     pub fn may_select_one_node(&self) -> bool {
         self.placement.nodes.is_none()
@@ -208,8 +209,8 @@ fn services(manifests: &Manifests, specs: &[WorkloadSpec], pods: &PodIndex) -> V
     let runtime_labels: BTreeSet<&str> = phase_labels.map(String::as_str).chain(ORDINAL_LABELS).collect();
     let service = |object: &Object| {
         let mut spec = object.content.service()?.clone();
-        // A Service that was exported from a cluster selects the hash of the Rollout version that ran there. No pod
-        // template has that label, so ignore it.
+        // Argo Rollouts adds a hash label to the selector of a Service, and a Service that was exported from a cluster
+        // still has it. No pod template has that label, so ignore it.
         spec.selector.remove(ROLLOUT_HASH_LABEL);
         if spec.selector.is_empty() || spec.r#type == "ExternalName" {
             return None;

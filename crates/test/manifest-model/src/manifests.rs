@@ -1,4 +1,4 @@
-//! The documents of a target, sorted into what a cluster accepts, rejects and leaves to other controllers.
+//! The documents of a [`Target`], classified as accepted by a cluster, rejected, or of a custom kind.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -34,7 +34,7 @@ pub struct Manifests {
     pub problems: Vec<Problem>,
     /// The workloads that are not tested.
     pub skipped: Vec<Skipped>,
-    /// A one-line description of each real (not simulated) program that the manifests name and that is allowed to run.
+    /// A one-line description of each real (not simulated) program in the manifests, if it is allowed to run.
     pub programs: Vec<String>,
 }
 

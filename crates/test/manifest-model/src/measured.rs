@@ -1,5 +1,5 @@
-//! Turns what a real container did into facts for the simulation. Times are rounded to fixed ranges, called *classes*,
-//! so that repeated tests simulate the same app.
+//! Turns the measured behavior of a real container into settings for its simulation. Times are rounded to fixed ranges,
+//! called *classes*, so that repeated tests simulate the same app.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -31,17 +31,17 @@ pub type Measurement = Result<BTreeMap<String, Measured>, Failure>;
 pub struct Measured {
     /// The protocol of its port; `None` if no port responded.
     pub protocol: Option<Protocol>,
-    /// Its start time, rounded down to its class because a busy machine can only make a start slower.
+    /// Its start time, rounded down to its class. It is rounded down because a busy machine can only slow a start.
     pub starts_in: Option<Duration>,
-    /// The minimum time after its start during which its liveness probe fails. If it has no liveness probe, the startup
-    /// probe is used.
+    /// Its liveness probe fails for at least this long after its start. If it has no liveness probe, the startup probe
+    /// is used.
     pub fails_probe_for: Duration,
     /// The minimum time for which it keeps running after its stop signal.
     pub runs_for: Duration,
     /// Whether it exits by itself after its stop signal.
     pub exits: bool,
-    /// What it does on its stop signal; `None` if it has no port. Also `None` if it stops accepting connections and the
-    /// measurement did not show what happens to open requests.
+    /// What it does on its stop signal; `None` if it has no port. Also `None` if it stops accepting connections, but
+    /// the measurement did not show what happens to open requests.
     behavior: Option<Shutdown>,
     delay: Duration,
     closes_idle: Option<bool>,
@@ -110,7 +110,7 @@ impl Measured {
         })
     }
 
-    /// Whether the container serves HTTP, and no request could be kept open across its stop signal.
+    /// Whether the container serves HTTP, but the measurement failed to hold a request open during the stop signal.
     #[must_use]
     pub fn misses_open_requests(&self) -> bool {
         self.behavior.is_none() && self.protocol.is_some_and(|protocol| protocol != Protocol::Tcp)

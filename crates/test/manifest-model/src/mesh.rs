@@ -52,8 +52,8 @@ pub enum MeshKind {
     Kuma,
 }
 
-/// A proxy that is injected as an ordinary container. A native sidecar starts before the app and stops after it, so it
-/// is not modeled.
+/// A proxy that is injected as an ordinary container. A native sidecar needs no model, because it runs for the whole
+/// life of the app.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mesh {
     /// The mesh.
@@ -115,8 +115,9 @@ impl MeshKind {
 }
 
 impl Mesh {
-    /// Returns the shutdown with which the proxy is simulated. Clients in a mesh stop sending to a terminating pod
-    /// within `needed`. A proxy that keeps serving for that long therefore acts like one that drains its connections.
+    /// Returns the shutdown with which the proxy is simulated. `needed` is how long clients in the mesh may keep
+    /// sending to a terminating pod. A proxy that serves for that long outlasts its clients, so it is simulated as
+    /// draining.
     pub(super) fn shutdown(&self, needed: Duration) -> KnownShutdown {
         let name = self.kind.container_name();
         let Some(time) = self.serves_for.filter(|time| self.kind.cuts_requests() || *time < needed) else {
@@ -153,7 +154,7 @@ pub fn find(workload: &App, namespace: Option<&ObjectMeta>, kubernetes_minor: Op
         _ if declared(MeshKind::Linkerd).is_some() => MeshKind::Linkerd,
         _ if declared(MeshKind::Istio).is_some() || has_istio => MeshKind::Istio,
         _ if of_pod("consul.hashicorp.com/connect-inject") == Some("true") => MeshKind::Consul,
-        // The proxy of a delegated gateway gets no incoming requests.
+        // In a pod that Kuma treats as a gateway, incoming requests bypass the proxy.
         _ if matches!(kuma, Some("enabled" | "true")) && of_pod("kuma.io/gateway").is_none() => MeshKind::Kuma,
         _ => return None,
     };

@@ -1,6 +1,6 @@
 //! The load balancer of a Service with `externalTrafficPolicy: Local`. It sends requests to a node until the node's
-//! health checks fail, and the node passes them only to its own pods. The test treats each pod as the only pod on its
-//! node.
+//! health checks fail. The node forwards the requests only to its own pods. The test treats each pod as the only pod on
+//! its node.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use super::profile::knowledge::INFRASTRUCTURE;
 
 /// The prefix of the annotations for the load balancers of AWS.
 const AWS_PREFIX: &str = "service.beta.kubernetes.io/aws-load-balancer-";
-/// The default seconds between two checks of the AWS Load Balancer Controller.
+/// The AWS Load Balancer Controller's default interval between health checks, in seconds.
 const AWS_INTERVAL: u64 = 10;
 /// The default number of failed checks after which that controller's load balancers drop a node.
 const AWS_THRESHOLD: u64 = 2;
@@ -23,14 +23,15 @@ const ASSUMED_SECONDS: u64 = 24;
 /// What is known about the health checks with which a load balancer finds the nodes that have pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeChecks {
-    /// The manifests or the user say how long they take.
+    /// The manifests or the user say how long the checks take to drop a node.
     Known,
-    /// Their duration is a guess.
+    /// The time that the checks take to drop a node is a guess.
     Assumed,
 }
 
-/// Returns the edge that stands for the load balancer of `service`, if that load balancer checks nodes. `detected`
-/// holds the edge settings that the Service's annotations imply.
+/// Returns the settings of an [`Edge`](crate::Edge) that imitates the load balancer of `service`. Returns `None` unless
+/// that load balancer checks the health of nodes. `detected` holds the edge settings that the Service's annotations
+/// imply.
 pub fn find(
     workload: &LinkedWorkload,
     service: &Service,

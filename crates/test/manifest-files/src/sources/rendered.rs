@@ -6,7 +6,7 @@ use crate::target::{Skipped, Target};
 pub enum Rendered {
     /// It was rendered, or failed because of an error in its files.
     Target(Box<Target>),
-    /// It cannot be rendered here.
+    /// It cannot be rendered in this environment, and is reported as not tested.
     Skipped(Skipped),
     /// The program that renders it is not installed.
     NotInstalled(Skipped),

@@ -1,4 +1,4 @@
-//! The input and the result of [`discover`](super::discover).
+//! The input and the result of [`discover`](super::discover), which finds the [`Target`]s to test.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -18,11 +18,11 @@ use crate::target::{DEFAULT_NAMESPACE, Skipped, Target};
 pub struct Request {
     /// Files, directories and packaged charts. `-` is standard input.
     pub paths: Vec<PathBuf>,
-    /// Whether `paths` are treated like the entries of a searched directory, and not as named by the user.
+    /// Whether to treat `paths` as if a directory search had found them, rather than as if the user had named them.
     pub has_found_paths: bool,
     /// The namespace for Helm releases, and for objects that do not specify one.
     pub namespace: Option<String>,
-    /// The command that prints the manifests. It runs in the first path, which is then not searched.
+    /// The command that prints the manifests. It runs in the first of `paths`, and replaces the search there.
     pub command: Option<Command>,
     /// The options for every chart.
     pub helm: HelmOptions,
@@ -32,9 +32,9 @@ pub struct Request {
     pub exclude: Vec<String>,
     /// What `exclude` is relative to, if that is not the working directory of the process.
     pub working_directory: Option<PathBuf>,
-    /// The paths to skip, because another request finds their targets.
+    /// The paths to skip, because another request covers them.
     pub left_out: Vec<PathBuf>,
-    /// The absolute paths of the other version of a change, which are not searched.
+    /// The absolute paths of the version that this one is compared with. The search skips them.
     pub other_version: Vec<PathBuf>,
     /// A word that is added to the names of the targets.
     pub label: Option<String>,
@@ -44,12 +44,12 @@ pub struct Request {
     pub boundary: Boundary,
     /// Whether `.gitignore` files are disregarded, because git tracks every file below the paths.
     pub is_tracked: bool,
-    /// Whether the targets are tested even if a change leaves their objects the same. That holds for a request that the
-    /// change adds to the project file, and for a chart whose old version the user names.
+    /// Whether the targets are tested even if a change leaves their objects the same. It is true if the change adds
+    /// this request to the project file, or if the user names the old version of the chart.
     pub is_new: bool,
 }
 
-/// A shell command of the project file.
+/// A shell command in the project file (`squall.yaml`) that prints manifests.
 #[derive(Debug, Clone)]
 pub struct Command {
     /// The text for `sh`.
@@ -61,7 +61,7 @@ pub struct Command {
 /// The role of one version of the manifests in a test. It decides how often a chart is rendered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
-    /// There is no other version, so each chart gets a made-up next one.
+    /// There is no other version. To test an upgrade, each chart is also rendered with higher version numbers.
     Only,
     /// The version that is tested, and that fixes apply to.
     New,
@@ -76,11 +76,11 @@ pub struct Discovery {
     pub targets: Vec<Target>,
     /// The files, charts and overlays that may contain workloads but cannot be tested.
     pub skipped: Vec<Skipped>,
-    /// What became of each file that looks like a manifest; in a test of a change, of each changed file.
+    /// What became of each file that looks like a manifest. A test of a change lists each changed file instead.
     pub files: FileUses,
     /// What the targets were compared with, if the test is about a change.
     pub base: Option<Base>,
-    /// The temporary files that the targets refer to. It must be kept until the test ends.
+    /// The temporary files that the targets refer to. The workspace must be kept until the test ends.
     pub workspace: Workspace,
 }
 

@@ -1,9 +1,9 @@
-//! Finds the Flux and Argo CD objects in the rendered targets, and queues the manifests that they deploy. Those
+//! Finds the Flux and Argo CD objects in the rendered [`Target`]s, and queues the manifests that they deploy. Those
 //! manifests may contain further Flux and Argo CD objects, so this repeats in rounds.
 //!
-//! Directories that are built with Flux or Argo CD settings come first, because the settings may change the Flux and
-//! Argo CD objects in those directories. `ApplicationSet` objects and charts follow. Both versions of a change advance
-//! together, so that they get the same kinds of targets.
+//! Such an object may build a directory with its own *settings*, such as patches. These directories come first, because
+//! the settings may change the Flux and Argo CD objects in them. `ApplicationSet` objects and charts follow. The old
+//! and the new version go through the rounds together, so that they get the same kinds of targets.
 
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ use crate::target::{Document, Input, Target};
 /// The maximum number of rounds. Objects that are nested more deeply are reported as not tested.
 pub const MAX_ROUNDS: usize = 12;
 
-/// Returns the canonical path that a file of either version has in the new version.
+/// Maps the path of a file in either version to that file's canonical path in the new version.
 pub type Canonical<'a> = &'a (dyn Fn(&Path) -> PathBuf + Sync);
 
 /// Prepares the next round for all versions; the new version is first. Returns whether another round is needed.
@@ -66,7 +66,8 @@ struct Candidate {
     request: Arc<Request>,
     /// The directories and files that the build reads.
     inputs: HashSet<PathBuf>,
-    /// The overlay or the file that defines the Flux or Argo CD object; `None` if another such object deploys it.
+    /// The overlay or the file that defines the Flux or Argo CD object; `None` if that object is itself deployed by
+    /// Flux or Argo CD.
     holder: Option<PathBuf>,
 }
 
@@ -76,7 +77,8 @@ struct Candidate {
 /// - An overlay includes it, so it has no target of its own.
 /// - The change points its Flux or Argo CD object at another path.
 ///
-/// The directory's plain target is then dropped, so the directory is built for every object that applies it.
+/// A build replaces the target that tests the directory without settings. So once one object needs a build, every other
+/// object that applies the same directory gets a build too.
 fn queue_builds(versions: &mut [&mut Version], canonical: Canonical<'_>) {
     let mut waiting: Vec<Vec<Synced>> = versions.iter_mut().map(|version| waiting_directories(version)).collect();
     let key = |synced: &Synced| (synced.parent.clone(), synced.object.id(""));
@@ -158,8 +160,8 @@ impl Candidate {
     }
 }
 
-/// Drops the overlays and plain manifests that are built with Flux or Argo CD settings instead. If the new version
-/// still tests such an input without settings, the old version keeps the input too, so that it does not look new.
+/// Drops the overlays and plain manifests that are built with Flux or Argo CD settings instead. An input that the new
+/// version still tests without settings also stays in the old version. Otherwise the change would seem to add it.
 fn drop_built_inputs(versions: &mut [&mut Version], canonical: Canonical<'_>) {
     let [new, older @ ..] = versions else { return };
     let built = new.built_inputs.clone();

@@ -10,7 +10,7 @@ const HEADER_KEYS: [&str; 3] = ["apiVersion", "kind", "metadata"];
 /// Returns an error for each object that starts in the document of another object.
 pub fn missing(text: &str) -> Vec<SyntaxError> {
     let mut errors = Vec::new();
-    // The line on which each header key first appeared in this document, and on which it appeared again.
+    // For each header key, the lines of its first and its second occurrence in this document.
     let mut first = [None::<u64>; HEADER_KEYS.len()];
     let mut again = [None; HEADER_KEYS.len()];
     for (number, line) in (1_u64..).zip(text.lines()) {

@@ -1,5 +1,5 @@
-//! Copies into each target the objects from other targets that apply to it. Examples are a NetworkPolicy, the target's
-//! Namespace, a ConfigMap that it mounts, and the definitions of its custom kinds.
+//! Lets each [`Target`] borrow the objects that it needs from other targets. Examples are a NetworkPolicy that selects
+//! its pods, its Namespace, a ConfigMap that it mounts, and the definitions of its custom kinds.
 //!
 //! The files do not say which targets share a cluster. Targets that define the same workload count as different
 //! environments. An object goes to the environment with the most similar path: a policy in `policies/dev` goes to
@@ -21,9 +21,9 @@ const NAMED_KINDS: [&str; 6] =
 /// The kinds that apply to the workload or the Service that they select or name.
 const ATTACHED_KINDS: [&str; 7] =
     ["GRPCRoute", "HTTPRoute", "HorizontalPodAutoscaler", "Ingress", "PodDisruptionBudget", "ScaledObject", "Service"];
-/// The kinds that even a chart with workloads provides for other targets.
+/// The kinds that every target offers to the others, even if the target is a chart with workloads.
 pub const CLUSTER_KINDS: [&str; 2] = ["CustomResourceDefinition", "Namespace"];
-/// The limit on how many definitions of one object, or environments of one workload, are compared.
+/// At most this many definitions of one object are compared. The same limit applies to a workload's environments.
 const MAX_ALTERNATIVES: usize = 64;
 
 /// The objects that the targets of one version offer to each other.
@@ -39,7 +39,7 @@ struct Offer {
     document: Document,
 }
 
-/// A reason for which a target may need an object.
+/// Why a target may need an object of another target. A *title* is a kind and a name, such as `Secret db`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum Key {
     /// The target has a workload in this namespace.
@@ -72,7 +72,8 @@ impl Offers {
         offers
     }
 
-    /// Adds to `target` the offered objects that apply to it or to its other version, whose documents are `other`.
+    /// Adds to `target` the offered objects that apply to either of its versions. `other` holds the documents of its
+    /// other version.
     pub fn lend(&self, target: &mut Target, other: &[Document]) {
         let own: HashSet<ObjectId> = target.ids().collect();
         let documents: Vec<&Document> = target.documents.iter().chain(other).collect();
@@ -123,9 +124,9 @@ pub fn share(targets: &mut [Target]) {
 
 /// Returns the objects of a target that may apply to other targets.
 ///
-/// A target with workloads is an app, and offers less. It does not offer policies and settings in the default
-/// namespace, because unrelated apps often end up there just by specifying no namespace. If the app is a chart, it
-/// offers no policies or settings at all, because they are meant for the chart's own pods.
+/// A target with workloads is an app, and offers less. It does not offer its policies, ConfigMaps and similar objects
+/// if they are in the default namespace. Unrelated apps often share that namespace only because they specify none. A
+/// chart with workloads offers no such objects in any namespace, because they are meant for the chart's own pods.
 pub fn offered(target: &Target) -> impl Iterator<Item = &Document> {
     let is_app = target.documents.iter().any(workload::is_workload);
     let is_chart = matches!(target.kind, TargetKind::Chart { .. });

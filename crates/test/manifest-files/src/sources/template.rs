@@ -20,7 +20,7 @@ pub struct Outline {
     pub kind: String,
     /// The object's name, with `x` for each computed part.
     pub name: String,
-    /// The object's position. Field lines are known only if the template is close enough to YAML.
+    /// The object's position. The lines of its fields are known only if the template is nearly valid YAML.
     pub position: SourceLocation,
 }
 
@@ -116,7 +116,7 @@ mod tests {
             ("{{/* a\n}} b */}}\nkind: A\nlabels: {{- include \"a\" . | nindent 2 }}\n  a: b\nspec: {}\n", vec![6]),
             ("{% if a %}\nkind: A\nspec: {}\n{% endif %}\n", vec![3]),
             ("apiVersion: v1\nkind: A\na: b: {{ c }}\nspec: {}\n---\nkind: B\nspec: {}\n", vec![4, 7]),
-            // This template is too far from YAML, so its fields map to the line of its `kind`.
+            // This template has too many YAML errors, so its fields map to the line of its `kind`.
             (&format!("apiVersion: v1\nkind: A\n{}spec: {{}}\n", "a: b: c\n".repeat(MAX_ATTEMPTS)), vec![2]),
             ("{{ include \"all\" . }} {{ unclosed", vec![]),
         ] {

@@ -1,4 +1,4 @@
-//! Finds the kustomizations of a whole project that use a file, whether or not they are tested.
+//! Finds out which kustomizations use each file. It covers the whole project, including untested kustomizations.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
@@ -7,7 +7,7 @@ use super::request::Request;
 use super::{kustomize, walk};
 use crate::boundary::{Boundary, resolve};
 
-/// Returns, for each file, the directories of the overlays below `root` that are built from it. All paths are canonical.
+/// Maps each file to the directories of the overlays that use it. Only `root` is searched. All paths are canonical.
 pub fn overlays_by_file(root: &Path, boundary: &Boundary) -> anyhow::Result<BTreeMap<PathBuf, BTreeSet<PathBuf>>> {
     let request = Request { paths: vec![root.to_owned()], boundary: boundary.clone(), ..Request::default() };
     let mut users: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();

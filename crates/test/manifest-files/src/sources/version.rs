@@ -1,4 +1,4 @@
-//! The targets of one version of the manifests, while they are being rendered.
+//! The [`Target`]s of one version of the manifests (old or new), while they are being rendered.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -24,7 +24,8 @@ use crate::target::{Document, Input, Skipped, Target, TargetKind};
 pub struct Version {
     /// What is still to be rendered.
     pub jobs: Vec<Job>,
-    /// The overlays that are rendered only if no build with Flux or Argo CD settings replaces them.
+    /// The overlays that wait, because a Flux or Argo CD object may build them with settings such as patches. An
+    /// overlay that gets no such build is rendered later, as it is.
     pub postponed: Vec<Job>,
     /// What has been read or rendered.
     pub targets: Vec<Target>,
@@ -36,7 +37,7 @@ pub struct Version {
     pub unrendered: HashMap<String, Skipped>,
     /// What became of each file.
     pub files: FileUses,
-    /// The Flux and Argo CD objects that have their own targets.
+    /// The Flux and Argo CD objects that each deploy a target.
     pub origins: Vec<Origin>,
     /// The directories and files that are built with the settings of a Flux or Argo CD object, as canonical paths of
     /// the new version.
@@ -59,8 +60,8 @@ pub struct Version {
     unnamed_charts: HashMap<String, PathBuf>,
     /// The absolute paths of the charts that a release installs.
     installed_charts: HashSet<PathBuf>,
-    /// The release objects of earlier rounds, as JSON. They are not queued again, because an `Application` may install
-    /// itself.
+    /// The objects that install a chart and were queued in earlier rounds, as JSON. They are not queued again, because
+    /// an `Application` may install itself.
     earlier_releases: HashSet<String>,
     names: HashSet<String>,
 }
@@ -117,8 +118,8 @@ impl Version {
         Ok(version)
     }
 
-    /// Returns the files that git tracks although they match `.gitignore`, and their parent directories. It covers the
-    /// repositories that contain the directories of `request`.
+    /// Returns the files that git tracks although they match `.gitignore`, and their parent directories. Looks in the
+    /// repository of each directory in `request`.
     async fn tracked_but_ignored(&mut self, request: &Request) -> HashSet<PathBuf> {
         let directories = request.paths.iter().filter(|path| path.is_dir() && !request.is_tracked);
         let roots: BTreeSet<PathBuf> = directories.filter_map(|path| Some(Git::containing(path).ok()?.root)).collect();
@@ -137,7 +138,8 @@ impl Version {
         tracked
     }
 
-    /// Returns a unique name for a target. Several requests for one path differ by their label or their values files.
+    /// Returns a unique name for a target. If several requests have the same path, the name includes the request's
+    /// label or values files.
     fn register(&mut self, path: &str, request: &Arc<Request>) -> String {
         let name = request.label.as_ref().map_or_else(|| path.to_owned(), |label| format!("{path} ({label})"));
         let values: Vec<&str> = request.helm.values.iter().filter_map(|file| file.file_name()?.to_str()).collect();
@@ -185,7 +187,7 @@ impl Version {
         name
     }
 
-    /// Returns whether a directory already has a target that was built with the settings of the object that applies it.
+    /// Returns whether the directory of `synced` was already built with the settings of its Flux or Argo CD object.
     pub fn has_built(&self, synced: &gitops::Synced) -> bool {
         let mut builds = self.origins.iter().filter(|origin| origin.directory.as_ref() == Some(&synced.path));
         builds.any(|origin| origin.parent == synced.parent && origin.owner == synced.object.id(""))
@@ -290,8 +292,8 @@ impl Version {
             }
         }
         for skipped in &self.skipped {
-            // Do not resolve the path. It may be a link that leaves the boundary, whose destination must not be
-            // reported.
+            // Do not resolve the path. It may be a link to a file that the test may not read, and the report must not
+            // reveal that file's path.
             let file = paths::absolute(Path::new(&skipped.location.file));
             self.files.insert(file, FileUse::Skipped(skipped.reason.clone()));
         }

@@ -58,8 +58,8 @@ pub fn check_source(path: &Path, boundary: &Boundary) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Walks the paths of a request. `tracked` has the canonical paths of the files that git tracks although they match
-/// `.gitignore`, and of their parent directories.
+/// Walks the paths of a request. `tracked` holds the files that git tracks although they match `.gitignore`, plus their
+/// parent directories, all as canonical paths.
 pub fn walk(request: &Request, tracked: &HashSet<PathBuf>) -> anyhow::Result<Found> {
     let visited = request.other_version.iter().filter_map(|path| path.canonicalize().ok()).collect();
     let mut walker =
@@ -96,7 +96,7 @@ struct Pending {
     absolute: PathBuf,
     /// `None` if `.gitignore` files are disregarded.
     ignores: Option<Vec<Rc<Gitignore>>>,
-    /// Whether git ignores the entry, which is visited only because git tracks files in it.
+    /// Whether `.gitignore` matches the entry. Such an entry is visited only if git tracks it or files in it.
     is_ignored: bool,
 }
 
@@ -243,7 +243,8 @@ impl Walker<'_> {
         Ok(children)
     }
 
-    /// Returns whether an entry is a directory or may be a manifest. A link that leaves the boundary is reported.
+    /// Returns whether an entry is a directory or may be a manifest. A link that leads outside the [`Boundary`] is
+    /// reported as skipped.
     fn is_worth_reading(&mut self, entry: &Entry) -> bool {
         let is_usual = entry.real.is_dir() || appearance::has_manifest_extension(&entry.path);
         match entry.path.is_symlink().then(|| self.request.boundary.check(&entry.path)) {

@@ -1,4 +1,4 @@
-//! Applies changes to the text of a YAML or JSON file, and keeps every byte that they do not concern.
+//! Applies changes to the text of a YAML or JSON file, and leaves all other bytes as they are.
 //!
 //! `syntax` finds the position of each field, `style` writes new values like the existing ones, and `splice` makes one
 //! edit. `text` makes all edits of a file, and checks the result with the parser that reads manifests.

@@ -10,8 +10,8 @@ use super::syntax::{Entry, Node, NodeKind, column, line_end, line_start};
 
 const MERGE_KEY: &str = "<<";
 
-/// An object in the text of a document. Each method returns the whole new text, or `None` if the field is not written
-/// out in the object, as is the case behind an alias.
+/// An object in the text of a document. Each method returns the whole new text. It returns `None` if the field is not
+/// written out in the object, for example because it comes from a YAML alias.
 pub struct Editor<'a> {
     pub text: &'a str,
     pub object: &'a Node,
@@ -36,8 +36,8 @@ impl Editor<'_> {
 
     /// Gives an explicit value to the field at `pointer`, which inherits its value from a YAML anchor.
     ///
-    /// `new` is the whole object after the edit. An alias of a mapping becomes a merge key, so that the other fields
-    /// still follow the anchor.
+    /// `new` is the whole object after the edit. An alias `*x` of a mapping becomes the merge key `<<: *x`, so that the
+    /// other fields still inherit from the anchor.
     pub fn detach(&self, pointer: &str, mut new: &Value) -> Option<String> {
         let mut parent = self.object;
         for name in segments(pointer) {
@@ -144,7 +144,7 @@ impl Editor<'_> {
         Some(self.splice(end..end, &format!("{new}{ending}")))
     }
 
-    /// Writes a value for the flow collection that has the entry `sibling`.
+    /// Formats a value for a flow collection (`{...}` or `[...]`). `sibling` is an existing entry of that collection.
     fn in_flow(&self, sibling: &Entry, value: &Value) -> String {
         match self.indentation(sibling).filter(|_| self.style.is_json) {
             Some(spaces) => indent(&self.style.expanded_json(value), spaces),

@@ -96,7 +96,8 @@ impl<'a> Style<'a> {
 
     /// Returns a key or a string.
     pub fn string(self, text: &str) -> String {
-        // A placeholder is quoted as the user quoted it: `port: ${PORT}` becomes a number, and `"${PORT}"` does not.
+        // Keep the user's quoting of a placeholder. After substitution, `${PORT}` is a number, but `"${PORT}"` is a
+        // string.
         if text.contains('$') && self.sample.contains(&format!(": {text}")) {
             return text.to_owned();
         }
@@ -116,7 +117,7 @@ impl<'a> Style<'a> {
     }
 }
 
-/// Indents every line after the first one, unless it is empty.
+/// Indents every non-empty line except the first line.
 pub fn indent(text: &str, prefix: &str) -> String {
     let line =
         |(index, line): (usize, &str)| format!("{}{line}", if index == 0 || line.is_empty() { "" } else { prefix });

@@ -38,7 +38,7 @@ pub struct Entry {
 }
 
 impl Node {
-    /// Returns the index of an entry. The last of several equal keys counts, as in kubectl.
+    /// Returns the index of an entry. If a key is repeated, the last one wins, as in kubectl.
     pub fn position(&self, name: &str) -> Option<usize> {
         self.entries.iter().rposition(|entry| entry.name == name)
     }
@@ -86,7 +86,7 @@ pub fn column(text: &str, position: usize) -> usize {
     position - line_start(text, position)
 }
 
-/// Replaces the braces of each `${NAME}`, which would end a flow mapping. All positions stay the same.
+/// Replaces the braces of each `${NAME}` with `_`, because `}` would end a flow mapping. All positions stay the same.
 fn mask_placeholders(text: &str) -> String {
     let mut parts = text.split("${");
     let mut masked = parts.next().unwrap_or_default().to_owned();

@@ -51,8 +51,8 @@ impl YamlText {
         Self { text, objects, sections }
     }
 
-    /// Returns the text with changes, which refer to [`Self::objects`] by index. A file without objects counts as one
-    /// empty mapping. Fails unless the new text parses to exactly the changed objects.
+    /// Returns the text with `changes` applied. Each change refers to one of [`Self::objects`] by index. A file without
+    /// objects counts as one empty mapping. Fails unless the new text parses to exactly the changed objects.
     pub fn apply(&self, changes: &[Change]) -> Result<String> {
         let mut text = self.text.clone();
         for section in self.sections.iter().rev() {
@@ -146,7 +146,7 @@ impl Draft {
         }
     }
 
-    /// Writes out the changed fields that still have their old value, because they get it from an anchor.
+    /// Gives an explicit value to each changed field that still inherits its old value from a YAML anchor.
     fn override_anchors(&mut self, object: usize, old: &Value, new: &Value) {
         if !self.text.contains(['*', '<']) {
             return;
@@ -164,8 +164,8 @@ impl Draft {
 
     /// Makes an edit if it is possible.
     ///
-    /// An impossible edit is not an error yet, because a field behind an alias may get its value from an edit of the
-    /// anchor. The final comparison detects any edit that is really missing.
+    /// An impossible edit is not an error yet. If the field comes from an alias, an edit of the anchor may still give
+    /// it the new value. At the end, [`Self::apply`] detects any edit that is really missing.
     fn edit(&mut self, object: usize, edit: impl FnOnce(&Editor<'_>) -> Option<String>) {
         let Self { text, newline } = self;
         let edited = syntax::parse(text).and_then(|root| {
@@ -178,7 +178,7 @@ impl Draft {
     }
 }
 
-/// Removes the null and the end marker from a file that has no content.
+/// Removes `null`, `~` and the end marker `...` from a file that has no other content.
 fn without_empty_value(text: &str) -> String {
     let content = text.trim_start_matches(BYTE_ORDER_MARK);
     let lines = content.split_inclusive('\n').map(|line| {

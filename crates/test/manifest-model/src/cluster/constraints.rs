@@ -1,4 +1,4 @@
-//! What the manifest of a workload says about the nodes on which its pods can run, whatever the cluster.
+//! Reads a workload's scheduling constraints from its manifest alone, without looking at any cluster.
 
 use squall_api::core::v1::PodAffinityTerm;
 use squall_api::limits::rounded_up;
@@ -100,8 +100,8 @@ impl WorkloadSpec {
         })
     }
 
-    /// Whether a term applies only to pods of the same release. This is assumed if its `matchLabelKeys` has a label
-    /// that is not in the workload's selector, because such a label may change with each release.
+    /// Whether an affinity term applies only to pods of the same release. This is assumed if `matchLabelKeys` names a
+    /// label outside the workload's selector, such as `pod-template-hash`. Such a label may change with each release.
     #[must_use]
     pub fn is_per_release(&self, term: &PodAffinityTerm) -> bool {
         term.match_label_keys.iter().any(|key| !self.fields.selector.match_labels.contains_key(key))
@@ -125,8 +125,7 @@ impl WorkloadSpec {
         self.limits().is_some_and(|limits| limits.max_unavailable == 0)
     }
 
-    /// Returns the required and preferred pod affinity terms that put a pod on the same node as the pods that they
-    /// select.
+    /// Returns the required and preferred pod affinity terms whose topology is a single node.
     pub(crate) fn same_node_terms(&self) -> impl Iterator<Item = &PodAffinityTerm> {
         let affinity = self.pod().affinity.iter().filter_map(|affinity| affinity.pod_affinity.as_ref());
         let terms = affinity.flat_map(|affinity| {

@@ -1,4 +1,7 @@
 //! Predicts which nodes can run the pods of each workload, how many pods fit, and how their claims behave.
+//!
+//! The *stated nodes* are the nodes of the user's cluster, as the project file describes them. The *test nodes*
+//! represent them in the test cluster.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -22,7 +25,7 @@ pub const MAX_REPLICAS: i32 = 8;
 /// Where the pods of a workload can run in the user's cluster, and how many of them fit.
 #[derive(Debug, Clone, Default)]
 pub struct Placement {
-    /// The workload's claims whose access modes do not allow several nodes.
+    /// The workload's ReadWriteOnce and ReadWriteOncePod claims.
     pub disks: Vec<Disk>,
     /// The CPU and memory that each pod requests.
     pub requests: Amounts,
@@ -60,8 +63,8 @@ pub enum Hang {
     NoCapacity,
 }
 
-/// Chooses the test nodes of `cluster`, and returns each workload with its placement. Skips the DaemonSets that no
-/// stated node runs.
+/// Chooses the test nodes of `cluster`, and returns each workload with its placement. Skips any DaemonSet that would
+/// run on none of the stated nodes.
 pub fn place(
     manifests: &mut Manifests,
     cluster: &mut ClusterShape,
@@ -120,7 +123,8 @@ fn unrequested(cluster: &ClusterShape, specs: &[WorkloadSpec]) -> Amounts {
 /// The workloads that use each claim, by the claim's namespace and name.
 type ClaimUsers<'a> = HashMap<[&'a str; 2], Vec<&'a WorkloadSpec>>;
 
-/// Returns the disks of a workload. A claim that the manifests do not define is assumed to be shared.
+/// Returns the disks of a workload. A claim that the manifests do not define is assumed to work on all nodes, and is
+/// left out.
 fn disks<'a>(workload: &'a WorkloadSpec, storage: &Storage<'a>, users: &ClaimUsers<'a>) -> Vec<Disk> {
     let pod = workload.pod();
     let templates = workload.fields.claim_templates.iter();
@@ -160,8 +164,9 @@ fn requests(pod: &PodSpec) -> Amounts {
     Amounts { cpu: amount("cpu"), memory: amount("memory") }
 }
 
-/// Prepares a pod for stated nodes. Removes any selection of nodes by name, because test nodes have other names.
-/// Tolerates the taints of extended resources, as the admission plugin `ExtendedResourceToleration` does.
+/// Adapts a pod to the test nodes that represent the stated nodes. Removes any selection of nodes by name, because test
+/// nodes have other names. Adds tolerations for the extended resources that the pod uses, as the admission plugin
+/// `ExtendedResourceToleration` does.
 pub fn without_node_names(pod: &mut PodSpec) {
     pod.node_selector.remove(HOSTNAME_LABEL);
     let affinity = pod.affinity.as_mut().and_then(|affinity| affinity.node_affinity.as_mut());
@@ -183,7 +188,7 @@ pub fn without_node_names(pod: &mut PodSpec) {
     }));
 }
 
-/// Returns the indexes of the pools whose nodes could run a pod of the workload if they were empty.
+/// Returns the indexes of the node pools in which an empty node could run a pod of the workload.
 fn eligible_pools(workload: &WorkloadSpec, pools: &[Pool]) -> BTreeSet<usize> {
     let mut pod = workload.pod().clone();
     without_node_names(&mut pod);

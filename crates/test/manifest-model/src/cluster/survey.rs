@@ -1,4 +1,4 @@
-//! Derives the shape of a real cluster from its nodes, pods and storage classes.
+//! Derives the `cluster` block of the project file from a real cluster's nodes, pods and storage classes.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -22,11 +22,11 @@ const TRANSIENT_TAINTS: [&str; 6] = [
     "karpenter.sh/disrupt",
     "karpenter.sh/unregistered",
 ];
-/// A label that has a different value on every node is ignored if more than this many nodes have it. Such a label
-/// identifies a node, and would prevent grouping.
+/// A label is ignored if more than this many nodes have it, each with a different value. Such a label identifies a
+/// node, and would prevent grouping.
 const MAX_DISTINCT_VALUES: usize = 8;
-/// The number of ranges into which a node's share of free resources is divided. Nodes that are otherwise equal are
-/// grouped only if their shares are in the same range.
+/// The number of levels of free capacity: 0 to 25% free, 25 to 50% free, and so on. Nodes that are otherwise equal are
+/// grouped only if they are at the same level.
 const FREE_LEVELS: i128 = 4;
 /// One mebibyte, to which memory is rounded up.
 const MEBIBYTE: i128 = (1 << 20) * 1_000;
@@ -125,8 +125,8 @@ fn free_level(group: &NodeGroup) -> Option<i128> {
     levels.min().map(|level| level.min(FREE_LEVELS - 1))
 }
 
-/// Whether Karpenter or the Cluster Autoscaler is visible. An autoscaler that runs in a managed control plane usually
-/// is not.
+/// Whether the nodes or pods show signs of Karpenter or the Cluster Autoscaler. An autoscaler that runs in a managed
+/// control plane usually goes undetected.
 fn has_autoscaler(nodes: &[Node], pods: &[Pod]) -> bool {
     let mut keys = nodes.iter().flat_map(|node| {
         let taints = node.spec.taints.iter().map(|taint| &taint.key);

@@ -1,7 +1,7 @@
 //! Chooses the nodes of the test cluster.
 //!
-//! A small cluster is copied. A large one is scaled down to the nodes that matter: for each workload, a few nodes that
-//! can run it, from as many zones as possible.
+//! The user can describe their cluster's nodes in the project file. These are the *stated nodes*. A small cluster is
+//! copied. A large one is scaled down: each workload gets a few nodes that can run it, from as many zones as possible.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -129,8 +129,8 @@ impl ClusterShape {
         pools
     }
 
-    /// Chooses the test nodes and the zone that fails. `needs` has the indexes of the pools that each workload can use.
-    /// Returns the pool of each test node.
+    /// Chooses the test nodes and the zone that fails. For each workload, `needs` has the indexes of the pools that it
+    /// can use. Returns the pool of each test node.
     pub(super) fn choose_test_nodes(&mut self, pools: &[Pool], needs: &[BTreeSet<usize>]) -> Vec<usize> {
         let is_small = pools.iter().map(|pool| pool.count as usize).sum::<usize>() <= MAX_TEST_NODES;
         let all = pools.iter().enumerate().flat_map(|(index, pool)| (0..pool.count).map(move |_| index));

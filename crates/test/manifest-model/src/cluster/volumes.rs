@@ -57,7 +57,8 @@ impl VolumeKind {
         found.map_or(Self::Attached, |(kind, _)| *kind)
     }
 
-    /// Whether a volume is attached to one node at a time, although pods on other nodes may be scheduled to use it.
+    /// Whether a volume is attached to one node at a time. The scheduler may still put a pod that needs the volume on
+    /// another node.
     #[must_use]
     pub const fn attaches(self) -> bool {
         matches!(self, Self::Attached | Self::Zonal)
@@ -111,7 +112,8 @@ impl<'a> Storage<'a> {
     fn kind_of_volume(&self, claim: &Claim) -> Option<VolumeKind> {
         let is_named =
             |(name, volume): &&(&str, &Volume)| *name == claim.spec.volume_name || volume.claim == claim.name;
-        // If the manifests have both a volume and a claim without a class, assume that they belong together.
+        // If no name links the claim to a volume, use a volume of the same class. A claim without a class matches a
+        // volume without one.
         let has_class = |(_, volume): &&(&str, &Volume)| volume.class == claim.class.as_deref().unwrap_or_default();
         let (_, volume) = self.volumes.iter().find(is_named).or_else(|| self.volumes.iter().find(has_class))?;
         Some(match &volume.source {

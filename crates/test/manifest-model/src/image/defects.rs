@@ -29,9 +29,9 @@ pub enum Defect {
         /// The program.
         program: String,
     },
-    /// The container must not run as root, but its image does.
+    /// The container has `runAsNonRoot`, but its image runs as root.
     RootUser,
-    /// The container must not run as root, but the image gives its user by name, so the kubelet cannot verify that.
+    /// The container has `runAsNonRoot`, but the image gives its user by name. The kubelet can verify only a number.
     NamedUser {
         /// The name.
         name: String,
@@ -47,7 +47,7 @@ pub enum Defect {
     },
 }
 
-/// Finds the missing programs of the hooks and the probes, which run after the container has started.
+/// Finds missing programs in the commands that run after the container has started: its hooks and probes.
 pub struct LaterCommands<'a> {
     files: &'a Files<'a>,
     /// The words of the container's command, entry script and `postStart` hook. A program that is named there may be

@@ -1,4 +1,4 @@
-//! Looks programs up as a container would: in its image, except where a volume hides the image.
+//! Looks programs up in an image, as a container would. A path that a volume covers has unknown contents.
 
 use std::path::{Path, PathBuf};
 
@@ -115,7 +115,7 @@ impl<'a> Files<'a> {
         (!is_mounted).then_some(resolved)
     }
 
-    /// Whether the first missing part of a canonical path is a link, which may lead into a volume.
+    /// Whether a canonical path goes through a dangling symbolic link. Such a link may lead into a volume.
     fn passes_broken_link(&self, path: &Path) -> bool {
         let entry = path.ancestors().find_map(|path| {
             let parent = self.image.host_path(path.parent()?).ok()??;

@@ -1,7 +1,7 @@
 //! Follows a container's command through wrappers, shells and entry scripts, to find what ends up as PID 1.
 //!
-//! This is not a shell parser. Whatever could install a signal handler or replace the shell in an unknown way makes the
-//! result [`FirstProcess::Unknown`].
+//! This is not a shell parser. The result is [`FirstProcess::Unknown`] if a script might install a signal handler, or
+//! might `exec` something that this module cannot follow.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ use crate::reading::package;
 const MAX_DEPTH: usize = 8;
 /// The words that start a statement without being its command.
 const KEYWORDS: [&str; 9] = ["!", "builtin", "command", "do", "elif", "else", "if", "then", "{"];
-/// The commands that cannot be the program of a container.
+/// The commands that only prepare for the app, and cannot be the app itself.
 const PREPARATIONS: [&str; 7] = ["cd", "echo", "export", "mkdir", "set", "ulimit", "umask"];
 /// The ways in which a script refers to all of its arguments.
 const ALL_ARGUMENTS: [&str; 3] = ["$@", "${@}", "$*"];
@@ -149,7 +149,8 @@ fn run(files: &Files<'_>, script: &Invocation<'_>, depth: usize) -> Option<First
 
     if let Some(command) = last.strip_prefix("exec ").filter(|_| is_simple) {
         let process = follow(files, &expand(command, script.arguments)?, depth)?;
-        // An earlier branch or changed arguments may start another program. In that case, do not blame the shell.
+        // The script may really start another program, through an earlier `exec` or changed arguments. In that case, do
+        // not claim that a shell receives the signal.
         let may_differ = replacements > 1 || has_word(&["shift"]) || COMMANDS.inits.occurs_in(&joined);
         return Some(process).filter(|process| !may_differ || matches!(process, FirstProcess::Program(_)));
     }
@@ -172,8 +173,10 @@ fn run(files: &Files<'_>, script: &Invocation<'_>, depth: usize) -> Option<First
     })
 }
 
-/// Whether a shell certainly keeps running during the last statement of `-c`. bash and BusyBox replace themselves with a
-/// simple command. So does dash from 0.5.11, except on Debian and Ubuntu, which patch that out.
+/// Whether a shell certainly keeps running during the last statement of its `-c` script.
+///
+/// If that statement is a simple command, bash and BusyBox implicitly `exec` it. So does dash from 0.5.11, except on
+/// Debian and Ubuntu, which patch that out.
 fn stays_after_inline_script(files: &Files<'_>, shell: &str, last: &str) -> bool {
     let unquoted = shlex::split(last).unwrap_or_default();
     let has = |operator: &str| unquoted.iter().any(|word| word == operator);

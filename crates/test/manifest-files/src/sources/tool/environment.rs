@@ -6,13 +6,14 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 
-/// The variable with which the user lists further variables, separated by commas. A final `*` matches any ending.
+/// The variable in which the user lists more variables to allow, separated by commas. `VAULT_*` matches a prefix.
 const EXTRA_VARIABLES: &str = "SQUALL_TOOL_ENV";
 
 /// The variables that any program needs in order to start, even behind the shim of a version manager.
 const BASIC: &str = "HOME,LOGNAME,PATH,TMPDIR,TZ,USER,XDG_*,LD_LIBRARY_PATH,NIX_*,SNAP*,CONDA_PREFIX,PYENV_*,PYTHONPATH,\
                      AQUA_*,ASDF_*,HERMIT_*,MISE_*,PROTO_*,DEVELOPER_DIR";
-/// The variables that locate Helm's configuration. Its other variables select a cluster, or change its output.
+/// The variables that locate Helm's configuration. Helm's other variables are left out, because they select a cluster
+/// or change the output.
 const HELM: &str = "HELM_CACHE_HOME,HELM_CONFIG_HOME,HELM_CONTENT_CACHE,HELM_DATA_HOME,HELM_PLUGINS,HELM_REGISTRY_*,\
                     HELM_REPOSITORY_*,HELMFILE_*";
 /// The user's configuration of git, as opposed to the variables that select a repository.
@@ -84,7 +85,7 @@ pub fn build(tool: Tool, network: Network, mut own: BTreeMap<OsString, OsString>
     let mut fixed =
         vec![("KUBECONFIG", "/nonexistent/kubeconfig"), ("GIT_TERMINAL_PROMPT", "0"), ("GIT_OPTIONAL_LOCKS", "0")];
     if network == Network::Denied {
-        // These settings also work on systems where the `offline` module has no seccomp filter.
+        // These settings keep the tool offline even on systems where the `offline` module has no seccomp filter.
         fixed.extend(["HTTP_PROXY", "HTTPS_PROXY"].map(|name| (name, UNREACHABLE_PROXY)));
         fixed.push(("GIT_ALLOW_PROTOCOL", "none"));
     }

@@ -1,4 +1,4 @@
-//! Runs a tool, with limits on time and output.
+//! Runs a tool, such as Helm or git, with limits on time and output.
 
 use std::ffi::{OsStr, OsString};
 use std::io;
@@ -81,7 +81,7 @@ impl Invocation {
         Self { directory: Some(directory.to_owned()), ..self }
     }
 
-    /// Runs a tool that has to succeed, and returns its standard output. An error has one line.
+    /// Runs a tool that has to succeed, and returns its standard output. An error message is joined into one line.
     pub async fn output(self) -> anyhow::Result<String> {
         let program = self.tool.name();
         match self.run().await {

@@ -1,7 +1,7 @@
 //! The only place that starts Helm, kustomize, kubectl, git, helmfile and the commands of the project file.
 //!
-//! An [`Invocation`] describes a run. `environment` chooses its variables, `process_group` ties it to the life of this
-//! process, and `offline` keeps it off the network.
+//! An [`Invocation`] describes a run. `environment` chooses its variables, `process_group` kills the tool when Squall
+//! exits, and `offline` keeps the tool off the network.
 
 mod environment;
 mod invocation;

@@ -1,14 +1,15 @@
 //! Starts a program that cannot open network connections.
 //!
 //! The callers refuse the URLs that they find in charts and kustomizations. That search cannot be complete: kustomize
-//! can assemble a URL from patches, for example. On Linux, the kernel therefore enforces the rule.
+//! can assemble a URL from patches, for example. On Linux, this module therefore makes the kernel block the
+//! connections.
 
 use std::io;
 
 use tokio::process::{Child, Command};
 
-/// Starts a program under a seccomp filter that permits only Unix sockets. In a portable build, only the
-/// environment of the program keeps it off the network.
+/// Starts a program under a seccomp filter that permits only Unix sockets. A portable build, as on macOS, has no such
+/// filter. There, only environment variables keep the program off the network.
 pub fn spawn(command: &mut Command) -> io::Result<Child> {
     if !squall_sandbox::IS_AVAILABLE || is_snap(command) {
         return command.spawn();

@@ -40,8 +40,8 @@ impl ProcessGroup {
 
 impl Drop for ProcessGroup {
     fn drop(&mut self) {
-        // The leader has not been waited for, so its ID cannot belong to another group yet. If the signal fails, the
-        // leader still kills the group, because dropping it closes its input.
+        // The leader has not been reaped, so its ID cannot have been reused. If the signal fails, dropping `leader`
+        // closes its standard input, and the leader then kills the group.
         if let Some(id) = self.id() {
             kill_process_group(id, Signal::KILL).ok();
         }
