@@ -1,4 +1,4 @@
-//! Finds the Pod Security policy of each namespace, in the manifests or in what the user states.
+//! Finds the Pod Security policy of each namespace, from its labels in the manifests or from the user's settings.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,8 @@ pub const ANY_NAMESPACE: &str = "*";
 /// The policy of a namespace.
 #[derive(Debug, Clone)]
 pub struct NamespacePolicy {
-    /// The Pod Security Standards. Their versions are capped at the Kubernetes version of the user's cluster.
+    /// The standards to enforce and to warn about. Their versions are capped at the Kubernetes version of the user's
+    /// cluster.
     pub policy: Policy,
     /// Whether the user has stated the enforced standard, instead of labelling the namespace.
     pub is_stated: bool,

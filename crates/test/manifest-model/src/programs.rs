@@ -1,5 +1,5 @@
-//! Decides whether a real program that a manifest names (for example, with the image `process:./web`) may run. A
-//! manifest is untrusted input, so it may name only files in system directories and in the project.
+//! Decides which real programs may run. A manifest can name a program with an image such as `process:./web`. A manifest
+//! is untrusted input, so it may name only files in system directories and in the project.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

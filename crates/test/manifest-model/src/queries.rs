@@ -1,4 +1,4 @@
-//! Queries that involve several objects of a model. Plans and rules use them.
+//! Queries that involve several objects of a [`Model`].
 
 use std::collections::BTreeSet;
 
@@ -23,13 +23,14 @@ pub enum UnreadyAddresses {
     Unneeded,
     /// The workload's configuration names the Service, so its pods may use it to find each other.
     Mentioned,
-    /// The setting is probably deliberate: the Service is headless, the pods form a cluster, or they must be reachable
-    /// by the apiserver to become ready.
+    /// The setting is probably deliberate: the Service is headless, the pods form a cluster, or the pods become ready
+    /// only after the apiserver has reached them.
     Deliberate,
 }
 
 impl Model {
-    /// Returns the accepted objects, and the built-in stand-ins of the workloads that have custom kinds.
+    /// Returns the valid objects, and a *stand-in* for each workload of a custom kind. A stand-in is an equivalent
+    /// built-in workload, such as a Deployment for an Argo Rollout.
     pub fn objects_and_stand_ins(&self) -> impl Iterator<Item = &Object> {
         let custom = self.workloads.iter().filter(|workload| workload.custom.is_some());
         self.objects.iter().chain(custom.map(|workload| &workload.object))
@@ -66,7 +67,7 @@ impl Model {
         })
     }
 
-    /// Whether several nodes can mount the workload's claim `name`; `None` if the target does not define the claim.
+    /// Whether several nodes can mount the workload's claim `name`; `None` if the manifests do not define the claim.
     #[must_use]
     pub fn is_claim_shareable(&self, workload: &Workload, name: &str) -> Option<bool> {
         let mut claims = self.objects_of("PersistentVolumeClaim");
@@ -74,14 +75,15 @@ impl Model {
         Some(claim.content.claim()?.is_shareable())
     }
 
-    /// Returns a budget that allows no eviction of the workload's pods. Drains do not evict the pods of a DaemonSet.
+    /// Returns a budget that allows no eviction of the workload's pods. Returns `None` for a DaemonSet, because drains
+    /// do not evict its pods.
     #[must_use]
     pub fn blocking_budget(&self, workload: &Workload) -> Option<&Budget> {
         let mut budgets = workload.budgets.iter().map(|index| &self.budgets[*index]);
         budgets.find(|budget| budget.allowed_evictions() == 0).filter(|_| workload.kind != WorkloadKind::DaemonSet)
     }
 
-    /// Returns why the Service of a workload's entry publishes pods that are not ready; `None` if it does not.
+    /// Returns why the Service for the workload's users sets `publishNotReadyAddresses`; `None` if it does not.
     #[must_use]
     pub fn unready_addresses(&self, workload: &Workload) -> Option<UnreadyAddresses> {
         let index = workload.entry.as_ref()?.service;
@@ -96,15 +98,14 @@ impl Model {
         })
     }
 
-    /// Returns the indexes of the workloads that the Service of an entry selects, without those that it selects by
-    /// mistake.
+    /// Returns the indexes of the workloads behind the Service of `entry`, except those that it selects by mistake.
     pub fn servers(&self, entry: &Entry) -> impl Iterator<Item = usize> {
         let service = &self.services[entry.service];
         let selected = service.workloads.iter().copied();
         selected.filter(move |index| !self.is_intruder(service, &entry.port, &self.workloads[*index]))
     }
 
-    /// Whether the test is about a change that cannot affect `workload`.
+    /// Whether a change is being tested, and that change cannot affect `workload`.
     #[must_use]
     pub fn is_unaffected(&self, workload: &Workload) -> bool {
         self.upgrade.as_ref().is_some_and(|upgrade| upgrade.unaffected.contains(&workload.title))
@@ -116,7 +117,7 @@ impl Model {
         self.upgrade.as_ref().filter(|upgrade| upgrade.upgraded.contains(&workload.title))
     }
 
-    /// Returns the Namespace of a workload, if the target defines it.
+    /// Returns the Namespace of a workload, if the manifests define it.
     #[must_use]
     pub fn namespace_of(&self, workload: &Workload) -> Option<&Object> {
         self.namespace(&workload.object.namespace)

@@ -17,7 +17,8 @@ pub struct Rollout {
     pub method: Method,
     /// The other fields of `strategy.canary` or `strategy.blueGreen`.
     pub options: RolloutOptions,
-    /// The steps that affect ordinary requests. Blue-green has only the gates before its promotion.
+    /// The steps that affect ordinary requests. A blue-green strategy has at most one step: the wait before its
+    /// promotion.
     pub steps: Vec<CanaryStep>,
 }
 
@@ -85,7 +86,7 @@ pub enum CanaryScale {
 pub enum Gate {
     /// The end of a timed pause.
     Timer(Duration),
-    /// A person or a pipeline.
+    /// A manual promotion, by a person or a pipeline.
     Promotion,
     /// The result of an analysis, an experiment or a plugin.
     Analysis,
@@ -149,7 +150,8 @@ impl Rollout {
         self.options.has_analysis || self.gates().any(|gate| gate == Gate::Analysis)
     }
 
-    /// Returns where a rollout is after its pauses have lasted for `time`; `None` if it has reached all users.
+    /// Returns the step at which a rollout waits once it has spent `time` in pauses. Returns `None` if the new version
+    /// has reached all users by then.
     #[must_use]
     pub fn exposure_after(&self, mut time: Duration) -> Option<Exposure> {
         let mut percent = 0;

@@ -1,5 +1,7 @@
-//! Resolves the backends of Ingresses, HTTPRoutes and GRPCRoutes to the Services of the target, and finds the broken
-//! ones. A backend whose Service is not in the target is *dangling*. That Service may be defined elsewhere.
+//! Resolves the backends of Ingresses, HTTPRoutes and GRPCRoutes to Services, and finds the broken backends.
+//!
+//! The *target* is the set of manifests under test. A backend whose Service is not in the target is *dangling*. That
+//! Service may be defined elsewhere.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -16,7 +18,7 @@ use super::profile::knowledge::NAMES;
 use super::reading::content::Details;
 use super::reading::routes::ReferenceGrant;
 
-/// The maximum number of unknown Service names that are compared with the names of all Services.
+/// The maximum number of unknown Service names for which a similar name is searched.
 const MAX_UNKNOWN_NAMES: usize = 100;
 /// The shortest word that can count as a typo. Shorter words often differ by one letter on purpose, as `api` and `app`
 /// do.
@@ -46,8 +48,8 @@ pub struct DanglingBackend {
     pub document: usize,
     /// The backend as it is written.
     pub backend: Backend,
-    /// The index of the Service that may be meant: no route refers to it, and its name differs only by a prefix or a
-    /// suffix.
+    /// The index of a Service that the backend may be meant for. No route refers to that Service, and the two names
+    /// differ only by a prefix or a suffix.
     pub similar: Option<usize>,
 }
 
@@ -66,7 +68,7 @@ pub struct RouteFault {
     pub kind: FaultKind,
     /// Whether requests fail for certain. Otherwise that depends on the controller or on objects outside the target.
     pub is_certain: bool,
-    /// Whether the route would work if its unknown controller were ingress-nginx.
+    /// Whether the route's controller is unknown, and the route would work with ingress-nginx.
     pub may_be_nginx: bool,
 }
 
@@ -77,7 +79,7 @@ pub enum FaultKind {
     Port {
         /// The number or the name in the route; `None` if the route has neither.
         written: Option<String>,
-        /// Whether that is the `targetPort` of a Service port.
+        /// Whether `written` is the `targetPort` of a Service port.
         is_target_port: bool,
     },
     /// No Service has the name, but one has a very similar name.
@@ -89,17 +91,17 @@ pub enum FaultKind {
     },
     /// The Service is in another namespace, and no ReferenceGrant of the target allows the reference.
     Grant {
-        /// Whether the target presumably has all grants of that namespace, because it defines the namespace or at least
-        /// one grant in it.
+        /// Whether the target defines the Service's namespace or a grant in it. If so, the missing grant is unlikely to
+        /// be defined elsewhere.
         has_all_grants: bool,
     },
     /// The controller of the Ingress does not serve the backend.
     Refused(Refusal),
-    /// The edge gives up before the app responds.
+    /// The ingress controller or gateway times out before the app responds.
     Timeout {
-        /// The timeout of the edge.
+        /// The timeout of the controller or gateway.
         timeout: Duration,
-        /// How long the user has stated that a request takes.
+        /// How long a request takes, according to the user.
         needed: Duration,
     },
 }
@@ -112,8 +114,8 @@ impl Reference {
         (self.rule.host.replace('*', "www"), path.unwrap_or("/").to_owned())
     }
 
-    /// Returns the timeout and the retries of a rule of Gateway API. An Ingress has them in annotations, which mean
-    /// something only to some controllers.
+    /// Returns the timeout and the retries of a rule of Gateway API. Returns the defaults for an Ingress, which has
+    /// these settings only in controller-specific annotations.
     #[must_use]
     pub fn own_settings(&self, manifests: &Manifests) -> Settings {
         if self.rule.kind == RouteKind::Ingress {
@@ -192,7 +194,7 @@ pub fn dangling(manifests: &Manifests, links: &Links, references: &[Reference]) 
                 && (extends(name, written) || extends(written, name))
         })
     };
-    // With this port name, the backend is an action of AWS and not a Service.
+    // The AWS Load Balancer Controller uses this port name for a backend that is an action and not a Service.
     let is_action = |backend: &Backend| matches!(&backend.port, BackendPort::Name(name) if name == "use-annotation");
     let mut dangling = Vec::new();
     for (document, rule) in rules(manifests) {
@@ -239,8 +241,8 @@ fn port_fault(service: &Service, named: &BackendPort) -> FaultKind {
     FaultKind::Port { written, is_target_port }
 }
 
-/// Returns the index of the Service port that a wrong reference evidently means. This is the Service port whose target
-/// has the number or name in the reference, or else the Service's only port.
+/// Returns the index of the Service port that a wrong reference evidently means. If the reference names a container
+/// port, this is the Service port that forwards to it. Otherwise it is the Service's only port.
 fn intended_port(links: &Links, service: &Service, named: &BackendPort) -> Option<usize> {
     let workload = &links.workloads[*service.workloads.first()?];
     let mut declared = workload.running_containers().flat_map(|container| &container.ports);

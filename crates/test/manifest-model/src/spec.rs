@@ -26,11 +26,12 @@ const LONG_REQUEST: Duration = Duration::from_secs(2);
 /// What is declared and stated about a workload.
 #[derive(Debug, Clone)]
 pub struct WorkloadSpec {
-    /// The name in reports, unique within the target: `web`, or `web-shop-3` if several workloads share the name.
+    /// The name in reports, unique within the manifests: `web`, or `web-shop-3` if several workloads share the name.
     pub title: String,
     /// The kind of `object`.
     pub kind: WorkloadKind,
-    /// The object, with Kubernetes' defaults. For a custom kind, this is its built-in stand-in.
+    /// The object, with Kubernetes' defaults. For a custom kind, this is the built-in workload that is tested in its
+    /// place.
     pub object: Object,
     /// How the manifest's custom object maps to `object`; `None` for a built-in kind.
     pub custom: Option<Custom>,
@@ -69,7 +70,7 @@ pub enum Strategy {
 }
 
 impl WorkloadSpec {
-    /// Returns the key under `apps` in the project file that matches only this workload.
+    /// Returns the key under `apps` in `squall.yaml` that matches only this workload.
     #[must_use]
     pub fn app_key(&self) -> String {
         let Object { namespace, name, .. } = &self.object;
@@ -88,7 +89,7 @@ impl WorkloadSpec {
         self.pod().containers.iter().chain(sidecars)
     }
 
-    /// Returns the limits of a rolling Deployment.
+    /// Returns `maxSurge` and `maxUnavailable` as numbers of pods; `None` unless the strategy is a rolling update.
     #[must_use]
     pub fn limits(&self) -> Option<Limits> {
         let Strategy::Rolling { max_surge, max_unavailable } = &self.strategy else { return None };

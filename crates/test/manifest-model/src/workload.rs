@@ -14,14 +14,16 @@ use super::profile::role::Role;
 use super::profile::summary::{ContainerProfile, Profile};
 use super::spec::WorkloadSpec;
 
-/// A workload that is tested. It is the last of four layers, each of which is built once from the one before and
-/// dereferences to it: [`WorkloadSpec`], [`LinkedWorkload`](super::LinkedWorkload), [`App`] and this.
+/// A workload that is tested.
+///
+/// A workload is built in four layers: [`WorkloadSpec`], [`LinkedWorkload`](super::LinkedWorkload), [`App`] and this
+/// type. Each layer is built once from the previous layer, and dereferences to it.
 #[derive(Debug, Clone)]
 pub struct Workload {
     pub(super) app: App,
-    /// Every fact with which the workload is tested, and how each is known.
+    /// The facts that the test assumes about the workload, each with its evidence.
     pub profile: Profile,
-    /// The ingress controller or load balancer in front of `entry`, if there is one.
+    /// The ingress controller or load balancer in front of the workload's Service, if there is one.
     pub edge: Option<Edge>,
     /// The path of a request through the pod, and how each container shuts down.
     pub chain: Chain,
@@ -45,13 +47,13 @@ impl Workload {
         Self { role: profile.role.value, is_back_end: profile.is_data_store.value, app, profile, edge, chain }
     }
 
-    /// Returns the spec mutably, so that a plan can adapt its copy of the workload. Values that were derived from the
-    /// spec are not updated.
+    /// Returns the spec mutably, so that a copy of the workload can be adapted for a simulation. Values that were
+    /// derived from the spec are not updated.
     pub fn spec_mut(&mut self) -> &mut WorkloadSpec {
         &mut self.app.linked.spec
     }
 
-    /// Whether a name or a `namespace/name` from the project file refers to this workload.
+    /// Whether a name or a `namespace/name` from `squall.yaml` refers to this workload.
     #[must_use]
     pub fn is_named(&self, name: &str) -> bool {
         name == self.object.name || name.split_once('/') == Some((&self.object.namespace, &self.object.name))
@@ -114,7 +116,7 @@ impl Workload {
         })
     }
 
-    /// Whether nothing keeps the real images from running.
+    /// Whether the workload can run with its real images.
     pub(super) fn can_run_images(&self) -> bool {
         self.simulated_hop().is_none() && !self.has_image_defect() && !matches!(self.measurement, Some(Err(_)))
     }

@@ -36,14 +36,14 @@ pub struct RealRun {
     pub agreement: Agreement,
 }
 
-/// Returns the number of requests that failed on new connections or through the edge. The other clients are left out,
-/// because their losses depend on how long a request takes.
+/// Returns the number of requests that failed on new connections, or through the ingress controller or load balancer.
+/// The other clients are left out, because their losses depend on how long a request takes.
 pub fn failed_requests(observation: &Observation) -> usize {
     observation.lost() + observation.clients.get(&ClientKind::Edge).map_or(0, ClientObservation::avoidable)
 }
 
-/// Returns the evidence of overload, if overload could explain all failures of a run. Overload can make a program lose
-/// a race, but it cannot cause an error response, a failed hook or a stuck rollout.
+/// Returns the evidence that the machine was overloaded, if that could explain all failures of a run. Overload can make
+/// requests fail through bad timing, but it cannot cause an error response, a failed hook or a stuck rollout.
 pub fn explaining_overload(observation: &Observation) -> Option<&str> {
     let is_race = observation.failed_hook.is_none()
         && observation.harmful_job.is_none()
@@ -81,7 +81,7 @@ impl RealRun {
         self
     }
 
-    /// Updates the target's `findings` where the real run contradicts the simulation.
+    /// Updates the simulation's `findings` where the real run contradicts the simulation.
     pub fn correct(&self, findings: &mut Vec<Finding>) {
         match self.agreement {
             Agreement::Confirmed => {}

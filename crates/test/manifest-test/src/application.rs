@@ -1,4 +1,5 @@
-//! The inputs and results of the checks that simulate all workloads of a target together, as one application.
+//! The inputs and results of the checks that simulate all workloads of a target together, as one application. A
+//! *target* is a chart, an overlay or a group of manifests.
 
 use std::collections::BTreeMap;
 
@@ -38,8 +39,8 @@ pub enum Origin {
     Unknown,
     /// The old version has the failure too.
     OldVersion,
-    /// The change causes the failure. The list is a minimal set of the parts of the change that cause it. It is empty
-    /// if the search was skipped or gave up, or if the changed value is secret.
+    /// The change causes the failure. The list has a minimal set of the responsible edits. It is empty if the search
+    /// for these edits was skipped or gave up, or if the changed value is secret.
     Change(Vec<Cause>),
 }
 
@@ -62,7 +63,7 @@ pub fn events(checks: &[Check]) -> Vec<Event> {
     all.into_iter().filter(|event| checks.contains(&check_of(*event))).collect()
 }
 
-/// Describes what each container of a target does in the checks, or why the target is too large for them.
+/// Describes what each container of a target does in the checks, or why the target is too large to simulate.
 #[must_use]
 pub fn describe(model: &Model, context: &Context) -> Vec<String> {
     let surroundings = Surroundings { context, neighbors: &Neighbors::default(), events: &[] };

@@ -3,8 +3,8 @@
 //! The current format, format 2, starts with a header. Each following line describes one finding with three
 //! tab-separated fields: the rule, the affected object and the cause.
 //!
-//! Format 1 has no header. Each line describes one finding as `WORKLOAD: CHECK`, as `WORKLOAD: never works`, or with
-//! the finding's error message.
+//! Format 1 has no header. Each line describes one finding, and is `WORKLOAD: CHECK`, `WORKLOAD: never works` or the
+//! finding's error message.
 
 use std::collections::BTreeSet;
 
@@ -114,9 +114,9 @@ fn subject(model: &Model, workload: &Workload, repository: &Repository) -> Strin
     format!("{target}: {} {}/{}", workload.kind_name(), object.namespace, object.name)
 }
 
-/// Whether `line` describes `finding`, but with the former names of its target and objects.
+/// Whether `line` describes `finding` under its *former names*: the names without the settings of Flux or Argo CD.
 ///
-/// The settings of Flux or Argo CD rename the target, and may also change the names and namespaces of its objects.
+/// These settings rename the tested chart or overlay, and may also change the names and namespaces of its objects.
 fn is_former_line(line: &str, model: &Model, finding: &Finding, repository: &Repository) -> bool {
     let target = &model.target;
     let mut fields = line.split('\t');

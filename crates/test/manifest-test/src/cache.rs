@@ -1,8 +1,8 @@
 //! Keeps the results of simulations between tests. A simulation repeats exactly, so its result depends only on the
-//! program, the plan and the seed.
+//! Squall binary, the simulation's inputs and the seed.
 //!
-//! Each entry is one file, named after its key. It starts with a checksum, and is written atomically by a rename. So
-//! tests can share the cache without locks, and a file that a crash or anything else has damaged counts as missing.
+//! Each entry is one file, named after its key. It starts with a checksum, and is written atomically by a rename. Tests
+//! can therefore share the cache without locks. A damaged file counts as missing.
 
 use std::cmp::Reverse;
 use std::fmt::Write as _;
@@ -52,8 +52,7 @@ impl Key {
         Self::finish(context)
     }
 
-    /// Derives the key of a second value with the same inputs, such as the journal of a run. `name` tells the two
-    /// apart.
+    /// Derives the key for another output of the same inputs. `name` identifies that output, such as `journal`.
     pub fn of_part(self, name: &str) -> Self {
         Self::of(&[&self.0, name.as_bytes()])
     }
@@ -75,7 +74,7 @@ pub struct Cache {
 }
 
 impl Cache {
-    /// Opens the cache of the current user. `boundary` has the files under test.
+    /// Opens the cache of the current user. `boundary` covers the files under test, and the cache must be outside it.
     ///
     /// # Errors
     /// If the directory cannot be used, or if its entries could come from someone else.

@@ -15,7 +15,7 @@ const MAX_VALUE_LEN: usize = 80;
 
 const CREDENTIAL_WORDS: [&str; 2] = ["passw", "token"];
 
-/// A part of a change, as a finding shows it.
+/// One changed field, list item or object that causes a finding.
 #[derive(Debug)]
 pub struct Cause {
     pub site: Site,
@@ -25,7 +25,7 @@ pub struct Cause {
 }
 
 impl Cause {
-    /// Describes `part`. If it is one line of a multi-line string, this reads the file to find the line number.
+    /// Describes `part`. Reads the file only if `part` is one line of a multi-line string, to find its line number.
     pub fn of(part: &Part, model: &Model, boundary: &Boundary) -> Self {
         let Part { site, old, new, is_line, removed_item } = part;
         let mut location = locate(model, site);

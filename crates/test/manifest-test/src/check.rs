@@ -12,7 +12,7 @@ use squall_manifest_model::{
     AdmissionRequest, Amounts, Availability, Hang, Model, NAMESPACE_NAME_LABEL, Role, Strategy, Webhook, Workload,
 };
 
-/// Declares [`Check`] with the name, title, occasion and description of each variant.
+/// Declares [`Check`] from a table. Each row has the results of `name`, `title`, `occasion`, `when` and `description`.
 macro_rules! checks {
     ($($variant:ident { $name:literal, $title:literal, $occasion:ident, $when:literal, $description:literal })*) => {
         /// An event that a workload is tested against.
@@ -110,7 +110,7 @@ checks! {
         "All pods of the application are lost at once, and have to start again." }
 }
 
-/// The kind of event that a check stands for, the most frequent first.
+/// The kind of event that a check stands for. The variants are ordered from the most to the least frequent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Occasion {
     /// A version that works is deployed.
@@ -128,7 +128,7 @@ pub enum Occasion {
 }
 
 impl Occasion {
-    /// Returns the `maxDowntime` that `stated` sets for this kind of event.
+    /// Returns the `maxDowntime` that the user has set for this kind of event.
     pub(crate) const fn limit(self, stated: &Availability) -> Option<Duration> {
         match self {
             Self::Rollout => stated.max_downtime.rollout,
@@ -147,7 +147,8 @@ impl Check {
         if model.is_unaffected(workload) {
             return false;
         }
-        // If no rollout can finish, one check shows that. The others would only wait for their timeouts.
+        // If no rollout can finish, the check `rollout` shows that. Other checks that roll out a version would only
+        // wait for their timeouts.
         match workload.hang() {
             Some(_) if self == Self::Rollout => return true,
             Some(Hang::SeveralPodsOnDisk) => return false,
@@ -181,7 +182,8 @@ impl Check {
             Self::Drain | Self::NodeDies => has_other_node,
             Self::NodeLost => {
                 let tolerates = workload.dead_node_toleration().is_some() && workload.kind == WorkloadKind::Deployment;
-                // A single pod is steered to the first node, which is the one that fails.
+                // In this check, the first node dies. If a workload has one replica, the check places its pod on that
+                // node. Skip the check if the pod cannot run there.
                 let can_be_hit = !workload.has_one_pod() || nodes.is_none_or(|nodes| nodes.contains(&0));
                 has_other_node && can_be_hit && ((tolerates && !is_singleton) || (has_users && workload.has_one_pod()))
             }
@@ -194,7 +196,7 @@ impl Check {
         }
     }
 
-    /// Returns whether the check applies to a target as a whole, rather than to each workload.
+    /// Returns whether the check applies to all workloads together, rather than to each workload.
     #[must_use]
     pub const fn is_of_application(self) -> bool {
         matches!(self, Self::Application | Self::ColdStart)
@@ -237,7 +239,7 @@ impl Check {
     }
 }
 
-/// Whether a lack of room can change the outcome of a rollout, in a way that the check `rollout` does not show.
+/// Whether a full cluster can affect the workload's rollout in a way that the check `rollout` does not show.
 fn depends_on_room(model: &Model, workload: &Workload) -> bool {
     if model.cluster.is_stated() {
         return workload.needs_surge() && workload.placement.is_full;

@@ -1,4 +1,8 @@
 //! Compares the behavior of a workload with and without fixes: whether a symptom is gone, and what got worse.
+//!
+//! A [`Symptom`] is a measurable effect of a problem, such as a number of failed requests. The *main stream* is the
+//! requests that a check sends, each on a new connection. *Additional clients* send other traffic, such as long
+//! requests.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,12 +22,13 @@ const TOLERATED_OUTAGE: Duration = Duration::from_secs(12);
 /// If an additional client lost nothing before a fix, up to this many losses with the fix count as chance.
 const TOLERATED_CLIENT_LOSSES: usize = 4;
 
-/// Measures a symptom before and after a fix, in the checks that exposed it. Each value is the worst of all seeds.
+/// Measures a symptom before and after a fix, in the checks that exposed it. A check runs once for each random seed,
+/// and the worst run counts.
 pub fn symptoms(symptom: Symptom, exposed_by: &[Check], before: &Behavior, after: &Behavior) -> Vec<Comparison> {
     // A failure of a node or of the control plane hits a pod only by chance, so prefer checks without such a failure.
     let is_chance = |check: Check| check.is_node_failure() || check == Check::Failover;
-    // If no pod is ready, nodes keep sending requests to a terminating pod until it exits. Only another fix can prevent
-    // those losses, so also avoid the checks in which no pod was ready at some point.
+    // Also avoid the checks in which no pod was ready at some point. Nodes then keep sending requests to a terminating
+    // pod until it exits, and those losses need a different fix.
     let needs_other_fix = |check: Check| {
         matches!(symptom, Symptom::Lost(CauseKind::EarlyEnd) | Symptom::Misrouted)
             && after.trials(check).iter().any(|trial| trial.had_no_ready_pod)
@@ -43,8 +48,10 @@ pub fn symptoms(symptom: Symptom, exposed_by: &[Check], before: &Behavior, after
     checks.into_iter().map(compare).collect()
 }
 
-/// If the symptom is a number of requests, describes the other requests that still fail in the compared checks, such as
-/// those of additional clients. Without this text, `6 → 0` would suggest that no request fails anymore.
+/// Describes the requests that still fail with the fix but that `symptom` does not count, such as those of additional
+/// clients. Returns nothing unless `symptom` counts requests.
+///
+/// Without this text, `6 → 0` would suggest that no request fails anymore.
 pub fn remaining(symptom: Symptom, compared: &[Comparison], before: &Behavior, after: &Behavior) -> Vec<String> {
     if !symptom.counts_requests() {
         return Vec::new();
@@ -91,7 +98,7 @@ pub fn regressions(before: &Behavior, after: &Behavior) -> Vec<String> {
 
 fn new_problem(check: Check, old: &[Observation], new: &[Observation]) -> Option<String> {
     // Some checks stall by design: a broken version never finishes, and the safest strategies wait if there is no room
-    // for a surge pod. In `node-lost`, only a pod on the dead node can stall.
+    // for a surge pod. In `node-lost`, a stall can only come from a pod on the dead node, so it does not count either.
     let must_finish = !check.has_broken_version() && !matches!(check, Check::NodeLost | Check::NoRoom);
     let problems = [
         (Symptom::Stall, must_finish, "the rollout is stuck"),
@@ -150,8 +157,8 @@ fn new_client_losses(old: &[Observation], new: &[Observation]) -> Option<String>
 }
 
 fn longer_outage(check: Check, old: &[Observation], new: &[Observation]) -> Option<String> {
-    // Compare only routine checks other than the drain. Elsewhere, the length of an outage depends on how often a pod
-    // happens to be moved, or on the broken version.
+    // Compare only routine checks, except the drain. In the remaining checks, the length of an outage depends on the
+    // broken version, or on how often a pod happens to be moved.
     let is_comparable = check.is_routine() && check != Check::Drain;
     let longest = |trials: &[Observation]| trials.iter().map(|trial| trial.outage).max().unwrap_or_default();
     let (old, new) = (longest(old), longest(new));
@@ -165,7 +172,8 @@ fn more_losses(check: Check, old: &[Observation], new: &[Observation]) -> Option
     if old.iter().all(|trial| trial.requests == 0 || was_stuck(trial)) {
         return None;
     }
-    // The fix itself may make the upgrade replace the old pods. Do not blame the fix for how those pods shut down.
+    // If a fix changes the pod template, the upgrade replaces pods that it would otherwise keep. Those old pods lack
+    // the fix, so do not blame the fix for how they shut down.
     if check.has_two_versions() && (check == Check::Rollback || old.iter().all(|trial| trial.surviving_pods > 0)) {
         return None;
     }

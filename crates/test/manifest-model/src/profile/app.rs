@@ -18,7 +18,7 @@ use crate::image_inspection::Inspection;
 use crate::links::LinkedWorkload;
 use crate::measured::{Measured, Measurement};
 
-/// Everything from which the profile of a workload is derived. It dereferences to its [`LinkedWorkload`].
+/// A workload with all the inputs for its [`Profile`](crate::Profile). It dereferences to its [`LinkedWorkload`].
 #[derive(Debug, Clone)]
 pub struct App {
     pub(crate) linked: LinkedWorkload,
@@ -33,13 +33,13 @@ pub struct App {
     pub has_peers: bool,
     /// The index of the main container, which serves users and gets the new versions.
     pub main_container_index: usize,
-    /// What their real images say about the containers, by container name.
+    /// What an inspection of each container's real image found, by container name.
     pub inspections: BTreeMap<String, Inspection>,
     /// What the real containers did; `None` if they have not run.
     pub measurement: Option<Measurement>,
-    /// Whether plans run the real images instead of simulating them.
+    /// Whether the checks run the real images instead of simulating them.
     pub runs_images: bool,
-    /// Why the workload has or lacks an entry.
+    /// Whether `entry` is set, and why.
     pub(crate) has_entry: Fact<bool>,
     /// Whether it is a dependency of another workload.
     pub(crate) is_needed: bool,
@@ -67,7 +67,7 @@ impl App {
         self.facts.process.clone().or_else(|| Program::from_image(&self.container().image))
     }
 
-    /// Whether the pods elect a leader. If the settings do not say, the permission to write Leases decides.
+    /// Whether the pods elect a leader. If the settings do not say, this is true for pods that may write Leases.
     #[must_use]
     pub fn elects_leader(&self) -> bool {
         self.settings.leader_election.unwrap_or(self.permissions.holds_leases)
@@ -80,7 +80,7 @@ impl App {
         self.restriction().filter(|_| !self.has_peers)
     }
 
-    /// Returns the nodes or zones that the pods can use, if each can hold only one pod.
+    /// Returns how many nodes or zones (*domains*) the pods can use, if the workload is limited to one pod in each.
     #[must_use]
     pub fn domains(&self) -> Option<Domains> {
         let mut disks = self.placement.disks.iter();
@@ -92,8 +92,8 @@ impl App {
         }
         Some(match (self.exclusion()?, self.pin()) {
             (_, Some(Pin::Node)) | (Exclusion::Zone, Some(Pin::Zone)) => Domains { real: Some(1), tested: 1 },
-            // A workload that is pinned to the failing zone has only two nodes, so it is tested with two pods. `tested`
-            // is still 3 in that case, because a plan subtracts one domain as a spare.
+            // One zone of the test cluster has two nodes, so a workload that is pinned to it should get two pods. The
+            // test runs one pod fewer than `tested`, so `tested` is 3 in that case too.
             (Exclusion::Zone, None) | (Exclusion::Node, Some(Pin::Zone)) => Domains { real: None, tested: 3 },
             (Exclusion::Node, None) => Domains { real: None, tested: 4 },
         })
@@ -125,7 +125,7 @@ impl App {
         self.runs_images || self.program().is_some()
     }
 
-    /// Returns the text with which a finding says that it was observed on the real workload.
+    /// Returns how a finding refers to the user's real code.
     #[must_use]
     pub const fn real_basis(&self) -> &'static str {
         if self.runs_images { "your image" } else { "your program" }

@@ -14,7 +14,7 @@ use crate::route_references::Reference;
 use crate::routes::routes;
 use crate::spec::{Strategy, WorkloadSpec};
 
-/// Returns an app without real images for each workload.
+/// Returns an [`App`] for each workload, based only on the manifests. No real image has been inspected yet.
 pub fn infer(manifests: &Manifests, links: &Links, references: &[Reference]) -> Vec<App> {
     let routes = routes(manifests, references);
     let settings = settings::read(manifests, links);
@@ -58,8 +58,8 @@ pub fn infer(manifests: &Manifests, links: &Links, references: &[Reference]) -> 
     settings.into_iter().zip(dependencies).enumerate().map(app).collect()
 }
 
-/// Whether a workload watches the API, uses `Recreate` and has no claims, as a controller does. Its Service then exists
-/// only for metrics scraping, regardless of the port's name.
+/// Whether a workload watches the API, uses `Recreate` and has no claims, as a controller does. The Service of such a
+/// workload is assumed to serve only metrics, whatever its port is named.
 fn is_lone_controller(workload: &LinkedWorkload) -> bool {
     workload.permissions.watches && workload.strategy == Strategy::Recreate && workload.claims().next().is_none()
 }

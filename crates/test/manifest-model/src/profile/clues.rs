@@ -34,7 +34,7 @@ pub struct Clues {
     pub local_ports: BTreeSet<i32>,
     /// The numbers that may be ports.
     numbers: BTreeSet<i32>,
-    /// Whether a loopback host appears without a port, which another setting may hold.
+    /// Whether a loopback host appears without a port. The port may be in a separate setting.
     pub has_loopback_host: bool,
     /// Whether the address `0.0.0.0` appears.
     pub has_wildcard_host: bool,
@@ -42,13 +42,13 @@ pub struct Clues {
     pub has_wildcard_address: bool,
     /// The ports that follow `0.0.0.0`, as in `0.0.0.0:5432`.
     pub wildcard_ports: BTreeSet<i32>,
-    /// The ports on a loopback host that an upstream option names.
+    /// The loopback ports that a proxy forwards to, as in `proxy_pass http://localhost:3000`.
     pub upstream_ports: BTreeSet<i32>,
     /// Whether an option names a server to which requests are passed.
     pub has_upstream: bool,
-    /// Whether such an option may name a Unix socket.
+    /// Whether `unix:` appears, so that requests may be passed to a Unix socket.
     pub has_socket: bool,
-    /// Whether there is an nginx `server` block. If so, a missing upstream shows that nginx forwards nothing.
+    /// Whether there is an nginx `server` block. A block without an upstream option shows that nginx forwards nothing.
     pub has_server_block: bool,
     /// The paths that nginx answers by itself.
     pub local_paths: BTreeSet<String>,
@@ -59,7 +59,7 @@ pub struct Clues {
     /// Whether a database proxy delays its exit until its app's open connections close. The proxy does not wait for new
     /// connections.
     pub has_pool_delay: bool,
-    /// The limit of that wait.
+    /// The longest time that the database proxy waits for the open connections.
     pub pool_delay: Option<Duration>,
     /// Whether HAProxy's `mode tcp` appears.
     pub has_tcp_mode: bool,
@@ -263,7 +263,7 @@ fn port(word: &str) -> Option<i32> {
     word.parse::<u16>().ok().map(i32::from)
 }
 
-/// Removes quotes and the separators within names. A decimal point stays.
+/// Removes quotes and the separators `-`, `_` and `.`, but keeps decimal points.
 fn without_separators(text: &str) -> String {
     let mut compact = String::with_capacity(text.len());
     for c in text.chars() {

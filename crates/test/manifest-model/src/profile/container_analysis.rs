@@ -1,4 +1,4 @@
-//! Builds the [`Chain`] of each workload, and the profiles of its containers.
+//! Finds the path of a request through each workload's containers (the [`Chain`]), and the facts about each container.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -25,7 +25,7 @@ use crate::manifests::Manifests;
 use crate::mesh::{self, Mesh};
 use crate::probes::{probe_port, probes};
 
-/// Analyzes the containers of the apps of one target.
+/// Analyzes the containers of the workloads in one set of manifests.
 pub struct Analyzer<'a> {
     services: &'a [Service],
     configurations: Configurations<'a>,
@@ -50,7 +50,7 @@ impl<'a> Analyzer<'a> {
         }
     }
 
-    /// Returns the chain of an app, and the profile of each of its members.
+    /// Returns the chain of an app, and the facts about each container in the chain.
     pub fn analyze(&mut self, app: &'a App) -> (Chain, Vec<ContainerProfile>) {
         let namespace = app.object.namespace.as_str();
         let metadata = self.namespaces.get(namespace).copied();
@@ -62,8 +62,10 @@ impl<'a> Analyzer<'a> {
     }
 }
 
-/// Whether the simulation forwards requests between the pod's containers. That needs simulated containers, and matters
-/// only if another pod can take over from this one.
+/// Whether the simulation forwards requests between the pod's containers.
+///
+/// Only simulated containers can forward. Forwarding shows the requests that are lost when one container starts or
+/// stops before another. Those losses matter only if a second pod could have served the requests.
 fn can_forward(workload: &App) -> bool {
     let has_program = workload.facts.process.is_some()
         || workload.running_containers().any(|container| Program::from_image(&container.image).is_some());
@@ -204,8 +206,8 @@ fn member(workload: &App, candidate: &Candidate<'_>, position: Position, hop: &H
     let intended = malformed.and_then(|sleep| sleep.intended);
     let expected = KnownShutdown::stated(own.on_sigterm, own.shutdown_delay).or(unstated);
     let stated = expected.as_ref().filter(|known| known.evidence == Evidence::Stated).map(|known| known.behavior);
-    // The test cluster runs every container's program as PID 1, and PID 1 ignores signals that it has no handler for.
-    // If the program is not PID 1 in the user's cluster, trust the measurement only if the program exited.
+    // The measurement runs the program as PID 1, which ignores signals that it has no handler for. In the user's
+    // cluster, the program may not be PID 1. In that case, trust the measurement only if the program exited.
     let shutdown =
         match image.zip(measured).filter(|(_, measured)| is_left_to_signal && (is_first_process || measured.exits)) {
             Some((image, measured)) => measured.shutdown(&image.stop_signal, expected),
@@ -241,8 +243,8 @@ fn member(workload: &App, candidate: &Candidate<'_>, position: Position, hop: &H
     }
 }
 
-/// Returns the standard programs of a container. If its command or a probe runs a shell, the image must have that
-/// shell, whatever the image's name suggests.
+/// Returns whether a container has a shell and `sleep`. If its command or a probe runs a shell, the image must have
+/// that shell, whatever the image's name suggests.
 fn tools(workload: &App, container: &Container) -> Option<Fact<Tools>> {
     if let Some(has_shell) = workload.facts.containers.get(&container.name).and_then(|facts| facts.shell) {
         return Some(Fact::stated(if has_shell { Tools::Shell } else { Tools::None }, "shell"));
@@ -268,8 +270,8 @@ fn missing_programs(container: &Container, tools: Tools) -> Vec<MissingProgram> 
     hooks.flatten().collect()
 }
 
-/// Whether the kubelet can probe `port`. Servers behind a proxy often listen only on localhost, and database proxies,
-/// gunicorn and uvicorn do so by default.
+/// Whether the kubelet can probe `port`. It cannot if the server listens only on localhost, as servers behind a proxy
+/// often do. That is the default for database proxies, gunicorn and uvicorn.
 fn is_reachable(candidate: &Candidate<'_>, port: i32) -> bool {
     let Candidate { container, clues, .. } = candidate;
     if is_database_proxy(container) {

@@ -1,8 +1,8 @@
 //! Finds the path of a request through a pod: the proxies in front of the app, the app, and the back ends that it
 //! calls.
 //!
-//! A wrong guess would cause a false finding, so a container is a bystander unless there is evidence that it gets
-//! requests.
+//! A container that is not on this path, such as a log shipper, is a *bystander*. A wrong path would cause a false
+//! finding, so a container is a bystander unless there is evidence that it gets requests.
 
 use std::collections::BTreeSet;
 
@@ -143,8 +143,8 @@ fn upstream(candidates: &[Candidate<'_>], proxy: &Candidate<'_>, free: &[usize])
     if let Some(index) = apps.iter().find(|index| called_port(proxy, &candidates[**index]).is_some()) {
         return Some(hop(*index));
     }
-    // Accept a container that the proxy names as its upstream, even if its name suggests a bystander, as `sync-api`
-    // does. Never accept an exporter, although the proxy may forward metrics requests to it.
+    // Accept a container that the proxy names as its upstream, even if its name (`sync-api`, for example) suggests a
+    // bystander. Never accept an exporter, although the proxy may forward metrics requests to it.
     let named = free.iter().copied().filter(|index| may_be_named_app(&candidates[*index])).find_map(|index| {
         let port = ports(&candidates[index]).into_iter().find(|port| proxy.clues.upstream_ports.contains(port))?;
         Some(Hop { index, role: ContainerRole::App, port: Some(port) })
@@ -169,7 +169,8 @@ fn upstream(candidates: &[Candidate<'_>], proxy: &Candidate<'_>, free: &[usize])
     }
 }
 
-/// Returns the only container that seems to be the app behind `front`, although `front` does not look like a proxy.
+/// Guesses the app behind a `front` container that does not look like a proxy. Returns `None` unless exactly one other
+/// container fits.
 fn probed_sibling(candidates: &[Candidate<'_>], front: &Candidate<'_>, free: &[usize]) -> Option<Hop> {
     let is_app =
         front.stated == Some(ContainerRole::App) || known_shutdown::commanded_server(front.container).is_some();

@@ -7,7 +7,7 @@ use std::fmt;
 pub enum Evidence {
     /// A word in a name, a port number or a convention suggests it, or nothing contradicts it.
     Guessed,
-    /// It holds for exactly this image: the image is well known, or its files were read.
+    /// It follows from the container's image: either the image is well known, or Squall has read its files.
     KnownImage,
     /// A field of the manifests says it.
     Declared,
@@ -28,7 +28,8 @@ pub struct Fact<T> {
     pub evidence: Evidence,
     /// The evidence, as a clause about the workload or the container: "its image name contains kafka".
     pub reason: String,
-    /// The line for `squall.yaml` that states this value. Every guess of a profile has one.
+    /// The line for `squall.yaml` that states this value. It is set for every guessed fact in a
+    /// [`Profile`](crate::Profile).
     pub setting: Option<Setting>,
 }
 
@@ -63,7 +64,7 @@ impl<T> Fact<T> {
         Self::new(value, Evidence::Stated, format!("`{key}` is stated"))
     }
 
-    /// Returns the fact that holds for a well-known image.
+    /// Returns a fact with [`Evidence::KnownImage`].
     pub(crate) fn of_image(value: T, reason: impl Into<String>) -> Self {
         Self::new(value, Evidence::KnownImage, reason)
     }
@@ -74,7 +75,7 @@ impl<T> Fact<T> {
         self.evidence == Evidence::Guessed
     }
 
-    /// Returns another value that rests on the same evidence.
+    /// Returns a fact with another value, but with the same evidence, reason and setting.
     #[must_use]
     pub fn implies<U>(&self, value: U) -> Fact<U> {
         Fact { value, evidence: self.evidence, reason: self.reason.clone(), setting: self.setting.clone() }

@@ -8,7 +8,7 @@ use super::knowledge::{IMAGES, Known, NAMES, ProxyKind, Shell, Words, proxies};
 use crate::facts::ContainerRole;
 use crate::hooks::repository_name;
 
-/// The standard programs of an image.
+/// Which of the standard programs `sh`, `bash` and `sleep` an image has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tools {
     /// A shell and `sleep`.
@@ -111,8 +111,8 @@ fn split(image: &str) -> (&str, &str) {
     (parts.repository, parts.tag.unwrap_or("latest"))
 }
 
-/// Whether a path is the repository `name`, or a mirror of it. `bitnami/nginx` does not match the official image
-/// `nginx`, because official images have no owner prefix.
+/// Whether a path is the repository `name`, or a mirror of it. For example, `bitnami/nginx` does not match `nginx`,
+/// because `bitnami` is not a known mirror.
 pub fn is_repository(path: &str, name: &str) -> bool {
     let Some(prefix) = path.strip_suffix(name) else { return false };
     let Some(parents) = prefix.strip_suffix('/') else { return prefix.is_empty() };

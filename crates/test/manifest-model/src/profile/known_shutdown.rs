@@ -1,4 +1,5 @@
-//! Decides what a container does on its stop signal, from the stated facts, its command, its settings and its image.
+//! Decides what a container does on its stop signal, from what the user has stated and from the container's command,
+//! settings and image.
 
 use std::time::Duration;
 
@@ -25,7 +26,7 @@ pub struct KnownShutdown {
     pub delay: Duration,
     /// How long the container waits for open requests; `None` if it has no limit of its own.
     pub timeout: Option<Duration>,
-    /// Whether the server closes a keep-alive connection after its last request without saying so in the response.
+    /// Whether the server closes a keep-alive connection without sending `Connection: close` in its last response.
     pub closes_silently: bool,
     /// How this is known, as a clause: "the image nginx stops on SIGQUIT and finishes open requests".
     pub basis: String,
@@ -41,9 +42,9 @@ enum Launch<'a> {
     Program(&'a str),
     /// A program that receives the signal, as the files of the real image show.
     InspectedProgram(&'a str),
-    /// A shell that stays the first process, and has no handler for the signal.
+    /// A shell that remains PID 1, and has no handler for the signal.
     DeafShell,
-    /// A shell of an unknown image, which either stays the first process or replaces itself with its last command.
+    /// A shell of an unknown image, which either remains PID 1 or replaces itself with its last command.
     UnknownShell,
     /// A script that handles the signal in an unknown way.
     Script,
@@ -54,7 +55,7 @@ enum Launch<'a> {
 enum LastCommand {
     /// bash and BusyBox replace themselves with the command.
     ReplacesShell,
-    /// Debian's dash stays the parent, even of a single command.
+    /// Debian's dash runs the command as a child, even if it is the only command.
     RunsAsChild,
     /// The image may have either kind of shell.
     Unknown,
@@ -72,10 +73,10 @@ impl KnownShutdown {
         }
     }
 
-    /// Whether the evidence is strong enough for an error.
+    /// Whether the evidence is strong enough to report an error rather than advice.
     ///
-    /// A measured `linger` is too weak, because lingering matters only for a connection that is busy when the signal
-    /// arrives, which is rare for a fast app.
+    /// A measured [`Shutdown::Linger`] (serving open connections until they close) is too weak. It matters only if a
+    /// connection is busy when the signal arrives, and that is rare for a fast app.
     #[must_use]
     pub fn is_certain(&self) -> bool {
         match self.evidence {
@@ -97,8 +98,8 @@ impl KnownShutdown {
     }
 }
 
-/// Infers the shutdown of a container. `is_first_process` says whether its command may ignore the signal as PID 1. It
-/// is false, for example, if the pod shares one process namespace.
+/// Infers the shutdown of a container. `is_first_process` means that the command runs as PID 1, and so may ignore the
+/// signal. The flag is false, for example, if the pod shares one process namespace.
 pub fn infer(
     container: &Container,
     image: Option<&Inspection>,
@@ -197,8 +198,8 @@ fn of_server(container: &Container, launch: &Launch<'_>, clues: &Clues) -> Optio
     let behavior = match known.behavior_in_tcp_mode.filter(|_| clues.has_tcp_mode).or(known.behavior)? {
         Shutdown::Delay if skips_delay => Shutdown::Finish,
         behavior if signal == known.signal => behavior,
-        // The server does not get the signal that its image specifies. Assume that it exits at once: an image specifies
-        // its own signal because SIGTERM stops its server at once.
+        // The server gets a different signal from the one that its image asks for. Assume that it exits at once,
+        // because an image usually asks for a special signal when SIGTERM is not graceful.
         _ if [DEFAULT_SIGNAL, "SIGKILL"].contains(&signal) => Shutdown::Immediate,
         _ => return None,
     };

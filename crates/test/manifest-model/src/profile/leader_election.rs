@@ -2,12 +2,12 @@
 
 use super::knowledge::COMMANDS;
 
-/// Returns whether a command line or a configuration turns leader election on; `None` if it does not say. The last
-/// switch counts. An option such as `--leader-election-namespace` is not a switch.
+/// Returns whether a command line or a configuration turns leader election on; `None` if it does not say. If several
+/// options turn it on or off, the last one wins. Options such as `--leader-election-namespace` are ignored.
 pub fn switch(text: &str) -> Option<bool> {
     let text = text.to_ascii_lowercase();
     let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
-    // Each separator between a name and its value becomes a word of its own.
+    // Turn `name=value` and `name: value` into the three words `name`, `=` and `value`.
     let spaced = lines.collect::<Vec<_>>().join(" ").replace(['=', ':'], " = ");
     let words: Vec<&str> =
         spaced.split(|c: char| c.is_whitespace() || "\"',;{}".contains(c)).filter(|word| !word.is_empty()).collect();

@@ -1,5 +1,5 @@
-//! *Lenient guesses* are those that exempt a workload from requests, checks or rules. This module lists them, and the
-//! facts that state their opposite.
+//! A *lenient guess*, such as "this workload has no users", exempts a workload from requests, checks or rules. This
+//! module lists these guesses, and reverses them so that the opposite can be tested too.
 
 use super::fact::Fact;
 use super::summary::Profile;

@@ -1,16 +1,18 @@
-//! The only code that guesses what an app is and does. It builds one profile for each workload, in which every fact
-//! says how it is known.
+//! The only code that guesses what an app is and does. It builds a *profile* for each workload: a set of facts, such as
+//! whether the workload has users, each with its evidence.
 //!
-//! - `fact` defines a fact and its evidence, and `summary` the profile.
-//! - `knowledge` is the data about images, names, ports and flags. `known_images` and `port_names` look names up in it.
-//! - `settings`, `leader_election` and `clues` read the configuration of a workload and of a container.
-//! - `apps` turns each workload into an `app`: `traffic` finds the port that serves users, and `service_selection` the
-//!   pods that get requests by mistake.
-//! - `users`, `state` and `role` derive the facts about a whole app, and `protocol` how users talk to it.
-//! - `container_analysis` follows a request through the pod: `container_roles` finds the proxies, and `known_shutdown`
-//!   says how each container stops.
-//! - `old_version` replaces guesses by what the previous version shows.
-//! - `lenient_guesses` lists the guesses whose opposite is tested too.
+//! - `fact`, `summary`: the types of a fact and of a profile.
+//! - `knowledge`: data about images, names, ports and flags.
+//! - `known_images`, `port_names`: lookups in that data.
+//! - `settings`, `leader_election`, `clues`: what the configuration of a workload or a container reveals.
+//! - `app`, `apps`: a workload with its users and its dependencies.
+//! - `traffic`: which port serves users.
+//! - `service_selection`: which pods a Service selects by mistake.
+//! - `users`, `state`, `role`, `protocol`: the facts about a whole app.
+//! - `container_analysis`, `container_roles`: the path of a request through the pod's containers.
+//! - `known_shutdown`: how each container stops.
+//! - `old_version`: which guesses the previous version of the workload confirms.
+//! - `lenient_guesses`: which guesses could hide a failure, so that their opposite is tested too.
 
 pub(super) mod app;
 pub(super) mod apps;

@@ -1,11 +1,12 @@
-//! Replaces guesses by what the old version of a workload shows. That version is assumed to work in production.
+//! Confirms guesses about a changed workload with evidence from its old version, which is assumed to work in
+//! production.
 
 use super::app::App;
 use super::fact::{Evidence, Fact};
 use super::summary::Profile;
 use crate::hooks::repository_name;
 
-/// Returns the profile of the `new` version, and confirms each guess for which the `old` version has evidence. Confirms
+/// Returns a copy of `profile` in which each guess is confirmed if the `old` version has evidence for it. Confirms
 /// nothing unless both versions run the same program.
 pub fn confirmed(new: &App, profile: &Profile, old: &App, old_profile: &Profile) -> Profile {
     let [after, before] = [new.container(), old.container()];

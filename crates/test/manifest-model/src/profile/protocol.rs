@@ -1,4 +1,4 @@
-//! Decides in which protocol the users of a workload talk to it.
+//! Decides which protocol a workload's clients use.
 
 use squall_api::intstr::IntOrString;
 use squall_lab::scenario::Protocol;

@@ -1,5 +1,5 @@
-//! The pods that a Service sends requests to although they cannot serve them. An *intruder* is a workload or a Job that
-//! matches the Service's selector but does not listen on the target port.
+//! Finds the pods that a Service selects by mistake. An *intruder* is a workload or a Job that matches the Service's
+//! selector but does not listen on the target port.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use crate::object::Object;
 use crate::reading::content::Details;
 use crate::route_references::name_stem;
 
-/// The Helm hooks that run while a release has users.
+/// The Helm hooks that run while the release is already serving users.
 const LIVE_HOOKS: [&str; 2] = ["upgrade", "rollback"];
 
 /// A Job or a CronJob that is an intruder.
@@ -69,7 +69,8 @@ fn is_intruder(
     let others = selected.filter(|other| other.object.document != workload.object.document);
     let declaring = others.clone().find(|other| other.owner_of_port(number).is_some());
     let Some(server) = declaring.or_else(|| others.clone().find(|other| is_named_alike(other))) else {
-        // No workload shows that it has the port, so only a name or a command can tell a worker from the server.
+        // No workload declares the port or is named like the Service. Tell a worker from the server by a word such as
+        // `worker` in its name or command.
         return others.clone().any(|other| is_worker_of(workload, other, service));
     };
     if is_worker_of(workload, server, service) {
@@ -111,8 +112,8 @@ pub fn intruding_jobs<'a>(
 
 /// Returns the target port, if `service` sends requests to it on every selected pod.
 ///
-/// Returns `None` for a named port, which leaves out the pods that do not declare it. Also returns `None` for a
-/// headless Service, whose clients choose the pods themselves.
+/// Returns `None` for a named port, because the Service then skips the pods that do not declare that name. Also returns
+/// `None` for a headless Service, whose clients choose the pods themselves.
 fn shared_port(service: &Service, port: &ServicePort) -> Option<i32> {
     port.target_port.as_int().filter(|_| port.protocol == "TCP" && !service.is_headless())
 }

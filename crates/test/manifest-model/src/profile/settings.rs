@@ -100,8 +100,8 @@ pub fn probed_among<'a>(
     probed_service(probe, namespace, &ServiceIndex::new(services, candidates)).map(|index| &services[index])
 }
 
-/// Joins a name and its value as `-NAME=VALUE`. The leading dash keeps a name such as `DB` from being mistaken for a
-/// host name.
+/// Joins a name and its value as `-NAME=VALUE`. Without the leading dash, a variable named `DB` would be read as the
+/// host `db`.
 fn assignment(name: &str, value: &str) -> String {
     format!("-{}={value}", name.replace(['_', '.'], "-"))
 }

@@ -1,4 +1,4 @@
-//! The profile of a workload: every fact with which it is tested, and how each is known.
+//! The profile of a workload: the facts that the test assumes about it, each with its evidence.
 
 use std::fmt;
 use std::time::Duration;
@@ -35,13 +35,13 @@ pub struct Profile {
 pub struct ContainerProfile {
     /// The name of the container.
     pub name: String,
-    /// Its role in a request.
+    /// Its role in handling a request, such as proxy or app.
     pub role: Fact<ContainerRole>,
-    /// The time until it listens. With `None`, each check assumes a time.
+    /// The time until it listens. If this is `None`, each check uses an assumed time.
     pub starts_in: Fact<Option<Duration>>,
     /// What it does on its stop signal.
     pub shutdown: Fact<Shutdown>,
-    /// The standard programs in its image; `None` if they are unknown.
+    /// Whether its image has a shell and `sleep`; `None` if that is unknown.
     pub programs: Fact<Option<Tools>>,
 }
 

@@ -32,8 +32,10 @@ pub struct Entry {
     pub is_exposed: bool,
 }
 
-/// Returns the best candidate for the entry of a workload. Exposed ports are preferred, and a headless Service is the
-/// last choice. If every port is ruled out, the error is the least certain of the reasons for ruling one out.
+/// Returns the Service port that most likely serves the workload's users. Exposed ports are preferred, and a headless
+/// Service is the last choice.
+///
+/// If every port is ruled out, the error says why. Of several reasons, it gives the one with the weakest evidence.
 pub fn entry(
     services: &[Service],
     workload: &LinkedWorkload,

@@ -1,4 +1,4 @@
-//! Decides whether a workload has users and listens on their port, and how strong the evidence for each is.
+//! Decides whether a workload has users, and whether it listens on the port that their requests go to.
 
 use squall_api::core::v1::Container;
 
@@ -23,7 +23,7 @@ pub fn has_users(workload: &App) -> Fact<bool> {
     fact.settled_by(Setting::new(workload.app_key(), "users", workload.entry.is_some()))
 }
 
-/// Returns whether the app listens on the port of its entry; `None` if it has no entry.
+/// Returns whether the app listens on the port that gets user traffic (its [`Entry`]); `None` if it has no users.
 pub fn listens(workload: &App) -> Option<Fact<bool>> {
     let listens = listens_at(workload, workload.entry.as_ref()?);
     Some(listens.settled_by(Setting::new(workload.app_key(), "users", true)))

@@ -86,8 +86,8 @@ pub fn classify(api_version: &str, kind: &str, kubernetes_minor: Option<u32>) ->
     Unserved::Unknown
 }
 
-/// Returns the minor version of Kubernetes that removed a kind from an API version. The kind matters because some
-/// removed beta versions are in use again for newer kinds.
+/// Returns the minor version of Kubernetes that removed a kind from an API version. The API version alone is not
+/// enough, because Kubernetes has reused some removed beta versions for newer kinds.
 #[must_use]
 pub fn removed_in(api_version: &str, kind: &str) -> Option<u32> {
     match (api_version, kind) {

@@ -32,10 +32,11 @@ pub struct Autoscaler {
 /// Autoscalers by the namespace, the kind and the name of the workload that they scale.
 pub type Autoscalers = HashMap<[String; 3], Autoscaler>;
 
-/// Returns the autoscalers of a target.
+/// Returns the autoscalers in the manifests.
 pub fn by_workload(manifests: &Manifests) -> Autoscalers {
     let mut autoscalers = HashMap::new();
-    // A ScaledObject comes last, and so replaces the HorizontalPodAutoscaler that KEDA has generated from it.
+    // `accepted` lists custom kinds last, so a ScaledObject overwrites the HorizontalPodAutoscaler that KEDA has
+    // generated from it.
     for index in manifests.accepted() {
         let document = manifests.document(index);
         let Some(autoscaler) = Autoscaler::new(index, document) else { continue };

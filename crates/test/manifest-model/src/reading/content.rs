@@ -35,8 +35,7 @@ pub struct Content {
     pub metadata: ObjectMeta,
     /// The pods that the object runs.
     pub pods: Option<Pods>,
-    /// The namespace and the name of each Service that the object may send requests to, if it is a vendor-specific
-    /// route.
+    /// For a vendor-specific route, the namespace and the name of each Service that it may send requests to.
     pub mentioned_services: Vec<[String; 2]>,
     /// The fields that depend on the object's kind.
     pub details: Details,
@@ -92,8 +91,8 @@ pub enum Details {
     Grant(ReferenceGrant),
     /// A CustomResourceDefinition.
     Definition(KindDefinition),
-    /// The names that a custom object, such as an ExternalSecret or a Certificate, may give to the Secret that is
-    /// generated from it.
+    /// A custom object that generates a Secret, such as an ExternalSecret or a Certificate. The list has the possible
+    /// names of the Secret.
     SecretGenerator(Vec<String>),
     /// Any other kind.
     #[default]

@@ -1,4 +1,4 @@
-//! Validates custom objects against the CustomResourceDefinitions of their target, with the apiserver's own code.
+//! Validates custom objects against the CustomResourceDefinitions in the same manifests, with the apiserver's own code.
 
 use std::collections::HashMap;
 

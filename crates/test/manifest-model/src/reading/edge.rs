@@ -19,7 +19,7 @@ const RELATED_KINDS: [&str; 9] = [
     "TargetGroupBinding",
 ];
 
-/// The objects of a target that describe edges.
+/// The objects that describe an *edge*: the ingress controller, gateway or load balancer in front of a Service.
 pub struct EdgeObjects<'a> {
     manifests: &'a Manifests,
     related: Vec<&'a Value>,
@@ -32,8 +32,8 @@ impl<'a> EdgeObjects<'a> {
         Self { manifests, related: related.map(|document| &document.json).collect() }
     }
 
-    /// Detects the edge settings for the route whose document index is `route`, or else for the load balancer of
-    /// `service`.
+    /// Detects the edge settings of `route`, which is a document index. Without a route, detects those of the load
+    /// balancer of `service`.
     pub fn detect(&self, route: Option<usize>, service: &Object) -> Option<Settings> {
         squall_edge::detect(route.map(|index| &self.manifests.document(index).json), &service.json, &self.related)
     }

@@ -1,5 +1,5 @@
-//! Reads single fields of a JSON value. A field that is absent or has another type counts as empty, because validation
-//! has already reported that for the built-in kinds.
+//! Reads single fields of a JSON value. A field that is absent or has another type counts as empty. For built-in kinds,
+//! validation has already reported such mistakes.
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;

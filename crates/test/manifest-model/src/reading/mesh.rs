@@ -1,4 +1,4 @@
-//! Reads the settings of Istio's proxy, which a pod has as YAML in an annotation.
+//! Reads the settings of Istio's proxy from the YAML in a pod's annotation.
 
 use std::time::Duration;
 

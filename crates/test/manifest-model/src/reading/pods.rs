@@ -8,8 +8,8 @@ use super::json::{field, items, string_map, text};
 
 /// The JSON pointers of the pod template in the various kinds of objects.
 const TEMPLATES: [&str; 2] = ["/spec/template", "/spec/jobTemplate/spec/template"];
-/// The fields of a volume that do not count as an inline disk. They either name no disk, or are handled separately, as
-/// `hostPath` and claims are.
+/// The fields of a volume that [`Pods::has_inline_disk`] ignores. Most name no disk, and `hostPath` and claims are
+/// handled separately.
 const OTHER_VOLUME_FIELDS: [&str; 10] = [
     "configMap",
     "downwardAPI",
@@ -38,7 +38,7 @@ impl Pods {
     pub(super) fn read(json: &Value) -> Option<Self> {
         let pointers: &[&str] = if json["kind"] == "Pod" { &[""] } else { &TEMPLATES };
         let (pointer, template) = pointers.iter().find_map(|pointer| Some((*pointer, json.pointer(pointer)?)))?;
-        // The template in a SealedSecret or a similar object is that of a Secret.
+        // In a SealedSecret or a similar object, `spec.template` describes a Secret and not a pod.
         if template.get("spec").is_none() && text(json, "/kind").contains("Secret") {
             return None;
         }

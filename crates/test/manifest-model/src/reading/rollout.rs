@@ -18,7 +18,7 @@ const SERVICE_FIELDS: [&str; 6] = [
     "/pingPong/pingService",
     "/pingPong/pongService",
 ];
-/// The fields of a strategy with labels that pods have only in one phase.
+/// The fields of a strategy that label the pods only during one phase, such as the canary phase.
 const PHASE_METADATA: [&str; 4] = ["activeMetadata", "canaryMetadata", "previewMetadata", "stableMetadata"];
 const ANALYSIS_FIELDS: [&str; 3] = ["analysis", "postPromotionAnalysis", "prePromotionAnalysis"];
 
@@ -60,7 +60,7 @@ fn read_options(options: &Value) -> RolloutOptions {
     }
 }
 
-/// Reads a valid step. Returns `None` for the steps that add routes for marked or mirrored requests.
+/// Reads a valid step. Returns `None` for `setHeaderRoute` and `setMirrorRoute`, which do not affect ordinary requests.
 fn read_step(step: &Value, max_weight: u64) -> Option<CanaryStep> {
     if let Some(weight) = step["setWeight"].as_u64() {
         Some(CanaryStep::Weight(weight.saturating_mul(100).div_ceil(max_weight)))

@@ -1,5 +1,7 @@
-//! Finds the mistakes in a strategy for which Argo Rollouts marks a Rollout as degraded. The stand-in's validation
-//! covers the fields that a Deployment also has, and a rule covers the references to other objects.
+//! Finds the strategy mistakes that make Argo Rollouts mark a Rollout as degraded.
+//!
+//! The fields that a Deployment also has are validated in `stand_in`. References to other objects are checked later, by
+//! a rule of `squall test`.
 
 use serde_json::Value;
 

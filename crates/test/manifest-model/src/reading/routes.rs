@@ -23,7 +23,7 @@ pub struct Route {
     pub hosts: Vec<String>,
     /// `ingressClassName`.
     pub class: Option<String>,
-    /// The namespace of each Gateway that the route is attached to; `None` stands for the route's own.
+    /// The namespace of each Gateway that the route is attached to; `None` means the route's namespace.
     pub gateway_namespaces: Vec<Option<String>>,
     /// Maps a rule's JSON pointer to its retry count. Rules without `retry` are absent.
     pub retries: BTreeMap<String, u32>,

@@ -1,4 +1,5 @@
-//! Builds the built-in workload that stands in for an object of a custom kind.
+//! Builds a *stand-in* for a workload of a custom kind: an equivalent built-in workload that can be tested in its
+//! place. For example, the stand-in for an Argo Rollout is a Deployment.
 
 use std::collections::HashMap;
 
@@ -16,7 +17,7 @@ use crate::custom::{Custom, Dialect, Field};
 use crate::manifests::{MAX_WORKLOADS, Manifests};
 use crate::object::Object;
 
-/// The label that selects the pods of an object without a selector.
+/// The label by which a stand-in selects its pods if the custom object has no selector.
 const OWNER_LABEL: &str = "squall.test/owner";
 /// The fields of `spec` that are copied to the stand-in unchanged.
 const COPIED_FIELDS: [&str; 4] = ["minReadySeconds", "paused", "progressDeadlineSeconds", "replicas"];
@@ -77,7 +78,7 @@ pub fn collect(manifests: &mut Manifests) -> Vec<StandIn> {
     stand_ins
 }
 
-/// Finds the dialect and the pod template of a custom object.
+/// Recognizes the kind of a custom object (its [`Dialect`]), and finds its pod template.
 fn describe(manifests: &Manifests, index: usize, accepted: &Documents<'_>) -> Result<Custom, Failure> {
     let document = manifests.document(index);
     let dialect = match (document.group(), document.kind()) {
@@ -163,7 +164,7 @@ fn build(manifests: &Manifests, index: usize, mut custom: Custom) -> Result<Stan
     Ok(StandIn { object, custom })
 }
 
-/// Decides what an invalid stand-in means.
+/// Decides whether to reject or to skip a custom object whose stand-in fails validation.
 ///
 /// A Rollout is rejected, because Argo Rollouts validates it like a Deployment. Other kinds are only skipped, because
 /// their controllers may fill in the missing fields.

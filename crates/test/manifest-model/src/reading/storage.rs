@@ -35,7 +35,7 @@ pub struct Volume {
 /// Where the data of a PersistentVolume is.
 #[derive(Debug, Clone)]
 pub enum VolumeSource {
-    /// The CSI driver with this name has it.
+    /// It is managed by the CSI driver with this name.
     Driver(String),
     /// It is on a disk of one node.
     Local,

@@ -61,7 +61,8 @@ impl Rejection {
     }
 }
 
-/// Validates the documents of a target for the version `kubernetes_minor`. `None` means a current version.
+/// Validates the documents of a [`Target`] for the Kubernetes version `kubernetes_minor`. `None` means a current
+/// version.
 pub fn classify(target: Target, kubernetes_minor: Option<u32>) -> Manifests {
     let mut classified = Manifests { target, ..Manifests::default() };
     let manifests = &mut classified;
@@ -150,8 +151,8 @@ fn report_duplicates(manifests: &mut Manifests) {
     }
 }
 
-/// Reports a key that occurs twice. Flux passes everything except hooks through kustomize, which rejects that. Other
-/// tools use the last value.
+/// Reports a key that occurs twice. Flux passes everything except hooks through kustomize, which rejects duplicate
+/// keys. Other tools use the last value.
 fn duplicate_key(document: &Document, tool: DeployTool) -> Option<Problem> {
     let key = document.duplicate_key.as_ref().filter(|_| document.lender.is_none())?;
     let (kind, effect) = if tool.program == Program::Flux && !is_helm_hook(document) {
@@ -312,7 +313,9 @@ fn ambiguous_field(kind: Kind, json: &Value) -> String {
 }
 
 /// Narrows a problem down to one field, and returns the field's path. At each level, it descends into the first child
-/// that has the problem even without its siblings. For this check, a list item without a `name` is named by its index.
+/// that has the problem even without its siblings.
+///
+/// A list item without a `name` gets its index as its name before it is passed to `has_problem`.
 fn innermost_field(json: &Value, has_problem: impl Fn(Value) -> bool) -> String {
     let mut path: Vec<(String, bool)> = Vec::new();
     let mut current = json;
@@ -353,7 +356,7 @@ pub fn without_server_fields(json: &Value) -> Value {
 
 /// Adds a problem of a document to the model.
 pub fn report(manifests: &mut Manifests, index: usize, kind: ProblemKind, rejection: &Rejection) {
-    // Skip an object that is borrowed from another target. That target reports the object's problems.
+    // Skip an object that is borrowed from another chart or overlay. Its problems are reported there.
     let Some(document) = Some(manifests.document(index)).filter(|document| document.lender.is_none()) else { return };
     let location = document.location(&rejection.pointer());
     let problem = Problem { kind, object: document.title(), location, message: rejection.message.clone() };

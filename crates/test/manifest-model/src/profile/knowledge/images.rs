@@ -8,7 +8,7 @@ use crate::facts::{ContainerRole, Shutdown};
 /// The signal that stops a container unless its image or its manifest names another.
 pub const DEFAULT_SIGNAL: &str = "SIGTERM";
 
-/// What is known about exact repositories and commands.
+/// What is known about specific images and servers, which are matched by their exact repository or command.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Images {
@@ -16,7 +16,7 @@ pub struct Images {
     pub images: Vec<Known>,
     /// The servers that are recognized by their command, in any image.
     pub servers: Vec<Known>,
-    /// The repositories of further data stores.
+    /// The repositories of data stores, in addition to the `images` that have `is_store`.
     pub data_stores: Words,
     /// The repositories that by default keep sessions or a database inside the pod.
     pub local_state: Words,
@@ -26,7 +26,8 @@ pub struct Images {
     pub exporters: Words,
     /// The official images whose default command is a shell, which exits at once without a terminal.
     pub base_images: Words,
-    /// Chainguard's images without a shell. Many of its other images have one for their entry point.
+    /// Chainguard's images without a shell. Many other Chainguard images include a shell, because their entry point
+    /// needs it.
     pub shell_less_chainguard: Words,
 }
 
@@ -49,17 +50,18 @@ pub struct Known {
     pub no_shell_since: Option<[u32; 2]>,
     /// What the server does on `signal`.
     pub behavior: Option<Shutdown>,
-    /// What it does instead if its configuration has `mode tcp`.
+    /// What the server does on `signal` if its configuration has `mode tcp`.
     pub behavior_in_tcp_mode: Option<Shutdown>,
-    /// Whether `behavior` holds only if the image's `sh` is Debian's dash. Otherwise the app decides.
+    /// Whether `behavior` holds only if the image's `sh` is Debian's dash. With another shell, the behavior depends on
+    /// the app.
     #[serde(default)]
     pub needs_dash: bool,
-    /// How long it keeps serving, in seconds.
+    /// How long the server keeps serving after `signal`, in seconds.
     #[serde(default)]
     pub delay_seconds: u64,
     /// The argument that turns this delay off.
     pub no_delay_with: Option<String>,
-    /// How long it waits for open requests, in seconds.
+    /// How long the server waits for open requests, in seconds.
     pub timeout_seconds: Option<u64>,
     /// The stop signal.
     #[serde(default = "default_signal")]
@@ -67,9 +69,10 @@ pub struct Known {
     /// The ports on which it serves by default.
     #[serde(default)]
     pub ports: Vec<i32>,
-    /// Its usual role beside an app.
+    /// Its usual role when it runs in the same pod as an app.
     pub role: Option<ContainerRole>,
-    /// Whether it stores data. It is then a back end only if the app's settings name it.
+    /// Whether it stores data. Such a container counts as a back end of the app in its pod only if the app's settings
+    /// name its port.
     #[serde(default)]
     pub is_store: bool,
     /// The documents that these facts come from.
@@ -103,7 +106,7 @@ pub struct Proxy {
     pub source: String,
 }
 
-/// What a proxy does.
+/// What a proxy does. Each variant also says where [`Proxy::name`] is looked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum ProxyKind {

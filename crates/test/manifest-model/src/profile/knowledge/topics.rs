@@ -14,7 +14,7 @@ pub struct Names {
     pub data_store_endings: Words,
     /// The name suffixes of images that work with a data store but hold no data themselves.
     pub data_tools: Words,
-    /// The last words of names that mark a database.
+    /// The words that mark a database if a name ends with them, as in `orders-db`.
     pub databases: Words,
     /// The names of images that by default keep sessions or a database inside the pod.
     pub local_state: Words,
@@ -22,13 +22,13 @@ pub struct Names {
     pub data_path_suffixes: Words,
     /// The directories below which apps keep data.
     pub data_path_prefixes: Words,
-    /// The words in a path below such a directory that mark temporary files.
+    /// The words that mark a path below one of the `data_path_prefixes` as temporary.
     pub cache_paths: Words,
     /// The host directories that pods mount for sockets, devices and logs rather than for data.
     pub node_system_paths: Words,
     /// The words in the name or the image of a container that does not handle requests.
     pub bystanders: Words,
-    /// The whole names of the images of such containers.
+    /// The full names of images that do not handle requests.
     pub bystander_images: Words,
     /// The words in the name or the image of a container that only exports metrics.
     pub exporters: Words,
@@ -38,9 +38,9 @@ pub struct Names {
     pub metrics_service_suffixes: Words,
     /// The words in a name or a command that mark a program that takes no requests.
     pub workers: Words,
-    /// The words in a name that mark another version of the same server.
+    /// The words in a name, such as `canary`, that mark another version of the same server.
     pub versions: Words,
-    /// The name suffixes that only indicate the kind of an object.
+    /// The name suffixes that only indicate the kind of an object, such as `-svc`.
     pub kind_suffixes: Words,
     /// The words in the path of a registry that mirrors Docker Hub's official images.
     pub mirrors: Words,
@@ -54,11 +54,11 @@ pub struct Names {
     pub version_labels: Words,
     /// The endings of custom kinds whose pods run to completion.
     pub job_kinds: Words,
-    /// The endings of custom kinds that only describe the pods of other objects.
+    /// The endings of custom kinds that describe pods for other objects but run none, such as `Template`.
     pub pattern_kinds: Words,
-    /// The words in the path of a pod template that mark it as an addition to what a controller generates.
+    /// The words in a field path, such as `override`, that mark a pod template as a patch for generated pods.
     pub override_fields: Words,
-    /// The roles outside the manifests that allow no writes.
+    /// The RBAC roles, such as `view`, that are known to be read-only although the manifests do not define them.
     pub read_only_roles: Words,
     /// The name suffixes of such roles.
     pub read_only_role_suffixes: Words,
@@ -97,17 +97,17 @@ pub struct Ports {
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Commands {
-    /// The texts in the name, the image or the command of a Job that migrates a database.
+    /// The substrings of a Job's name, image or command that mark it as a database migration.
     pub migration_jobs: Words,
     /// The commands, in lower case, that fail if they run a second time.
     pub creating_commands: Words,
     /// The commands that generate a password or a key.
     pub random_commands: Words,
-    /// The texts that suggest that a script is safe to run a second time.
+    /// The substrings, such as `||`, that suggest that a script is safe to run a second time.
     pub repetition_guards: Words,
     /// The words in the name of a setting that is a credential.
     pub credential_words: Words,
-    /// The words in the name of a setting that ties an app to its data or its peers.
+    /// The words, such as `host` or `bucket`, that mark a setting as tying an app to its data or its peers.
     pub binding_words: Words,
     /// The words in the name of a setting that changes with every release, or that only affects the log.
     pub harmless_words: Words,
@@ -115,11 +115,11 @@ pub struct Commands {
     pub placeholder_values: Words,
     /// The names of shells.
     pub shells: Words,
-    /// The programs other than shells that hooks often run, and that an image without a shell does not have either.
+    /// The utilities that hooks often run. An image without a shell lacks these too.
     pub utilities: Words,
     /// The commands that do nothing but print and exit.
     pub trivial: Words,
-    /// The commands that return at once, without waiting for the effect that they trigger.
+    /// The commands, such as `kill`, that return at once without waiting for their effect.
     pub brief: Words,
     /// The commands that run the rest of their command line, and pass signals on to it.
     pub wrappers: Words,
@@ -155,8 +155,8 @@ pub struct Commands {
     pub disabling_words: Words,
     /// The words in a name, an image or a flag that suggest that changed files are read again.
     pub reload_words: Words,
-    /// The texts in a pod that show that the pod stops its own proxy, or that a mesh injects the proxy as a native
-    /// sidecar.
+    /// The substrings, such as `quitquitquit`, that show that a mesh proxy will exit with its app. Either the pod stops
+    /// the proxy itself, or the mesh injects it as a native sidecar.
     pub proxy_stoppers: Words,
     /// How programs print the error `EROFS`.
     pub read_only_errors: Words,
@@ -168,8 +168,8 @@ pub struct Commands {
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Infrastructure {
-    /// The objects that operators create. Each entry has a custom kind, then the kind and the name of the created
-    /// object. `*` stands for the name of the custom object.
+    /// The objects that operators create. For example, `Cluster Secret *-app` means that a `Cluster` named `db` gets a
+    /// Secret named `db-app`.
     pub operator_objects: Words,
     /// The kinds that route traffic to the Services that they name, and whose rules Squall does not interpret.
     pub route_kinds: Words,
@@ -187,14 +187,14 @@ pub struct Infrastructure {
     pub readiness_gates: Words,
     /// The parts of the annotation names with which controllers restart a workload when its configuration changes.
     pub reloader_annotations: Words,
-    /// The words in the name of a node label that many nodes have.
+    /// The words, such as `pool`, that mark a node label as shared by many nodes.
     pub node_group_labels: Words,
     /// The words in a label, an annotation or a taint of a node that mark an autoscaler.
     pub node_autoscalers: Words,
     /// The words in the name of a provisioner, a driver or a class whose volumes any node can use.
     pub shared_volumes: Words,
-    /// The words in such a name that mark volumes which belong to one node.
+    /// Like `shared_volumes`, but for volumes that belong to one node.
     pub local_volumes: Words,
-    /// The words in such a name that mark volumes which belong to one zone.
+    /// Like `shared_volumes`, but for volumes that belong to one zone.
     pub zonal_volumes: Words,
 }

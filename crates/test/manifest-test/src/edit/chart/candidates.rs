@@ -1,4 +1,4 @@
-//! Proposes values that may produce a change of a rendered object.
+//! Proposes Helm values that may make a chart render a wanted change.
 
 use serde_json::{Map, Value, json};
 use squall_manifest_files::change::{self, Change};
@@ -14,19 +14,19 @@ use crate::edit::rendering::{default_of, is_empty};
 const MAX_GUESSES: usize = 5;
 /// The keys that switch a feature on.
 const SWITCHES: [&str; 3] = ["enabled", "create", "enable"];
-/// The keys of lists whose items a chart deploys as they are.
+/// The keys of values such as `extraDeploy`, which list objects for the chart to deploy unchanged.
 const OBJECT_LISTS: [&str; 6] =
     ["extraobjects", "extradeploy", "extramanifests", "extraresources", "extratemplates", "additionalobjects"];
 /// The field of a PodDisruptionBudget that older charts cannot set.
 pub const EVICTION_POLICY: &str = "unhealthyPodEvictionPolicy";
 
-/// A change of a rendered object, for which values are needed.
+/// A wanted change to a rendered object.
 #[derive(Clone, Copy)]
 pub struct Goal<'a> {
     pub change: &'a Change,
     /// The object that changes. For a new object, the workload that it is for.
     pub document: &'a Document,
-    /// The content of that object with the earlier changes of the same fix.
+    /// The content of `document` after the earlier changes of the same fix have been applied.
     pub object: &'a Value,
     /// The path of the object's template.
     pub template: &'a str,
@@ -39,7 +39,8 @@ pub struct Candidate {
     pub pointer: String,
     /// The changes of the values.
     pub changes: Vec<Change>,
-    /// Whether the values configure the chart's own probe or hook, which may differ from the verified fix.
+    /// Whether the values turn on or tune a probe or hook that is built into the chart. The rendered result may then
+    /// differ from the verified fix.
     pub is_preset: bool,
 }
 
@@ -248,7 +249,7 @@ impl<'a> Slot<'a> {
     }
 }
 
-/// Returns a chart's settings of a probe, with the numbers of the wanted probe. No key is added.
+/// Copies the fields of the `wanted` probe into the chart's `current` probe settings, without adding any key.
 fn with_known_fields(current: &Map<String, Value>, wanted: &Map<String, Value>) -> Map<String, Value> {
     let value = |name: &String, old: &Value| {
         wanted.get(name).cloned().or_else(|| default_of(name).filter(Value::is_number)).unwrap_or_else(|| old.clone())

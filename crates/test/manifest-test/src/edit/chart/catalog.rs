@@ -11,7 +11,8 @@ use crate::edit::merge::merge;
 
 /// The maximum number of schema nodes that are visited. References can form cycles.
 const MAX_SCHEMA_NODES: usize = 20_000;
-/// The maximum number of charts that are visited. Aliases multiply with each level of subcharts.
+/// The maximum number of charts that are visited. A subchart is visited once for each alias, so the number can grow
+/// exponentially with nesting.
 const MAX_CHARTS: usize = 500;
 /// The maximum length of the JSON pointer of a value.
 const MAX_POINTER_BYTES: usize = 200;
@@ -138,7 +139,7 @@ impl Catalog {
     }
 }
 
-/// Returns the keys under which a chart has the values of a subchart: its aliases, or else its name.
+/// Returns the keys of a subchart in its parent's values: the subchart's aliases, or else its name.
 fn names_of<'a>(subchart: &'a ChartParts, parent: &'a ChartParts) -> BTreeSet<&'a str> {
     let name = text(&subchart.definition, "/name");
     let dependencies = items(&parent.definition, "/dependencies").filter(|dependency| dependency["name"] == name);

@@ -32,7 +32,8 @@ impl<'a> Destination<'a> {
         }
     }
 
-    /// Returns the defaults of a chart that the project maintains and installs itself, or else [`Self::Nowhere`].
+    /// Returns the chart's own `values.yaml` as the destination. Returns [`Self::Nowhere`] if the chart is not a
+    /// directory in the project, or if a `HelmRelease` or an `Application` installs it.
     pub fn defaults(input: &ChartInput, files: &Files) -> Self {
         if input.release_object.is_some() || !input.path.is_dir() || !files.contains(&input.path) {
             return Self::Nowhere;
@@ -50,7 +51,7 @@ impl<'a> Destination<'a> {
         }
     }
 
-    /// Returns the words that introduce the values.
+    /// Returns the phrase that precedes the values in a report, such as "set in values.yaml".
     pub fn instruction(&self) -> String {
         match self {
             Self::UserFile(_) | Self::Defaults(_) => format!("set in {}", self.file()),
@@ -65,7 +66,7 @@ impl<'a> Destination<'a> {
         }
     }
 
-    /// Returns the changes that have the same effect as one more values file with `overrides`.
+    /// Returns the file edits that have the same effect as passing `overrides` to Helm in an additional values file.
     pub fn changes(&self, overrides: &Value, files: &mut Files) -> Result<FileChanges> {
         match self {
             Self::UserFile(path) | Self::Defaults(path) => {

@@ -1,9 +1,12 @@
-//! Makes fixes in the values of a chart. Templates are never edited.
+//! Applies fixes to a chart by editing its values. Templates are never edited.
 //!
-//! `catalog` lists the values that the chart has, and `settings` reads the `--set` flags. For each change of a fix,
-//! `ranking` orders the values that may control the field, and `candidates` proposes what to set them to. `search`
-//! renders the candidates until one has the verified result. `destination` finds the file for the values, and `values`
-//! ties these steps together.
+//! The module `values` runs these steps:
+//!
+//! 1. `catalog` lists the values that the chart has, and `settings` reads the `--set` flags.
+//! 2. For each field that a fix changes, `ranking` orders the values that may control the field.
+//! 3. `candidates` proposes what to set those values to.
+//! 4. `search` renders the chart with each candidate, until the output matches the verified fix.
+//! 5. `destination` finds the file to write the values to.
 
 mod values;
 

@@ -1,4 +1,4 @@
-//! Guesses which values control a field. A wrong guess costs only a run of Helm.
+//! Guesses which Helm values control a rendered field, and scores each guess. A wrong guess costs only a run of Helm.
 
 use std::collections::BTreeSet;
 
@@ -34,7 +34,7 @@ pub struct Clues<'a> {
     pub catalog: &'a Catalog,
     /// The templates that may read the value.
     pub templates: Vec<&'a Template>,
-    /// The pointer of the values of the object's chart.
+    /// The JSON pointer of the values of the object's chart, such as `/redis` for a subchart.
     pub scope: &'a str,
     /// The words in the names of the object, its template and its container.
     pub names: BTreeSet<String>,
@@ -58,8 +58,8 @@ impl Clues<'_> {
         };
         let catalog = self.catalog;
         let fields: Vec<&String> = catalog.relative_fields.iter().filter(|field| matches(field)).collect();
-        // Leave out the values of other subcharts. If such a subchart were disabled or replaced, the object would lose
-        // the fix.
+        // Leave out the values of subcharts that do not contain the object. A fix that is stored there would be lost
+        // when that subchart is disabled or replaced.
         let scopes = catalog.templates.values().map(|template| template.scope.as_str());
         let subcharts: BTreeSet<&str> = scopes.filter(|scope| !is_within(self.scope, scope)).collect();
         let is_own = |pointer: &str| {
