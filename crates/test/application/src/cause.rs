@@ -15,13 +15,13 @@ const ITEM_KEYS: [&str; 2] = ["name", "mountPath"];
 /// A field, a list item or an object that a change adds, removes or replaces.
 #[derive(Debug, Clone)]
 pub struct Part {
-    /// Where the part is in the new version. For a removed item, this is its list.
+    /// Where the part is in the new version. For a removed list item, this points to the list.
     pub site: Site,
     pub old: Option<Value>,
     pub new: Option<Value>,
     /// Whether the values are one line of a text, such as a configuration file.
     pub is_line: bool,
-    /// The name of the item that the part removes from a list, such as that of a variable.
+    /// If the part removes a list item, the name of that item, such as the name of a variable.
     pub removed_item: Option<String>,
 }
 

@@ -5,7 +5,7 @@ use squall_objects::ObjectId;
 
 use crate::timeline::Timeline;
 
-/// An outcome that the application does not meet.
+/// A requirement that the application does not meet, such as "pods start" or "data survives".
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Failure {
     pub outcome: Outcome,
@@ -33,11 +33,11 @@ pub struct Failure {
     pub unreachable: Option<String>,
     /// The names of the workloads that call the subject, directly or not.
     pub callers: Vec<String>,
-    /// The subject, its dependencies and its callers during the event.
+    /// What happened to the subject, its dependencies and its callers during the event.
     pub timeline: Timeline,
 }
 
-/// What an application must achieve.
+/// A requirement that an application must meet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Outcome {
     DataSurvives,
@@ -48,7 +48,7 @@ pub enum Outcome {
     AutoscalerWorks,
     /// The new version needs nothing from the cluster that the old one did not.
     NeedsNothingNew,
-    /// The new version keeps what the old one gives to its pods.
+    /// The pods lose no setting or access that they have in the old version.
     LosesNothing,
     /// No probe kills a container that takes long to start.
     StartsInTime,
@@ -78,7 +78,7 @@ pub enum Event {
     Drain,
     /// All pods are lost at once.
     ColdStart,
-    /// Everything starts again without the objects that the deploy tool has left behind, as it would in a new cluster.
+    /// The objects that the deploy tool has left behind are deleted, and all pods start again, as in a new cluster.
     NewCluster,
     /// The old version is deployed again.
     Rollback,
@@ -114,7 +114,7 @@ impl Failure {
         }
     }
 
-    /// Names something that only the new version needs, and that the manifests do not provide.
+    /// Creates a failure for something that only the new version needs, and that the manifests do not provide.
     pub(crate) fn requirement(site: Site, what: &str) -> Self {
         let message = format!("{} needs {what}, which nothing in the manifests provides", site.object.name);
         let hint = "Make sure that it exists before you deploy. The test assumes that it does.";
@@ -125,7 +125,7 @@ impl Failure {
         Self { weight, ..self }
     }
 
-    /// Returns whether two runs show the same failure.
+    /// Returns whether `other` is the same failure, possibly from another run.
     #[must_use]
     pub fn is_same(&self, other: &Self) -> bool {
         (self.outcome, &self.subject, &self.key) == (other.outcome, &other.subject, &other.key)

@@ -1,11 +1,13 @@
-//! Simulates the workloads and Jobs of a target together, as one *application*, and judges its outcomes.
+//! Simulates the workloads and Jobs of one chart, overlay or group of manifests together, as an *application*. It
+//! checks that pods start, requests succeed, data survives and work finishes.
 //!
 //! ```text
 //! model -> profile -> planning -> Plan -> simulation -> failures -> cause
 //! ```
 //!
-//! - `profile` infers what the program in each container does. The old version is the evidence for the new one.
-//! - `planning` turns both versions into a [`Plan`], whose types are in `plan`.
+//! - `profile` infers what the program in each container does. It assumes that the old version of the manifests works,
+//!   and compares the new version with it.
+//! - `planning` turns both versions into a [`Plan`], the input of the simulation. `plan` defines its types.
 //! - `simulation` runs inside the simulator. It deploys the plan to a cluster, and returns each [`Failure`].
 //! - [`cause`] splits a change into parts, and finds a minimal set of parts that still causes a failure.
 //!

@@ -10,11 +10,11 @@ use squall_objects::ObjectId;
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Timeline {
     pub length: Duration,
-    /// Each lane has its states, with the time at which each began. The oldest lane is first.
+    /// The states of each [`Lane`], each with the time at which it began. The oldest lane is first.
     pub lanes: Vec<(Lane, Vec<(Duration, LaneState)>)>,
 }
 
-/// A pod, or the requests to an object.
+/// One row of a timeline. It shows either a pod, or the requests to an object.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Lane {
     /// The workload, Job, Service or route.

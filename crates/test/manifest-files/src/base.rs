@@ -11,11 +11,11 @@ pub struct Base {
     pub name: String,
     /// Whether the old version is what a cluster runs. Which files and fields have changed is then unknown.
     pub is_cluster: bool,
-    /// The names of the targets that did not change, and that are therefore not tested.
+    /// The names of the unchanged [targets](crate::target::Target), which are not tested.
     pub unchanged: Vec<String>,
-    /// The values files of those targets. A fix that is verified for another target is not verified for the unchanged
-    /// targets.
+    /// The values files of the unchanged targets. `--fix` must not edit these files, because no fix was verified for
+    /// those targets.
     pub unchanged_values: Vec<PathBuf>,
-    /// The skipped items that do not keep the test from passing, such as an upgrade from an unreadable version.
+    /// What was skipped without failing the test, such as an upgrade from an unreadable version.
     pub tolerated: Vec<Skipped>,
 }

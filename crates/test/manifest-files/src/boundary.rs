@@ -15,12 +15,13 @@ pub(crate) const PRIVATE_DIRECTORIES: [&str; 2] = [".git", ".squall"];
 /// The number of symbolic links that Linux follows in one path.
 const MAX_LINKS: usize = 40;
 
-/// The files that a test may read, and whether it may use the network. The default permits no file.
+/// The files that a test may read, and whether it may use the network. The default value permits no files at all.
 #[derive(Debug, Clone, Default)]
 pub struct Boundary {
     /// The permitted directories and files, with symbolic links resolved.
     roots: Arc<Vec<PathBuf>>,
-    /// The directories on the command line that belong to no project, with symbolic links resolved.
+    /// The directories on the command line that belong to no project, with symbolic links resolved. A *project* is a
+    /// git repository, or a directory with a project file.
     loose_directories: Arc<Vec<PathBuf>>,
     /// The arguments of the command line, as they were typed.
     typed: Arc<Vec<PathBuf>>,
@@ -44,7 +45,8 @@ pub struct NamedPaths {
 /// A path that a [`Boundary`] does not permit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Outside {
-    /// The path as it was given. Where a link leads is not recorded, because reports get published.
+    /// The path as it was given. The destination of a symbolic link is not recorded, because a published report would
+    /// reveal it.
     pub path: PathBuf,
 }
 
@@ -165,7 +167,7 @@ impl Boundary {
 }
 
 /// Returns the root of the project around an absolute path: its git repository, or else the directory of its project
-/// file. A symbolic link inside a project cannot select a different project.
+/// file. The search stops at a symbolic link inside a project, so that a link cannot select a different project.
 fn project_of(path: &Path) -> Option<PathBuf> {
     let (mut repository, mut configured) = (None, None);
     let mut prefix = PathBuf::new();
@@ -187,7 +189,7 @@ fn is_strictly_below(path: &Path, directory: &Path) -> bool {
     clean(path).strip_prefix(directory).is_ok_and(|inner| !inner.as_os_str().is_empty())
 }
 
-/// Removes each `..` from an absolute path together with the name before it, without looking at the file system.
+/// Resolves each `..` in an absolute path without looking at the file system, so `/a/b/../c` becomes `/a/c`.
 #[must_use]
 pub fn clean(path: &Path) -> PathBuf {
     let mut cleaned = PathBuf::new();

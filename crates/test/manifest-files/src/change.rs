@@ -53,7 +53,8 @@ impl Change {
         value.as_u64().filter(|_| pointer.ends_with(GRACE_PERIOD)).map(|seconds| (*document, seconds))
     }
 
-    /// Returns this change with its grace period raised to the longest one that `others` set for the same workload.
+    /// If this change and `others` set the grace period of the same workload, returns the change with the longest
+    /// period. Otherwise, returns this change.
     #[must_use]
     pub fn with_longest_grace_period(&self, others: &[Self]) -> Self {
         let rivals = others.iter().filter(|other| self.grace_period().is_some() && other.document() == self.document());

@@ -1,4 +1,4 @@
-//! The chart of a target, and the upgrade problems that rendering it reveals: errors and ignored values.
+//! A Helm chart under test, and the problems that rendering its upgrade can reveal: errors and ignored values.
 
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -24,7 +24,7 @@ pub struct ChartInput {
     pub release_object: Option<Document>,
     /// Helm's output, if the chart has no random or time-dependent value. Rendering it again would give the same text.
     pub stable_output: Option<Arc<str>>,
-    /// The objects that the chart renders. Its target may also have others.
+    /// The objects that the chart renders. Other objects may be tested together with them.
     pub objects: HashSet<ObjectId>,
 }
 
@@ -60,8 +60,8 @@ pub struct Refusal {
     pub message: String,
     /// The changed lines that lead to the error, as a sentence.
     pub cause: Option<String>,
-    /// Whether the change is to blame: a real upgrade certainly fails, while upgrading the old version to itself with
-    /// the same values works.
+    /// Whether the tested change causes the error. This is true if a real upgrade certainly fails, but an upgrade from
+    /// the old version to itself works with the same values.
     pub is_caused_by_change: bool,
 }
 
@@ -70,7 +70,7 @@ pub struct Refusal {
 pub struct LostValue {
     /// The path, such as `auth.existingSecret`.
     pub path: String,
-    /// The object that loses the value, if the chart still reads the value elsewhere.
+    /// The object that gets the value only in the old version. `None` if the new chart ignores the value everywhere.
     pub object: Option<String>,
     /// Where the chart or its release is defined.
     pub location: Location,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value};
 use squall_api::manifest;
 
-/// The lists of a kustomization in which an item replaces the item of the same name.
+/// The kustomization fields in which a new list item replaces an existing item of the same name.
 const NAMED_LISTS: [&str; 2] = ["images", "replicas"];
 
 /// What a Flux `Kustomization` or an Argo CD `Application` changes in the directory that it applies.
@@ -38,7 +38,7 @@ impl Customization {
         self.fields.get(field).and_then(Value::as_str).unwrap_or_default()
     }
 
-    /// Returns the names of the objects that a JSON patch renames to `name`.
+    /// Returns the original name of each object that a JSON patch renames to `name`.
     pub fn names_patched_to(&self, name: &str) -> impl Iterator<Item = &str> {
         let renames = move |patch: &&Value| {
             let Some(Ok(Value::Array(steps))) = patch["patch"].as_str().map(manifest::parse) else { return false };

@@ -11,7 +11,7 @@ const ARGO_WAVE: &str = "argocd.argoproj.io/sync-wave";
 const ARGO_OPTIONS: &str = "argocd.argoproj.io/sync-options";
 const ARGO_DELETE_POLICY: &str = "argocd.argoproj.io/hook-delete-policy";
 
-/// A step of an upgrade. Steps run in the order of this type.
+/// A step of an upgrade. Steps run in ascending order: by phase, and then by wave.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Stage {
     pub phase: Phase,
@@ -109,7 +109,7 @@ impl DeployTool {
         let number = |annotation| object.annotation(annotation).parse::<i64>().ok();
         let is_later = operation != Operation::Install;
         let wave = match self.program {
-            // Another target deploys a borrowed object, and is assumed to do so in time.
+            // Another chart or overlay deploys this object. Assume that it does so first.
             _ if object.lender.is_some() => return vec![Stage::FIRST],
             _ if object.is_install_only && is_later => return Vec::new(),
             _ if self.has_flux_mark(object, "ssa", "Ignore") => return Vec::new(),
@@ -140,7 +140,8 @@ impl DeployTool {
         self.stages(object, Operation::Install).first().copied()
     }
 
-    /// Returns the stage at whose end the tool deletes an object that the new version no longer has.
+    /// Returns when the tool deletes an object that the new version no longer has. The deletion happens at the end of
+    /// the returned stage.
     pub fn deletion_stage(self, object: &Document) -> Stage {
         match self.prunes() && self.sync_option(object, "PruneLast", Settings::PRUNE_LAST) {
             true => Stage { phase: Phase::Main, wave: i64::MAX },

@@ -47,17 +47,17 @@ bitflags! {
         const SERVER_SIDE = 1 << 3;
         /// Behaves like the installed version of Helm. The settings of that version are added when a chart is rendered.
         const AS_INSTALLED = 1 << 4;
-        /// Takes over the fields that other managers own.
+        /// Takes over the fields that other field managers own, instead of failing with a conflict.
         const TAKE_FIELDS = 1 << 5;
-        /// Adds existing objects to a Helm release.
+        /// Adopts objects that already exist in the cluster into the Helm release.
         const TAKE_OBJECTS = 1 << 6;
         /// Deletes and recreates an object that it cannot update.
         const FORCE = 1 << 7;
         /// Replaces objects instead of patching them.
         const REPLACE = 1 << 8;
-        /// Creates the missing CRDs of the directory `crds` in an upgrade.
+        /// In an upgrade, creates any missing CRDs from the chart's `crds` directory.
         const CREATE_DEFINITIONS = 1 << 9;
-        /// Updates the CRDs of the directory `crds`.
+        /// Updates the CRDs from the chart's `crds` directory.
         const UPDATE_DEFINITIONS = 1 << 10;
         /// Waits for the workloads before it runs later hooks.
         const WAIT = 1 << 11;
@@ -69,7 +69,8 @@ bitflags! {
         const KEEP_SECRETS = 1 << 14;
         /// Keeps the successful hooks when a later hook fails, as Helm does before 3.19.
         const LEAVE_HOOKS = 1 << 15;
-        /// Updates an existing object that the previous revision lacks, as Helm does from 4.2.
+        /// Updates an object that exists in the cluster, but is missing from the previous revision of the Helm release.
+        /// Helm does this from 4.2 on; earlier versions fail.
         const UPDATE_UNRECORDED = 1 << 16;
     }
 }

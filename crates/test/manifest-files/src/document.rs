@@ -22,7 +22,7 @@ pub struct Document {
     pub file: String,
     /// The position of the object in that file.
     pub position: SourceLocation,
-    /// A key that the object's YAML has twice.
+    /// A key that appears twice in the object's YAML.
     pub duplicate_key: Option<DuplicateKey>,
     /// Whether the object is from the directory `crds` of a chart.
     pub is_from_crds: bool,
@@ -37,7 +37,8 @@ pub struct Document {
     pub regenerated_texts: Vec<String>,
     /// The keys of a Secret that have a value in an installation, but none in the upgrade that is tested.
     pub install_only_keys: Vec<String>,
-    /// For an object that is borrowed from another target, the deploy tool of that target.
+    /// `Some` if the object is *borrowed*: the tested manifests need it, but another chart or overlay defines it. The
+    /// value is the deploy tool of that chart or overlay.
     pub lender: Option<DeployTool>,
     /// What happens to the object when its Flux or Argo CD owner changes. This is set only in an old version.
     pub disposal: Option<Disposal>,
@@ -61,7 +62,8 @@ pub struct Deletion {
     pub location: Location,
     /// What to deploy first to prevent the deletion, such as ``Kustomization apps with `prune: false` ``.
     pub protection: String,
-    /// Whether the deletion happens automatically. It is false if nothing in the tested paths prunes the removed owner.
+    /// Whether the deletion happens automatically. It is false if the owner is removed from the manifests, but no
+    /// deploy tool in the tested paths prunes it.
     pub is_automatic: bool,
 }
 
@@ -74,7 +76,7 @@ impl Document {
         Self { json, file: file.to_owned(), position, duplicate_key, ..Self::default() }
     }
 
-    /// Returns the change that makes the owner of the object delete it.
+    /// Returns the change, if any, that makes the object's Flux or Argo CD owner delete the object.
     #[must_use]
     pub fn deletion(&self) -> Option<&Deletion> {
         let Some(Disposal::Deleted(deletion)) = &self.disposal else { return None };

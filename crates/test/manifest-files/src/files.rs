@@ -12,9 +12,9 @@ pub struct FileUses(BTreeMap<PathBuf, FileUse>);
 /// What became of a file. If a file has several uses, the variant that is declared first wins.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FileUse {
-    /// It is an input of the targets with these names.
+    /// It is an input of the [targets](crate::target::Target) with these names.
     Read(BTreeSet<String>),
-    /// It cannot be tested, for a reason that a [`Skipped`](crate::target::Skipped) reports.
+    /// It cannot be tested. A [`Skipped`](crate::target::Skipped) reports the reason.
     Skipped(String),
     /// The user's settings leave it out, for this reason.
     LeftOut(&'static str),
@@ -72,7 +72,8 @@ impl FileUses {
     }
 }
 
-/// Returns whether `names` contains `target` or one of its releases, such as `apps (HelmRelease web)` for `apps`.
+/// Returns whether `names` contains `target` or one of its Helm releases. For example, `apps (HelmRelease web)` is a
+/// release of the target `apps`.
 #[must_use]
 pub fn has_target(names: &BTreeSet<&str>, target: &str) -> bool {
     let release = format!("{target} (");

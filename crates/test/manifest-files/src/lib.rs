@@ -1,11 +1,12 @@
-//! Reads and edits the files of a repository for `squall test`. This crate knows no check and no rule.
+//! Reads and edits the files of a repository for `squall test`. This crate contains no checks or rules.
 //!
 //! [`sources`] finds and renders charts, overlays and manifests within the [`boundary`], and divides them into
-//! [`target`]s. It also finds their old [`base`] and their [`deploy_tool`], which decides the [`deploy_order`], and
-//! records in [`files`] what became of each file. [`stamps`] tell when the files have to be read again.
+//! [`target`]s. It also finds their old version, the [`base`], and their [`deploy_tool`], which determines the
+//! [`deploy_order`]. [`files`] records how each file was used, and [`stamps`] detects when the files have to be read
+//! again.
 //!
-//! In the other direction, a [`change`] edits an object, [`yaml`] makes that edit in the text of a file, and
-//! [`rewrite`] replaces the file.
+//! To apply a fix, a [`change`] edits an object, [`yaml`] makes that edit in the text of a file, and [`rewrite`]
+//! replaces the file.
 
 pub mod base;
 pub mod boundary;

@@ -26,7 +26,7 @@ pub struct ReadError {
     pub message: String,
 }
 
-/// Something that may contain workloads and was not tested, through no fault of the manifests.
+/// An input that may contain workloads, but that Squall could not test. The cause is not an error in the manifests.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Skipped {
     /// What was skipped, for example `Rollout shop` or `chart charts/web`.

@@ -1,4 +1,5 @@
-//! Everything that decides a simulation. A plan has no line numbers, so it stays the same if files are only rearranged.
+//! A [`Plan`] is the complete input of a simulation. It has no line numbers, so it stays the same if files are only
+//! rearranged.
 
 mod program;
 
@@ -14,16 +15,16 @@ use squall_objects::hosts::Hosts;
 pub use self::program::{Address, Call, DataDirectory, Handler, Lifetime, Need, Program, Resource, Task};
 use crate::failure::{Event, Failure, Site, Weight};
 
-/// The number of nodes. The last one has only the test's client and the pods of DaemonSets.
+/// The number of nodes. The last node runs only DaemonSet pods and the client pod that sends the test's requests.
 pub const NODES: usize = 4;
-/// The label that tells which component a pod belongs to.
+/// The label that tells which [`Component`] a pod belongs to.
 pub const COMPONENT_LABEL: &str = "squall.test/component";
 /// The text that replaces secret and unknown values in the test cluster.
 pub const PLACEHOLDER: &str = "squall-unknown";
-/// The class of all claims. Each node can mount its volumes.
+/// The storage class of all PersistentVolumeClaims. Any node can mount a volume of this class.
 pub const STORAGE_CLASS: &str = "squall-test";
 
-/// The versions of an application, and what happens to them.
+/// The old and the new version of an application, and the events to simulate.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Plan {
     pub(crate) old: Option<Version>,
@@ -38,7 +39,7 @@ pub struct Plan {
 /// One version of an application.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Version {
-    /// The objects without pods.
+    /// The objects that run no pods, such as ConfigMaps and Services.
     pub objects: Vec<Manifest>,
     pub components: Vec<Component>,
     /// The Services, by `NAME.NAMESPACE`.
@@ -57,7 +58,7 @@ pub type Step = (u8, i64);
 /// An object for the test cluster.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Manifest {
-    /// The user's object that this one replaces in the test cluster.
+    /// The user's object from which this one is derived.
     pub id: ObjectId,
     pub json: Value,
     /// When it is applied in an installation, in an upgrade, and in a rollback.
@@ -67,7 +68,7 @@ pub struct Manifest {
     pub removal: Removal,
 }
 
-/// What happens to an object when a version that lacks it is deployed.
+/// What happens to an object in the cluster after it is removed from the manifests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Removal {
     /// The deploy tool deletes it.
@@ -101,7 +102,7 @@ pub struct Component {
     /// The permissions of the old version's ServiceAccount. Each weight says how certain it is that the app fails
     /// without that permission.
     pub permissions: Vec<(Permission, Weight)>,
-    /// How many members its PodDisruptionBudget allows to be evicted at once.
+    /// How many pods may be evicted at once, according to the workload's PodDisruptionBudget.
     pub budget: Option<i32>,
     /// Whether it is a Job that is deleted after it has completed.
     pub is_cleaned_up: bool,
@@ -167,20 +168,21 @@ pub struct Service {
     pub is_external: bool,
     /// The workloads that it selects.
     pub workloads: BTreeSet<ObjectId>,
-    /// Set if it serves only the callers on the nodes of its pods. The weight says how certain it is that some callers
-    /// run elsewhere.
+    /// `Some` if `internalTrafficPolicy: Local` makes the Service unreachable from nodes without one of its pods. The
+    /// weight says how certain it is that a caller runs on such a node.
     pub node_local: Option<Weight>,
 }
 
-/// A request that the test's own client sends: to a port of a Service, to the backend of a route, or to a Service that
-/// the apiserver calls.
+/// A request that the test's own client sends. It goes to a Service port, to the backend of a route, or to a Service
+/// that the apiserver calls, such as a webhook.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Entry {
     pub site: Site,
     pub address: Address,
     /// The labels of the pods that may get the request.
     pub subset: Labels,
-    /// The container behind the port, if no other check sends it requests during a rollout.
+    /// The container that serves `address`, if the check `rollout` sends it no requests. This simulation then watches
+    /// for failed requests while that container restarts.
     pub unwatched: Option<(String, Site)>,
 }
 
@@ -196,13 +198,13 @@ impl Plan {
         removed.filter(|manifest| manifest.removal == Removal::LeftBehind)
     }
 
-    /// Returns the names of the new workloads that call a workload, directly or through others.
+    /// Returns the names of the workloads in the new version that call `id`, directly or indirectly.
     #[must_use]
     pub fn callers(&self, id: &ObjectId) -> Vec<String> {
         self.with_callers(id).iter().skip(1).map(|id| id.name.clone()).collect()
     }
 
-    /// Returns a workload, followed by those that call it directly or through others.
+    /// Returns `id`, followed by the workloads that call it directly or indirectly.
     pub(crate) fn with_callers<'a>(&'a self, id: &'a ObjectId) -> Vec<&'a ObjectId> {
         let mut found = vec![id];
         let mut next = 0;

@@ -42,7 +42,7 @@ pub struct Program {
     pub task: Option<Task>,
     /// Whether it migrates the database to the schema of its image.
     pub migrates: bool,
-    /// How certain it is that the program needs that migration to become ready; `None` if it does not wait for one.
+    /// How certain it is that the program becomes ready only after a database migration; `None` if it waits for none.
     pub awaits_migration: Option<Weight>,
 }
 
@@ -81,12 +81,12 @@ pub struct Call {
     pub setting: String,
     pub site: Site,
     pub address: Address,
-    /// Whether the address must be part of the application, because the same setting pointed to such an address in the
-    /// old version.
+    /// Whether the same setting pointed inside the application in the old version. If so, the new address is expected
+    /// to be internal too.
     pub is_internal: bool,
-    /// Whether several workloads get the setting. If so, this workload may not use it.
+    /// Whether several workloads get the setting. If so, this workload might not use it.
     pub is_shared: bool,
-    /// Whether a Job or an init container cannot complete without it.
+    /// Whether a Job or an init container cannot complete without this connection.
     pub is_prerequisite: bool,
     pub weight: Weight,
 }
@@ -103,7 +103,7 @@ pub struct Address {
 /// A directory whose files must outlive the pod.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct DataDirectory {
-    /// Identifies the data within its workload, in every version.
+    /// Identifies the data within its workload. The key stays the same across versions.
     pub key: String,
     pub path: String,
     /// The version of the program. It is set only if the program cannot read the files of other versions.
@@ -124,7 +124,7 @@ pub enum Handler {
     Fail(String),
 }
 
-/// The longest piece of work that a program takes on.
+/// A program's longest task, such as a job that a worker takes from a queue.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Task {
     pub length: Duration,

@@ -1,5 +1,5 @@
-//! Checks that the workload of each HorizontalPodAutoscaler exists, and has the resource requests that its utilization
-//! metrics need.
+//! Checks that each HorizontalPodAutoscaler names an existing workload, and that the pods have a resource request for
+//! each utilization metric.
 
 use serde_json::Value;
 use squall_manifest_model::{items, text};

@@ -20,8 +20,8 @@ use crate::profile::knowledge::KNOWLEDGE;
 const ORDINARY_REQUESTS: [(&str, i128); 3] =
     [("cpu", 4_000), ("memory", 8_000 << 30), ("ephemeral-storage", 20_000 << 30)];
 
-/// Returns the new requirements. A requirement is certainly unmet if it misspells the name of an object in the
-/// manifests.
+/// Returns the new requirements. If a required name is a misspelling of an object in the manifests, the requirement is
+/// certainly unmet.
 pub fn new(new: &Release<'_>, old: &Release<'_>) -> Vec<Failure> {
     let known: BTreeSet<String> = demands(old, old).into_iter().map(|(what, _)| what).collect();
     let mut all = demands(new, old);
@@ -43,9 +43,10 @@ pub fn new(new: &Release<'_>, old: &Release<'_>) -> Vec<Failure> {
     all.into_iter().map(requirement).chain(of_images).collect()
 }
 
-/// Finds what a container expects of its image, although no container of the old version shows that the image has it:
-/// another repository, another program, or another path for a probe. `before` is the container's old version. A new
-/// container is expected to bring its own repository and program.
+/// Finds an image repository, a program or a probe path that a container uses, but the old version does not. Nothing
+/// shows that these exist.
+///
+/// `before` is the container's old version. For a newly added container, only the probe paths are checked.
 fn image_demands(new: View<'_>, before: Option<View<'_>>, old: &Release<'_>) -> Vec<Failure> {
     let (container, image) = (new.container(), &new.container().image);
     let deployed = || old.apps.iter().flat_map(|app| &app.members).map(|member| member.container);
@@ -74,7 +75,7 @@ fn image_demands(new: View<'_>, before: Option<View<'_>>, old: &Release<'_>) -> 
     demands.into_iter().map(failure).collect()
 }
 
-/// Returns the registry and the repository of a container's image, in one spelling.
+/// Returns the registry and the repository of a container's image, normalized for comparison.
 fn repository(container: &Container) -> [&str; 2] {
     let parts = NameParts::split(&container.image);
     [parts.registry, parts.official().unwrap_or(parts.repository)]
@@ -131,7 +132,8 @@ fn demands(release: &Release<'_>, old: &Release<'_>) -> Vec<(String, Site)> {
     all
 }
 
-/// Returns how many nodes or zones the pods need in order to stay apart, if no old workload needs as many.
+/// Returns a requirement for one node or zone per pod, if the pods must stay apart. Returns `None` if a workload of the
+/// old version already needs that many.
 fn separate_places(app: &App<'_>, old: &Release<'_>) -> Option<(String, Site)> {
     let exclusion = |app: &App<'_>| app.workload.filter(|_| !app.id.is("DaemonSet"))?.exclusion();
     let own = exclusion(app)?;

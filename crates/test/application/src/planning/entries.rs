@@ -1,5 +1,5 @@
-//! Describes the Services, and lists the requests that the test's own client sends. There is one for each Service port,
-//! each backend of a route, and each Service that the apiserver calls.
+//! Describes the Services, and lists the requests that the test's own client sends. There is one request for each
+//! Service port, each backend of a route, and each Service that the apiserver calls.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,7 +28,7 @@ pub fn services(release: &Release<'_>, old: Option<&Release<'_>>) -> BTreeMap<St
         };
         let workloads: BTreeSet<ObjectId> = selected(id, release).map(|app| app.id.clone()).collect();
         // A Service that selects no workload may still have pods: controllers add labels, and other objects may run
-        // pods or list addresses. So its pods count as lost only if it selected some in the old version.
+        // pods or list addresses. So assume that it has no pods only if it selected a workload in the old version.
         let has_lost_pods = old.is_some_and(|old| selected(id, old).next().is_some())
             && release.model.services.iter().any(|it| it.object.document == object.document && it.selects_nothing);
         let service = Service {
@@ -44,7 +44,8 @@ pub fn services(release: &Release<'_>, old: Option<&Release<'_>>) -> BTreeMap<St
     services.collect()
 }
 
-/// Decides [`Service::node_local`]. The test cluster cannot show it, because it ignores the placement of pods.
+/// Computes [`Service::node_local`] from the manifests. The test cluster ignores the placement of pods, so it cannot
+/// show the effect of `internalTrafficPolicy: Local`.
 fn node_local(id: &ObjectId, release: &Release<'_>, old: Option<&Release<'_>>) -> Option<Weight> {
     let lone_server = |release: &Release<'_>| {
         let spec = release.objects.get(id)?.content.service()?;
@@ -70,7 +71,7 @@ fn placement(app: &App<'_>) -> (String, Labels) {
     (app.pod().node_name.clone(), app.pod().node_selector.clone())
 }
 
-/// Returns the requests. A backend that cannot even be addressed is added to `failures`.
+/// Returns the requests to send. Adds a failure to `failures` for each Istio route to an undefined subset.
 pub fn list(
     release: &Release<'_>,
     old: Option<&Release<'_>>,

@@ -40,7 +40,8 @@ const PASSIVE_KINDS: [&str; 12] = [
     "istio.io",
 ];
 
-/// The objects of all targets in a test, each with the names of the targets that define it.
+/// The objects of all targets (charts, overlays and groups of manifests) in a test. Each object has the names of the
+/// targets that define it.
 #[derive(Debug, Clone, Default)]
 pub struct Neighbors(BTreeMap<ObjectId, BTreeSet<String>>);
 
@@ -90,7 +91,8 @@ pub fn hosts(new: &Release<'_>, old: Option<&Release<'_>>, neighbors: &Neighbors
     }
     let namespaces = new.model.target.own_documents().filter(|document| document.kind() == "Namespace");
     hosts.own_namespaces.extend(namespaces.map(|document| document.name().to_owned()));
-    // Leave out the objects that nothing mentions. They would change the plan, and so its cache key.
+    // Leave out the objects of other targets that this target never mentions. They would needlessly change the plan,
+    // and with it the key of the cached result.
     let settings = new.apps.iter().flat_map(|app| &app.members).flat_map(|member| &member.settings.all);
     let words = settings.flat_map(|setting| setting.value.split(|c: char| !c.is_ascii_alphanumeric() && c != '-'));
     let routes = new.model.accepted().map(|index| new.model.content(index));
@@ -124,7 +126,7 @@ pub fn provide(
     let mut requirements = old.map(|old| demands::new(release, old)).unwrap_or_default();
     for reference @ Reference { object, key, site } in &now {
         match (release.objects.get(object).map(|it| &it.content.details), old) {
-            // Assume that a controller fills an empty ConfigMap or Secret, so provide the keys that are used.
+            // A controller probably fills an empty ConfigMap or Secret. Provide the keys that the pods use.
             (Some(Details::Data(data)), _) if data.is_empty() => {}
             (Some(_), _) => continue,
             (None, None) => {}
@@ -231,7 +233,8 @@ fn is_generated(id: &ObjectId, release: &Release<'_>) -> bool {
 /// Returns whether a reference to a missing object is evidently a mistake, because the manifests have the intended
 /// object.
 ///
-/// That is the object that the field named in the old version, or one that differs only by a typo or its namespace.
+/// The intended object is the one that the field named in the old version, or one that differs only by a typo or by its
+/// namespace.
 fn is_wrong(reference: &Reference<'_>, [before, now]: [&[Reference<'_>]; 2], release: &Release<'_>) -> bool {
     let Reference { object, site, key } = reference;
     let has_key = |id: &ObjectId| {

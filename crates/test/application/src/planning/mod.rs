@@ -1,10 +1,11 @@
-//! Turns the versions of a target into a [`Plan`](crate::Plan).
+//! Turns the old and the new manifests into a [`Plan`](crate::Plan), the input of the simulation.
 //!
-//! - `versions` assembles the plan, and decides whether a run can show anything.
+//! - `versions` assembles the plan, and decides whether it is worth simulating.
 //! - `objects` and `pods` adapt the manifests to the test cluster.
-//! - `environment` provides what the old version relies on, and names what only the new one needs. `demands`
-//!   names the new requirements for nodes and classes.
-//! - `entries` lists the requests to Services and routes, and `permissions` lists what an account may do.
+//! - `environment` provides the objects that the manifests refer to but do not define. It reports those that only the
+//!   new version needs.
+//! - `demands` reports new requirements for nodes, classes, gateways and images.
+//! - `entries` lists the requests to Services and routes, and `permissions` lists what a ServiceAccount may do.
 //! - `autoscalers` checks that each metric can be computed.
 
 mod autoscalers;

@@ -13,7 +13,7 @@ use crate::profile::cilium;
 /// The label that keeps simulated Services from selecting the pods of Jobs. Another check reports a Service that
 /// selects a Job.
 pub const SERVER_LABEL: &str = "squall.test/server";
-/// The step before all others.
+/// The deploy step that runs before all others.
 const FIRST_STEP: Step = (0, i64::MIN);
 /// The longest value of a ConfigMap that scripts can read.
 const MAX_VALUE_LEN: usize = 32 << 10;
@@ -66,7 +66,8 @@ pub fn deployed(model: &Model, document: usize, id: ObjectId, json: Value) -> Ma
     let removal = match document.lender.unwrap_or(tool).prunes() {
         _ if tool.is_hook(document) || tool.spares(document) => Removal::Kept,
         true => Removal::Pruned,
-        // Owners often hand Secrets, claims and accounts over to another tool, but rarely these two kinds.
+        // A removed Secret, claim or ServiceAccount has often just moved to another tool. That is rare for a Service or
+        // a ConfigMap.
         false if id.is("Service") || id.is("ConfigMap") => Removal::LeftBehind,
         false => Removal::Kept,
     };
@@ -113,8 +114,8 @@ pub fn unlimited_role() -> Value {
     json!({"rules": [{"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}]})
 }
 
-/// Returns how far a blocked connection in the simulation can be trusted. The simulation lacks the user's addresses,
-/// the labels of external namespaces, and most policies of network plugins.
+/// Returns how certain it is that a connection blocked in the simulation is also blocked in the user's cluster. The
+/// simulation lacks the user's addresses, the labels of external namespaces, and most policies of network plugins.
 pub fn policy_weight(release: &Release<'_>) -> Weight {
     let model = release.model;
     let policies = model.objects_of("NetworkPolicy").map(|policy| &policy.json);

@@ -1,4 +1,4 @@
-//! Lists the requests to the apiserver that the old version of an app may make.
+//! Lists the requests to the apiserver that RBAC allows a workload or a Job to make in the old version.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! Builds the workload or the Job that the test cluster runs in place of the user's.
 //!
-//! It keeps what a container can observe: commands, variables, volumes, labels and the account. It drops resources and
-//! placement, which the checks of single workloads cover.
+//! The replacement keeps what a container can observe: commands, variables, volumes, labels and the ServiceAccount. It
+//! drops resources and placement, because other checks cover them.
 
 use std::time::Duration;
 
@@ -21,13 +21,14 @@ use crate::profile::{data, program};
 
 /// The maximum number of replicas for a workload whose pods are interchangeable.
 const MAX_REPLICAS: usize = 2;
-/// The limit in seconds for probe delays and `minReadySeconds`. It also limits the grace period of a pod without tasks.
+/// The longest initial delay of a probe, in seconds. It also limits the grace period, unless the pod has a
+/// [`Task`](crate::plan::Task) to finish.
 const MAX_DELAY_SECONDS: i32 = 60;
 /// The longest grace period of a pod with tasks, in seconds. It exceeds the longest task.
 const MAX_GRACE_SECONDS: i64 = 31 * 60;
-/// The longest period of a probe, in seconds.
+/// The longest period of a probe, in seconds. It also limits `minReadySeconds`.
 const MAX_PERIOD_SECONDS: i32 = 30;
-/// How long a pod may show no progress beyond its own delays.
+/// How long to wait for a pod's progress, in addition to its start time and probe delays.
 const MARGIN: Duration = Duration::from_secs(40);
 /// How long to wait for a script that retries in a loop, and may eventually give up.
 const LOOP_TIME: Duration = Duration::from_secs(330);
@@ -76,7 +77,8 @@ pub fn component(app: &App<'_>, release: &Release<'_>, old: Option<&Release<'_>>
     component
 }
 
-/// Returns a claim to replace a volume that refers directly to a disk or a network file system.
+/// If a volume refers directly to a disk or a network file system, returns the name of the PersistentVolumeClaim that
+/// replaces it in the test cluster.
 pub fn inline_claim(source: &VolumeSource) -> Option<String> {
     let location = match (&source.host_path, &source.nfs) {
         (Some(host), _) => host.path.clone(),

@@ -1,4 +1,4 @@
-//! Assembles a plan from the models of both versions.
+//! Assembles the [`Plan`] of a simulation from the old and the new manifests.
 
 use std::collections::BTreeSet;
 
@@ -29,7 +29,7 @@ pub struct Surroundings<'a> {
 }
 
 impl Plan {
-    /// Plans to deploy `new`, after `old` if there is such a version.
+    /// Plans an upgrade from `old` to `new`, or an installation of `new` if there is no old version.
     ///
     /// # Errors
     /// If a version is too large. The message names the limit.
@@ -54,11 +54,11 @@ impl Plan {
         })
     }
 
-    /// Returns whether a run can show anything that the checks of single workloads cannot.
+    /// Returns whether simulating this plan can find anything that the checks of single workloads miss.
     #[must_use]
     pub fn needs_run(&self) -> bool {
         let Version { components, entries, .. } = &self.new;
-        // An entry of a cluster-scoped object, such as a webhook configuration, is a call from the apiserver.
+        // A request for a cluster-scoped object, such as a webhook configuration, stands for a call by the apiserver.
         let is_untested = |entry: &Entry| {
             entry.site.object.namespace.is_empty() || entry.unwatched.is_some() || !entry.subset.is_empty()
         };

@@ -25,7 +25,7 @@ pub struct Release<'a> {
     pub policies: Vec<Policy>,
 }
 
-/// An object that has pods.
+/// A workload, a Job or a CronJob.
 pub struct App<'a> {
     pub id: ObjectId,
     pub kind: ComponentKind,
@@ -106,8 +106,8 @@ impl<'a> Release<'a> {
             .collect()
     }
 
-    /// Finds `app`, which belongs to the `new` version, in this older version. The result has the same name, or else is
-    /// a removed app with the same image and command line.
+    /// Finds `app`, which belongs to the `new` version, in this older version. Matches by name first. Otherwise, looks
+    /// for a removed app with the same image and command line.
     pub fn predecessor(&self, app: &App<'_>, new: &Release<'_>) -> Option<&App<'a>> {
         let mut candidates =
             self.apps.iter().filter(|old| old.kind == app.kind && old.id.namespace == app.id.namespace);

@@ -51,7 +51,8 @@ pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts, local_ports: &B
                 }
             };
             let is_call = is_internal || is_known(address) || address.host.contains(".svc") || is_plausible;
-            // A host with an underscore is a placeholder or an alias, unless the setting is known to name a Service.
+            // Skip a host with an underscore, which is a placeholder or an alias. Keep it if the setting named a
+            // Service in the old version.
             if !is_call
                 || (address.host.contains('_') && !is_internal)
                 || calls.len() >= MAX_CALLS
@@ -87,7 +88,8 @@ pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts, local_ports: &B
 }
 
 /// Returns the calls among the pods of a StatefulSet, which often discover each other without a setting. Only a
-/// NetworkPolicy can break these calls. The members are assumed to use the ports that no ordinary Service exposes.
+/// NetworkPolicy can break these calls. The pods are assumed to call each other on the ports that no ordinary Service
+/// exposes.
 fn peer_calls(view: View<'_>) -> Vec<Call> {
     let (app, service) = (view.app, text(&view.app.object.json, "/spec/serviceName"));
     let has_peers =

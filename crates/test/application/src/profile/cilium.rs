@@ -15,7 +15,7 @@ const INHERITED_PREFIX: &str = "io.cilium.k8s.namespace.labels.";
 const OUTSIDE_ENTITIES: [&str; 4] = ["host", "kube-apiserver", "remote-node", "world"];
 /// The addresses of simulated pods.
 const POD_NETWORK: &str = "127.0.0.0/8";
-/// With more policies than this, none is translated.
+/// If there are more policies than this, none of them is translated.
 const MAX_POLICIES: usize = 200;
 
 /// The NetworkPolicy that replaces a Cilium policy in the simulation.
@@ -32,8 +32,8 @@ pub fn enforces_cilium_policies(model: &Model) -> bool {
     !translate(model).is_empty()
 }
 
-/// Translates all policies of a version. Returns none if some policy cannot be translated, such as a cluster-wide one,
-/// because that policy may allow what the others block.
+/// Translates all policies of a version. Returns an empty list if any policy cannot be translated, such as a
+/// cluster-wide one. That policy may allow traffic that the others block.
 pub fn translate(model: &Model) -> Vec<Translation> {
     let custom = model.custom.iter().map(|index| (*index, model.document(*index)));
     let policies = Vec::from_iter(custom.filter(|(_, it)| it.kind().ends_with("NetworkPolicy")));
@@ -44,7 +44,8 @@ pub fn translate(model: &Model) -> Vec<Translation> {
         let id = if has_namesake { ObjectId { name: format!("{}.cilium", id.name), ..id } } else { id };
         let neighbors =
             policies.iter().map(|(_, it)| *it).filter(|it| it.namespace_or(&model.target.namespace) == namespace);
-        // Rules that only allow are not added to plain NetworkPolicies, so they would be lost there.
+        // `spec` merges the rules of a policy with `enableDefaultDeny: false` only into other Cilium policies. A plain
+        // NetworkPolicy would still block the traffic that those rules allow.
         let is_lost = policy.has("/spec/enableDefaultDeny") && model.objects_of("NetworkPolicy").next().is_some();
         let is_supported = policies.len() <= MAX_POLICIES && !is_lost && policy.kind() == KIND && !policy.has("/specs");
         Some(Translation {

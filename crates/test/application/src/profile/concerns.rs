@@ -60,7 +60,7 @@ pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts) -> Vec<Failure>
 struct Concern<'a> {
     outcome: Outcome,
     key: &'a str,
-    /// The field of the container.
+    /// The JSON pointer of the field that has the problem, relative to the container.
     field: &'a str,
     message: String,
     condition: &'a str,
@@ -151,7 +151,7 @@ fn directory_of_root(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
-/// Finds a missing capability that a command needs, or that the same image had in the old version.
+/// Finds a Linux capability that a container lacks, although its command needs it or its old version had it.
 fn missing_capability(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     let line = new.member.command_line();
     let is_tolerant = line.contains("||") || line.contains("id -u");
@@ -192,8 +192,8 @@ fn missing_capability(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     .about(new)
 }
 
-/// Finds a Job that has the same image as a workload and a variable such as `DB_HOST`, but lacks that workload's
-/// `DB_PASSWORD`.
+/// Finds a Job that lacks a credential of a workload with the same image. For example, the Job has `DB_HOST`, but only
+/// the workload has `DB_PASSWORD`.
 fn missing_credential(view: View<'_>) -> Option<Failure> {
     let own = Some(view.settings())
         .filter(|own| view.member.must_exit && view.member.is_main && own.unknown_sources.is_empty())?;
@@ -218,8 +218,8 @@ fn missing_credential(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
-/// Finds a caller that has none of its data store's passwords. This can be decided only if the manifests contain all
-/// settings of both.
+/// Finds a container that calls a data store, but has none of the store's passwords. This check requires that the
+/// manifests contain all settings of the container and the store.
 fn unknown_password(view: View<'_>, hosts: &Hosts) -> Option<Failure> {
     let own = view.settings();
     let is_open = own.unknown_sources.is_empty()
@@ -271,8 +271,7 @@ fn template_error(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
-/// Finds a container that switches to another image but keeps its flags. The old version does not show that the new
-/// image accepts them.
+/// Finds a container that switches to another image but keeps its flags. The new image might not accept them.
 fn foreign_flags(new: View<'_>, old: View<'_>) -> Option<Failure> {
     let [before, after] = [old, new].map(|view| repository_name(&view.container().image));
     let is_other = !before.contains(after) && !after.contains(before) && new.container().command.is_empty();

@@ -38,8 +38,8 @@ pub fn find(new: View<'_>, old: Option<View<'_>>) -> Vec<DataDirectory> {
         return all;
     }
     if !has_volume(new) && !old.is_some_and(has_volume) {
-        // An `emptyDir` shows that losing the data is accepted. Test only a store without a mount there, which may be
-        // an oversight.
+        // An `emptyDir` shows that losing the data is accepted. So test a store only if nothing is mounted at its data
+        // directory, which may be an oversight.
         let is_durable = knowledge::image(&new.container().image).is_some_and(|known| known.volume.is_some());
         let path =
             known_directory(new).map(|(path, _)| path).filter(|it| is_durable && new.member.mount_of(it).is_none());
@@ -90,13 +90,14 @@ pub fn find(new: View<'_>, old: Option<View<'_>>) -> Vec<DataDirectory> {
         };
         let is_scratch = mount.mount_path.split(['/', '-', '.']).any(|word| KNOWLEDGE.scratch_words.contains(word));
         let weight = if is_scratch { Weight::only_if("the data must last") } else { Weight::IfNew };
-        // Two containers may mount a volume at the same path, and keep their data in different parts of it.
+        // The key includes a sidecar's name, because two containers may keep different data under the same mount path.
         all.extend(path.map(|path| directory(format!("{sidecar}{}", mount.mount_path), path, weight)));
     }
     all
 }
 
-/// Returns the `VOLUME` of a well-known image, if it hides a part of a mount.
+/// Returns the `VOLUME` path of a well-known image, if it lies below one of the container's mounts. The runtime mounts
+/// a new directory there, which hides that part of the mount.
 pub fn hiding_volume(view: View<'_>) -> Option<&'static str> {
     let volume = knowledge::image(&view.container().image)?.volume.as_deref()?;
     view.member.mount_of(volume).filter(|mount| Path::new(&mount.mount_path) != Path::new(volume)).map(|_| volume)
@@ -138,7 +139,7 @@ pub fn is_path(setting: &Setting) -> bool {
     setting.value.starts_with('/') && !setting.value.contains(['$', ' ', ',', '{']) && !setting.is_secret()
 }
 
-/// Returns the setting that puts a program's data into a mount.
+/// Returns the setting that tells the program to keep its data in `mount`.
 fn naming_setting<'a>(view: View<'a>, mount: &VolumeMount) -> Option<&'a Setting> {
     view.settings().all.iter().find(|setting| {
         let is_about_data = setting.words.iter().any(|word| KNOWLEDGE.data_words.contains(word));
@@ -150,8 +151,9 @@ fn naming_setting<'a>(view: View<'a>, mount: &VolumeMount) -> Option<&'a Setting
 
 fn known_directory(view: View<'_>) -> Option<(String, Weight)> {
     let (container, settings) = (view.container(), view.settings());
-    // A store's image also contains its client programs. A container with its own command counts as the server only if
-    // it is the main container, has a Service, and no other container runs that image on the volume.
+    // A store's image also contains its client programs. So a container with its own command counts as the server only
+    // if it is the main container and has a Service. It does not count if it lacks a persistent volume while another
+    // container with the same image has one.
     let executable = container.command.first().or(container.args.first()).filter(|word| !word.starts_with('-'));
     let has_volume = |it: View<'_>| lasting_mounts(it).next().is_some();
     let is_helper = !has_volume(view)

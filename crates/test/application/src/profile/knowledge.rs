@@ -1,4 +1,5 @@
-//! The types of `knowledge.yaml`.
+//! Loads `knowledge.yaml`, which has facts about well-known images, and the word lists that classify settings and
+//! commands.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -24,45 +25,45 @@ pub struct Knowledge {
     pub script_endings: Words,
     /// Text that shows that a script starts a program in the background.
     pub background_commands: Words,
-    /// The images whose entry point is the simulated command of the same name.
+    /// The images that run a command of the same name, such as `curl`. The simulated shell implements these commands.
     pub entry_points: Words,
     /// The parts of the host names of registries that usually need credentials.
     pub private_registries: Words,
-    /// The addresses of name servers that know no cluster's Services.
+    /// The addresses of public name servers, which cannot resolve the name of a Service.
     pub public_name_servers: Words,
     /// The parts of a Job's name that mark the setup or the migration of a database.
     pub setup_jobs: Words,
     /// The parts of a command that mark a database migration.
     pub migrations: Words,
-    /// The parts of a command that fails while a migration is pending.
+    /// Text that marks a command as checking for pending migrations, such as `migrate --check`.
     pub migration_checks: Words,
     /// The options that limit the length of a worker's tasks, in seconds.
     pub task_limits: Words,
-    /// The last words in the names of settings that have an address.
+    /// A setting holds an address if its name ends in one of these words, such as `host` or `url`.
     pub host_words: Words,
-    /// The words that mark an address which the program only passes on or compares.
+    /// The words that mark an address that the program does not connect to, such as `advertise` or `cors`.
     pub own_address_words: Words,
     /// The words that mark an address on which the program listens.
     pub listen_words: Words,
-    /// The words of a setting that is about the program's main server.
+    /// A setting is about the program's main server if its name has only these words, as in `HTTP_PORT`.
     pub generic_words: Words,
-    /// The words of a setting that names where data is kept.
+    /// The words in a setting's name that suggest a data directory.
     pub data_words: Words,
     /// Name endings, without separators, that almost certainly mark a setting for a data directory.
     pub data_settings: Words,
-    /// The words in the name or the path of a volume whose files the next pod needs.
+    /// The words in a volume's name or path that suggest that the next pod needs its files.
     pub state_words: Words,
-    /// The words in the path of files that may be lost.
+    /// The words in a path that mark disposable files, such as `cache` or `tmp`.
     pub scratch_words: Words,
-    /// Parts of the paths whose programs refuse files that the group can write.
+    /// Path fragments, such as `pgdata`, that identify a program that refuses group-writable files.
     pub private_paths: Words,
-    /// The variables of a program that holds a lock for as long as its pod exists.
+    /// A program with all of these variables is assumed to hold a leader lock for as long as its pod exists.
     pub lock_variables: Words,
     /// What a template prints in place of a value that it lacks or cannot format.
     pub template_errors: Words,
-    /// The endings of mounted files that have no settings.
+    /// The extensions of mounted files that contain no settings, such as `.pem`.
     pub other_files: Words,
-    /// The endings of the variables whose values a program may store.
+    /// The name endings of variables that hold a credential, which a program may store with its data.
     pub credential_endings: Words,
     /// The capabilities that a runtime gives to root.
     pub default_capabilities: Words,
@@ -92,11 +93,11 @@ pub struct Knowledge {
     pub tls_words: Words,
     /// The endings of the variables that name a member of a cluster.
     pub identity_endings: Words,
-    /// The endings of the variables that a store reads only when it creates its data.
+    /// The name endings of variables that a store reads only at its first start.
     pub initial_endings: Words,
-    /// The stores that are more than a cache, each with its usual port. This is general knowledge.
+    /// The durable data stores, as opposed to caches, each with its usual port. The source is general knowledge.
     pub durable_stores: BTreeMap<String, i32>,
-    /// The images that read a variable `PREFIX_PORT`, each with that prefix. This is general knowledge.
+    /// The images that read a variable `PREFIX_PORT`, each with that prefix. The source is general knowledge.
     pub port_variables: BTreeMap<String, String>,
     /// The default port of each URL scheme.
     pub scheme_ports: BTreeMap<String, u16>,
@@ -129,7 +130,7 @@ pub struct Image {
     pub starts_alone: bool,
     /// Whether it keeps its data under its host name by default.
     pub is_named_after_host: bool,
-    /// Whether it refuses a new data directory that has other entries.
+    /// Whether it refuses to initialize a data directory that is not empty.
     pub needs_own_directory: bool,
     source: String,
 }

@@ -3,9 +3,9 @@
 //! The old version runs in production, so it is known to work. A container that keeps its image is assumed to listen
 //! on the same ports, and to need the same inputs. For any other container, the manifests are assumed to be right.
 //!
-//! - `apps` reads the objects that have pods, and `settings` the configuration of each container.
+//! - `apps` reads the objects that have pods. `settings` reads the configuration of each container.
 //! - `calls`, `ports`, `needs`, `data` and `work` each infer one aspect, and `program` puts them together.
-//! - `concerns` lists what may fail in ways that the simulation cannot try.
+//! - `concerns` finds likely problems that the simulation cannot test.
 //! - `knowledge` has the facts about well-known images, and the words that mark a kind of setting.
 
 pub mod apps;

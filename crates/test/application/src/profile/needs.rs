@@ -17,7 +17,7 @@ use crate::plan::{Address, Need, Resource};
 const MIN_MEMORY_BYTES: i128 = 4 << 20;
 const STILL_NEEDED: &str = "the app has no default for it";
 
-/// Returns the needs of a container that may be unmet.
+/// Returns what a container needs in order to start, and might lack.
 pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts) -> Vec<Need> {
     let mut needs = named_files(new, old);
     needs.extend(writable_directories(new, old));
@@ -30,8 +30,8 @@ pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts) -> Vec<Need> {
     needs
 }
 
-/// Decides whether the container needs a variable that the new version removes. Most variables are optional. The
-/// exceptions are a variable that is still referred to, the address of a dependency that is still deployed, and a
+/// Decides whether the container needs a variable that the new version removes. Most variables are optional. A variable
+/// is needed if another setting still refers to it, if it holds the address of a deployed dependency, or if it is a
 /// credential.
 fn lost_variable(setting: &Setting, new: View<'_>, old: View<'_>, hosts: &Hosts) -> Option<Need> {
     let (name, settings) = (&setting.name, new.settings());
@@ -67,8 +67,8 @@ fn lost_variable(setting: &Setting, new: View<'_>, old: View<'_>, hosts: &Hosts)
     let called = addresses(setting, old.settings());
     let is_address = called.iter().filter_map(|to| hosts.find(&to.host, &old.app.id.namespace)).any(is_deployed);
     let is_port = || configured(old).any(|(other, port)| std::ptr::eq(other, setting) && expected(new).contains(&port));
-    // A new setting may replace the variable. A variable that is merely renamed does not count, because the program
-    // never read the new name.
+    // A new setting may replace the variable. But a new variable with the same value is no replacement: the variable
+    // was only renamed, and the unchanged program does not read the new name.
     let is_replaced = settings.all.iter().any(|other| {
         old.settings().counterpart(other).is_none()
             && (other.origin != Origin::Variable || other.value != setting.value)
@@ -156,8 +156,8 @@ fn lost_files(new: View<'_>, old: View<'_>) -> Vec<Need> {
         if was_named || files.iter().any(|(file, _)| after.files.contains_key(*file)) {
             return None;
         }
-        // Decide whether the loss looks like a mistake. It looks deliberate if the volume was removed too. If a whole
-        // directory is still mounted, the program may read its files under any name.
+        // The loss looks like a mistake unless the volume was removed too, or a whole directory is still mounted there.
+        // In the second case, the program may read the files under their new names.
         let is_slip = new.release.objects.contains_key(source)
             && new.app.pod().volumes.iter().any(|volume| volume.name == mount.name)
             && new.member.mount_of(path).is_none_or(|now| !now.sub_path.is_empty() || !mount.sub_path.is_empty());
@@ -169,7 +169,8 @@ fn lost_files(new: View<'_>, old: View<'_>) -> Vec<Need> {
     needs.collect()
 }
 
-/// Returns the directories that a well-known image writes to, and those that the old version had to make writable.
+/// Returns the directories that must be writable despite a read-only root file system. These are the known paths of a
+/// well-known image, and the `emptyDir` mounts of the old version.
 fn writable_directories(new: View<'_>, old: Option<View<'_>>) -> Vec<Need> {
     if !new.has_read_only_root() {
         return Vec::new();

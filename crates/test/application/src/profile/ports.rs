@@ -96,8 +96,9 @@ pub fn configured(view: View<'_>) -> impl Iterator<Item = (&Setting, u16)> {
     })
 }
 
-/// Returns the additional ports that an unchanged program plausibly listens on: those that it may always have had, and
-/// those that a setting opens. Changing a port number only in a declaration, a probe or a Service opens no port.
+/// Returns the ports that an unchanged program plausibly listens on, besides those of the old version. Either a setting
+/// opens such a port, or the old manifests just did not mention it. Changing a port number only in a declaration, a
+/// probe or a Service opens no port.
 fn credible_additions(new: View<'_>, old: View<'_>) -> Ports {
     let keeps = |ports: fn(View<'_>) -> Ports| ports(old).is_subset(&ports(new));
     let was_used = &probed(old) | &targets(old);
@@ -137,7 +138,7 @@ fn follow_settings(ports: &mut Ports, new: View<'_>, old: View<'_>) {
             ports.extend(moved);
         }
     }
-    // If a setting changes together with a declared port, assume that it configures that port, whatever its name.
+    // If a setting and a declared port both change, say from 80 to 8080, assume that the setting configures that port.
     let number = |setting: &Setting| setting.value.parse::<u16>().ok().filter(|_| !setting.is_secret());
     let (dropped, added) = (&declared(old) - &declared(new), &declared(new) - &declared(old));
     for setting in &old.settings().all {

@@ -12,14 +12,14 @@ use crate::failure::Site;
 
 /// The maximum number of settings and files of one container that are read.
 const MAX_SETTINGS: usize = 1_000;
-/// The longest value of a setting, and the longest file, that are read.
+/// The size limits for a setting's value and for a file. Anything longer is not read.
 const MAX_VALUE_LEN: usize = 2_048;
 const MAX_FILE_LEN: usize = 64 << 10;
 /// The placeholder for a value that the manifests do not contain. Like an unexpanded variable, it is never read as a
 /// part of an address or a path.
 const UNKNOWN: &str = "$";
 
-/// The accepted built-in objects of one version.
+/// The valid objects of built-in kinds in one version of the manifests.
 pub type Objects<'a> = BTreeMap<ObjectId, &'a Object>;
 
 /// The configuration of a container.
@@ -30,7 +30,7 @@ pub struct Settings {
     pub files: BTreeMap<String, ObjectId>,
     /// The directories whose files are all in `files`.
     pub directories: BTreeSet<String>,
-    /// The ConfigMaps and Secrets whose entries are unknown, so that they may provide any variable or file.
+    /// The ConfigMaps and Secrets whose entries are unknown. They may provide any variable or file.
     pub unknown_sources: BTreeSet<ObjectId>,
     /// The indexes in `all`, by origin and name.
     by_name: BTreeMap<(Origin, String), Vec<usize>>,

@@ -14,7 +14,7 @@ use crate::plan::{ComponentKind, Lifetime, Membership, Task};
 
 /// The maximum number of simulated pods for a StatefulSet or a quorum.
 pub const MAX_MEMBERS: usize = 7;
-/// The longest task that is simulated, which is also the longest that can be stated.
+/// The longest task that is simulated. This is also the limit for `longestTask` in the user's settings.
 const MAX_TASK: Duration = Duration::from_secs(30 * 60);
 /// The task duration to assume if the user states none for a worker.
 const ASSUMED_TASK: Duration = Duration::from_secs(1);
@@ -45,8 +45,8 @@ pub fn lifetime(new: View<'_>, old: Option<View<'_>>) -> Lifetime {
     }
 }
 
-/// Returns whether another container of a Job's pod names a port of this container on the loopback address. The port
-/// follows the host, in the same setting or in the next one.
+/// Returns whether another container in a Job's pod has a setting such as `localhost:5432` that points to this
+/// container. The port follows the host, in the same setting or in the next one.
 fn serves_siblings(view: View<'_>) -> bool {
     let ports = &ports::declared(view) | &ports::probed(view);
     let mut others = view.app.members.iter().filter(|other| !other.is_init && !std::ptr::eq(*other, view.member));
@@ -119,8 +119,8 @@ pub fn awaits_migration(new: View<'_>, old: Option<View<'_>>) -> Option<Weight> 
                         .installation_stage(document)
                         .is_some_and(|it| it.phase == Phase::After)
             };
-            // An init container that waits with the app's own image probably waits for the schema, and not just for an
-            // open port.
+            // If an init container runs a wait command from the app's own image, it probably waits for the database
+            // schema.
             let waits = new.app.members.iter().any(|it| {
                 it.is_init && it.container.image == new.container().image && it.command_line().contains("wait")
             });
@@ -133,7 +133,7 @@ pub fn awaits_migration(new: View<'_>, old: Option<View<'_>>) -> Option<Weight> 
 }
 
 pub fn membership(app: &App<'_>, old: Option<&App<'_>>) -> Option<Membership> {
-    // A clustered store remembers its members, so those that a scale-down removes still count for the quorum.
+    // A clustered store remembers its members. After a scale-down, the removed members still count for the quorum.
     let members = app.replicas.max(old.map_or(0, |old| old.replicas)).min(MAX_MEMBERS);
     let service = Some(text(&app.object.json, "/spec/serviceName").to_owned()).filter(|name| !name.is_empty());
     let container = app.main().container;

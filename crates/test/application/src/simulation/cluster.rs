@@ -31,11 +31,11 @@ const MAX_WAIT: Duration = Duration::from_secs(5 * 60 * 60);
 pub struct Cluster {
     pub world: &'static World,
     pub pods: Cache<Pod>,
-    /// How often each component has been restarted, by its label.
+    /// How often each [`Component`] has been restarted, by its label.
     restarts: RefCell<BTreeMap<&'static str, usize>>,
 }
 
-/// Starts the processes of the test cluster, with the apiserver in lean mode.
+/// Starts the processes of the test cluster, in lean mode: they skip work that no pod or request depends on.
 pub async fn start(directory: &Path) -> anyhow::Result<(squall_cluster::Cluster, Client)> {
     squall_server::lean::enable();
     squall_server::direct::allow();
@@ -89,12 +89,12 @@ impl Cluster {
         Ok(self.world.client.patch(&node, patch, WriteOptions::default()).await.map(drop)?)
     }
 
-    /// Creates or replaces an object. If the update is invalid, the object is recreated, because another check reports
-    /// rejected updates.
+    /// Creates or replaces an object. If the apiserver rejects the update as invalid, deletes and recreates the object.
+    /// Another check reports such updates.
     pub async fn write(&self, mut object: Value) -> anyhow::Result<()> {
         let (client, target) = (&self.world.client, reference(&object)?);
         object["apiVersion"] = json!(target.kind.info().api_version());
-        // Without field owners, each later write of the object is cheaper.
+        // Clear `managedFields`, which makes each later write of the object cheaper.
         object["metadata"]["managedFields"] = json!([{}]);
         let body =
             || squall_client::Manifest { encoding: Some(Encoding::Json(object.to_string().into_bytes().into())) };
@@ -124,7 +124,7 @@ impl Cluster {
         }
     }
 
-    /// Applies a workload, which replaces its pods only if it has changed.
+    /// Applies a workload. Its pods are replaced only if the workload has changed.
     pub async fn apply(&self, component: &Component) -> anyhow::Result<()> {
         let mut object = component.manifest.json.clone();
         object["spec"]["template"]["metadata"]["annotations"][ROLLOUT_ANNOTATION] = self.rollout(component).into();
@@ -144,7 +144,7 @@ impl Cluster {
         format!("{}-{}", component.revision, self.restarts.borrow().get(&*component.label).unwrap_or(&0))
     }
 
-    /// Returns the pods of the latest rollout of a component that are not being deleted.
+    /// Returns the pods of a component's latest rollout, except those that are being deleted.
     pub fn current_pods(&self, component: &Component) -> Vec<Arc<Pod>> {
         let (mut pods, rollout) = (self.pods.group(&component.label), self.rollout(component));
         pods.retain(|pod| {
@@ -154,7 +154,8 @@ impl Cluster {
         pods
     }
 
-    /// Returns whether a Job has completed, or a workload has exactly its current pods and they work.
+    /// Returns whether a component has settled. A Job has settled when it has completed. A workload has settled when
+    /// all its pods are up to date and working.
     pub fn is_settled(&self, component: &Component) -> bool {
         let pods = self.current_pods(component);
         if component.kind != ComponentKind::Workload {

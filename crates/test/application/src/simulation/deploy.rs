@@ -13,7 +13,8 @@ use crate::plan::{Component, ComponentKind, Manifest, Removal, Step, Version};
 pub const MAIN_STEP: Step = (1, 0);
 
 impl Cluster {
-    /// Deploys `to` in place of `from`. Returns the failures of the components that do not settle.
+    /// Deploys `to` in place of `from`. Returns a failure for each workload that does not become ready, and for each
+    /// Job that does not complete.
     pub async fn deploy(&self, to: &'static Version, from: Option<&'static Version>) -> anyhow::Result<Vec<Failure>> {
         let world = self.world;
         self.switch_to(to);
@@ -96,7 +97,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Describes a component that has waited for a later step, which in turn waits for the component.
+    /// Describes a deadlock: `component` needs something from a later step, but that step waits for `component`.
     fn deadlock(&self, component: &Component, failure: Failure) -> Failure {
         let is_awaited = self.world.plan.always_waits || component.manifest.upgrade != Some(MAIN_STEP);
         let condition = if is_awaited {

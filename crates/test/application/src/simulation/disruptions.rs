@@ -1,4 +1,5 @@
-//! The events that replace the pods of a deployed application. Each returns the failures of what does not recover.
+//! The events that replace the pods of a deployed application. Each event returns a failure for every workload that
+//! does not recover.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,7 +16,7 @@ use super::deploy::MAIN_STEP;
 use crate::failure::{Failure, Outcome, Site, Weight};
 use crate::plan::{COMPONENT_LABEL, Component, ComponentKind, Entry, Membership, NODES};
 
-/// How long the drain of a node may take. Another check reports a budget that blocks it.
+/// How long the drain of a node may take. Another check reports a PodDisruptionBudget that blocks a drain.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(150);
 const REQUEST_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -74,8 +75,8 @@ impl Cluster {
         Ok(failures)
     }
 
-    /// Drains each node in turn, while the Jobs run. Besides the Jobs, it evicts only workloads with state, and single
-    /// pods that other workloads call.
+    /// Drains each node in turn, while the Jobs run. It evicts only the pods of Jobs, of workloads with state, and of
+    /// one-replica workloads that other workloads call.
     pub async fn drain_all(&self) -> anyhow::Result<Vec<Failure>> {
         let (world, version) = (self.world, self.world.version());
         let is_needed_alone = |it: &Component| it.pods == 1 && !world.plan.callers(it.id()).is_empty();

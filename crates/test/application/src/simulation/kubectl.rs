@@ -1,5 +1,5 @@
-//! Simulates a container's requests to the apiserver. A request is authorized and may wait for an object, but it
-//! changes nothing.
+//! Simulates a container's requests to the apiserver. The simulation checks the permissions for a request and may wait
+//! for an object, but changes nothing in the cluster.
 
 use serde_json::Value;
 use squall_api::labels::Labels;
@@ -19,8 +19,7 @@ const HINT: &str = "Bind a role with this permission to the pod's ServiceAccount
 pub struct Command {
     /// `None` if the command is not understood.
     request: Option<(Kind, Permission)>,
-    /// Whether the command waits for the object: it gives the expected result only once the object is ready or
-    /// complete.
+    /// Whether the command succeeds only once the object is ready or complete, as `kubectl wait` does.
     waits: bool,
     /// The label selector, if the command names no object.
     selector: Labels,
@@ -99,7 +98,8 @@ impl Command {
         Err(Obstacle { depends_on: vec![awaited.id.clone()], ..obstacle })
     }
 
-    /// Returns the object of the application that the command reads. Any other object is assumed to be as expected.
+    /// Returns the object that the command reads, if it is part of the application. A command that reads any other
+    /// object is assumed to succeed.
     fn awaited(&self, world: &World, kind: Kind, request: &Permission) -> Option<&'static Manifest> {
         let labels = if kind == Kind::Pod { "/spec/template/metadata/labels" } else { "/metadata/labels" };
         let is_meant = |it: &&Manifest| match request.verb.as_str() {

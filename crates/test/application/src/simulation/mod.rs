@@ -1,10 +1,11 @@
 //! The code that runs inside the simulator, beside a real apiserver, controller-manager and kubelets.
 //!
-//! - `run` takes the application through its events. `cluster` writes objects and follows pods, `deploy` acts as the
-//!   deploy tool, `disruptions` replaces pods, `traffic` watches the application meanwhile, and `verdicts` judges it
-//!   whenever it has settled.
-//! - `process` is the program in each container. `world` is what all programs share, `network` makes their connections,
-//!   `script` runs their commands, `kubectl` their requests to the apiserver, and `storage` their reads and writes.
+//! - `run` takes the application through its events, such as a deploy and a drain.
+//! - `cluster` writes objects and follows pods, `deploy` acts as the deploy tool, and `disruptions` replaces pods.
+//! - `traffic` watches the application during an event, and `verdicts` checks it afterwards.
+//! - `process` is the program in each container, and `world` is the state that all programs share.
+//! - `network` opens a program's connections, `script` runs its commands, `kubectl` sends its requests to the
+//!   apiserver, and `storage` reads and writes its files.
 
 mod cluster;
 mod deploy;

@@ -15,7 +15,7 @@ use crate::profile::work::MAX_MEMBERS;
 
 /// A connection that takes longer than this counts as blocked by a NetworkPolicy.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(100);
-/// Stands for any host outside the cluster. The simulation only asks the policies about it.
+/// Stands for any host outside the cluster. It is only checked against the NetworkPolicies, and never contacted.
 const OUTSIDE_HOST: &str = "example.com";
 const DNS_PORT: u16 = 53;
 const POLICY_HINT: &str = "Allow the connection in the policies of both pods, and DNS if they restrict egress.";
@@ -28,11 +28,11 @@ pub struct Caller<'a> {
     pub network: &'a dyn PodNetwork,
     /// `None` for the test's own client, to which no policy applies.
     pub component: Option<&'a Component>,
-    /// The field that has the address. Its object decides the namespace.
+    /// The field that contains the address. A short host name is looked up in the namespace of this field's object.
     pub site: &'a Site,
     /// Whether the caller is known to expect a Service of the application.
     pub is_internal: bool,
-    /// Whether several workloads get the same setting, so that this caller may not use the address.
+    /// Whether several workloads get the same setting. If so, this caller might not use the address.
     pub is_shared: bool,
 }
 
@@ -114,8 +114,8 @@ impl<'a> Caller<'a> {
         if pods.is_empty() {
             return Err(self.without_pods(address, service));
         }
-        // Clients of a headless Service may use ports that it does not list. So connect only if a workload's address
-        // names the port.
+        // Clients of a headless Service may use ports that it does not list. So connect to its pods only if the caller
+        // is a workload and the address includes a port.
         let has_port = !service.is_headless || (self.component.is_some() && address.port.is_some());
         for pod in pods.iter().filter(|_| has_port) {
             let connection = match self.component {
@@ -137,7 +137,7 @@ impl<'a> Caller<'a> {
         Ok(pods)
     }
 
-    /// Looks up a host. Returns `None` if it is not a Service of the application, and is assumed to exist.
+    /// Looks up a host. Returns `None` for a host outside the application, which is assumed to exist.
     pub fn resolve(self, address: &'a Address) -> Result<Option<(ServiceName<'a>, &'static Service)>, Obstacle> {
         let (world, host) = (self.world, address.host.as_str());
         let pod = self.network.pod();
@@ -190,7 +190,8 @@ impl<'a> Caller<'a> {
         if outside.contains(&name.key()) || hosts.is_provided(name) {
             return true;
         }
-        // The old version suggests that the manifests define every Service in this namespace.
+        // Decide whether the manifests seem to define every Service in this namespace. If so, a missing one is a
+        // mistake.
         let is_in_namespace =
             |key: &String| key.split_once('.').is_some_and(|(_, namespace)| namespace == name.namespace);
         let is_complete = world.plan.old.is_some()
@@ -268,8 +269,8 @@ fn why_unresolved(resolver: Resolver, host: &str) -> Option<&'static str> {
     }
 }
 
-/// Returns whether an egress rule in the namespace of a component may cover a Service whose pods are unknown. The port of
-/// those pods may differ from that of the Service.
+/// Returns whether an egress rule in the caller's namespace may allow a connection to a Service with unknown pods.
+/// Those pods may listen on any port, so a rule for any port other than DNS counts.
 fn may_allow(world: &World, component: &Component, port: u16) -> bool {
     let objects = world.version().objects.iter().filter(|it| it.id.namespace == component.id().namespace);
     objects.flat_map(|policy| items(&policy.json, "/spec/egress")).any(|rule| {

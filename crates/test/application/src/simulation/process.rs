@@ -26,7 +26,7 @@ pub const CLIENT_IMAGE: &str = "squall.test/client:1";
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// The longest time for which a probe or a `preStop` hook runs its command.
 const HANDLER_TIME: Duration = Duration::from_secs(5);
-/// The exit code of a program that SIGTERM has ended.
+/// The exit code of a program that is terminated by SIGTERM.
 const TERMINATED: i32 = 143;
 
 struct Process {
@@ -34,7 +34,7 @@ struct Process {
     command_line: Vec<String>,
 }
 
-/// Marks a container as exited, even if the kubelet kills it.
+/// A drop guard that marks a container as exited, even if the kubelet kills the container.
 struct Running {
     container: Arc<Container>,
     has_task: bool,

@@ -1,4 +1,5 @@
-//! Takes an application through its events, and returns the failures that are not consequences of others.
+//! Takes an application through each [`Event`], and returns the failures. A failure that only follows from another one
+//! is left out.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
@@ -77,7 +78,7 @@ async fn run(plan: Plan, directory: &Path) -> anyhow::Result<Response> {
         response = run_events(&cluster) => response,
     };
     let failure = members.first_failure();
-    // Do not stop the members. Exiting the process ends them much faster.
+    // Do not shut down the cluster's simulated processes. They end much faster when the simulator exits.
     std::mem::forget(members);
     failure.map_or(response, |failure| Err(anyhow::Error::msg(failure)))
 }
@@ -118,7 +119,7 @@ async fn run_events(cluster: &Cluster) -> anyhow::Result<Response> {
         if event == Event::Deploy {
             cluster.verify_permissions().await?;
         }
-        // A lasting failure usually explains the brief ones too.
+        // A lasting failure usually explains the brief interruptions, so report them only if there is no such failure.
         if world.state.lock().failures.iter().all(|it| it.outcome == Outcome::NeedsNothingNew) {
             interruptions.extend(recording.interruptions());
         }
@@ -142,7 +143,7 @@ async fn run_events(cluster: &Cluster) -> anyhow::Result<Response> {
     Ok(Response::Finished(completed.collect()))
 }
 
-/// Lets an event happen, and returns the failures of the components that do not settle.
+/// Performs an event, and returns a failure for each workload or Job that gets stuck.
 async fn perform(cluster: &Cluster, event: Event) -> anyhow::Result<Vec<Failure>> {
     let plan = cluster.world.plan;
     match event {
@@ -155,8 +156,8 @@ async fn perform(cluster: &Cluster, event: Event) -> anyhow::Result<Vec<Failure>
     }
 }
 
-/// Returns whether a failure only follows from another component being stuck. If components wait for each other in a
-/// cycle, only the first one is reported.
+/// Returns whether a failure only follows from another workload or Job being stuck. If several of them wait for each
+/// other in a cycle, only the first one is reported.
 fn is_consequence(failure: &Failure, all: &[Failure]) -> bool {
     let stuck = || all.iter().filter(|it| it.is_stuck);
     let awaited_by = |start: &Failure| {

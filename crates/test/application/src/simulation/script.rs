@@ -1,7 +1,12 @@
 //! Runs a command of a container in the simulated shell, and decides whether its result can be trusted.
 //!
-//! The shell does not know the files and programs of an image. So a script fails only if it has met a real obstacle, or
-//! if the shell understands all of it. Any other script is assumed to succeed.
+//! The shell does not know the files and programs of an image. So a script's failure counts only in these cases:
+//!
+//! - It has a known cause, such as an unreachable Service.
+//! - The shell understands the whole script.
+//! - The old version has the same image and executable.
+//!
+//! Any other script is assumed to succeed.
 
 use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
@@ -28,20 +33,20 @@ use crate::profile::knowledge::KNOWLEDGE;
 pub const READ_ONLY: &str = "Read-only file system";
 /// How long a script is watched after its last progress.
 const WATCH_TIME: Duration = Duration::from_secs(3);
-/// How long after a failed attempt a script still counts as waiting to retry it.
+/// For this long after a failed attempt, a running script is assumed to be waiting to retry.
 const RETRY_TIME: Duration = Duration::from_secs(31);
 /// The maximum number of characters of an error message that are shown.
 const MAX_MESSAGE_LEN: usize = 200;
 
-/// One run of a command. It stands between the shell and the network.
+/// One run of a command. It intercepts the shell's connections, and records why they fail.
 struct Script {
     container: Arc<Container>,
     /// The failure of its latest attempt to reach something.
     obstacle: Arc<Mutex<Option<(Instant, Obstacle)>>>,
 }
 
-/// Runs a command until it exits, or until it keeps running without waiting for anything. Calls `waiting` with whatever
-/// the command waits for.
+/// Runs a command until it exits, or until it seems to have become a server. While the command keeps retrying
+/// something, calls `waiting` with the reason.
 pub async fn run(container: &Arc<Container>, argv: &[String], waiting: impl Fn(Obstacle)) -> Result<(), Obstacle> {
     let script = Arc::new(Script { container: container.clone(), obstacle: Arc::default() });
     let environment = Environment { image: script.clone(), network: script.clone(), ..container.environment.clone() };
@@ -124,13 +129,14 @@ impl PodNetwork for Script {
         self.container.environment.network.destinations(host, port)
     }
 
-    /// The responses of real servers are unknown. So the shell treats a successful connection as it treats one to a
-    /// host outside the cluster.
+    /// The simulation does not know how the real server would respond. So if a connection succeeds, it tells the shell
+    /// that the host is outside the cluster.
     fn connect<'a>(&'a self, host: &'a str, port: u16, _: Duration) -> BoxFuture<'a, Connection> {
         Box::pin(async move {
             let (container, address) = (&self.container, Address::new(host, Some(port)));
             let result = container.caller().connect(&address).await.map(drop);
-            // A script may start a server itself, and an unknown program may have ports that nothing declares.
+            // A local port may be open after all: the script may start a server, or an unknown program may listen on an
+            // undeclared port.
             let is_own_port = result.as_ref().is_err_and(|obstacle| obstacle.key.starts_with("localhost"))
                 && match container.program.lifetime {
                     Lifetime::Server => !container.is_serving() || !container.program.is_proven,

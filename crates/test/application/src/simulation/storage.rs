@@ -1,4 +1,4 @@
-//! What a program checks in its variables and files when it starts.
+//! Checks the variables, files and data directories that a simulated program needs when it starts.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::plan::{DataDirectory, Resource, digest};
 enum Written {
     Yes,
     ReadOnly,
-    /// The path is not a directory in the simulation, as after a copy from an unknown image.
+    /// The path is not a directory in the simulation. This happens after a script copies files from an unknown image.
     Unknown,
 }
 
@@ -46,7 +46,8 @@ impl Container {
         Ok(())
     }
 
-    /// Reads the marker that an earlier pod has left in a data directory, and writes a marker for the next pod.
+    /// Checks that data survives. Looks for the marker file that an earlier pod left in a data directory, and writes
+    /// one for the next pod.
     pub async fn open_data(&self, data: &DataDirectory) -> Result<(), Obstacle> {
         let (id, path) = (self.component.id(), &data.path);
         let pod = &self.environment.network.pod().name;
@@ -121,7 +122,7 @@ impl Container {
     }
 }
 
-/// Returns the prefix that the markers of a workload's pods share in one data directory.
+/// Returns the common name prefix of a workload's marker files in one data directory.
 pub fn marker_prefix(namespace: &str, workload: &str, data: &DataDirectory) -> String {
     digest(&(namespace, workload, &data.key))
 }

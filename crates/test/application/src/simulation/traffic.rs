@@ -1,5 +1,6 @@
-//! Watches an application while an event is under way. During an upgrade, the old and the new pods keep calling their
-//! dependencies, and a request to a workload fails if any call behind it does.
+//! Watches an application during an event, such as a deploy or a drain. During an upgrade, the old and the new pods
+//! keep calling their dependencies. A request to a workload counts as failed if the workload cannot reach a direct or
+//! indirect dependency.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,19 +15,20 @@ use crate::failure::{Event, Failure, Weight};
 use crate::plan::ComponentKind;
 use crate::timeline::{Lane, LaneState, Timeline};
 
-/// The minimum time between two samples. It grows in a long event.
+/// The minimum time between two samples. The interval grows as the event goes on.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What was seen during an event.
 #[derive(Default)]
 pub struct Recording {
     pub timeline: Timeline,
-    /// The calls that failed because of a name, a port or a policy, by caller and key. Each has its total time.
+    /// The calls that failed because of a name, a port or a policy, by caller and key. Each has the total time for
+    /// which it failed.
     broken_calls: BTreeMap<(ObjectId, String), (Failure, Duration)>,
 }
 
 impl Recording {
-    /// Returns a failure for each call that was broken for longer than the nodes take to learn of a change.
+    /// Returns a failure for each call that was broken for longer than [`PROPAGATION_TIME`].
     pub fn interruptions(&self) -> impl Iterator<Item = Failure> {
         self.broken_calls.values().filter(|(_, time)| *time > PROPAGATION_TIME).map(|(failure, time)| Failure {
             message: format!("for {} s of the upgrade, {}", time.as_secs(), failure.message),

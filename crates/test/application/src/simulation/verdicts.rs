@@ -1,4 +1,5 @@
-//! Judges an application once it has settled, and explains why a component has not settled.
+//! Checks the calls and permissions of an application once it has settled: its workloads are ready and its Jobs have
+//! completed. Also explains why a workload or a Job does not settle.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The state that the programs of all containers share with the run.
+//! The state that is shared between the simulated containers and the code that drives the test.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
@@ -34,8 +34,8 @@ pub struct State {
     /// The current event, or `None` while the old version is being installed. Failures during that installation are not
     /// reported, but added to `tolerated`.
     pub event: Option<Event>,
-    /// The keys of the obstacles that the old version meets too. That version works in production, so these obstacles
-    /// are flaws of the simulation.
+    /// The keys of the [`Obstacle`]s that the old version meets too. That version works in production, so these
+    /// obstacles are flaws of the simulation.
     pub tolerated: BTreeSet<String>,
     /// The Services that the old version uses, although it does not define them.
     pub outside_services: BTreeSet<String>,
@@ -77,7 +77,7 @@ pub struct Status {
     pub obstacle: Option<Obstacle>,
 }
 
-/// Why something that a container does fails.
+/// The reason why an action of a container fails, such as a connection or a write.
 #[derive(Clone)]
 pub struct Obstacle {
     /// Identifies what the container needs. The key is the same in each run.
@@ -160,7 +160,7 @@ impl World {
             .collect()
     }
 
-    /// Returns the main containers of a workload that have joined the others.
+    /// Returns the main containers of a workload that have run long enough to count for the quorum.
     pub fn members(&self, id: &ObjectId) -> Vec<Arc<Container>> {
         let mut all = self.containers(id);
         all.retain(|it| {
@@ -188,7 +188,7 @@ impl Container {
         }
     }
 
-    /// Fails until the release's migration for the container's image has run, if there is one.
+    /// Fails if the release has a migration for the container's image, and that migration has not run yet.
     pub fn check_migration(&self) -> Result<(), Obstacle> {
         let image = self.program.image.as_str();
         let migrates = |other: &&Component| other.programs.iter().any(|it| it.migrates && it.image == image);

@@ -9,9 +9,9 @@ use super::texts::{self, Shape, Text, Texts, code_lines, unquoted};
 
 /// The longest text that is examined.
 const MAX_TEXT_LEN: usize = 256 << 10;
-/// The maximum number of settings of a file that are compared with each other.
+/// The maximum number of settings in one file to search for a setting that has moved.
 const MAX_COMPARED: usize = 500;
-/// How deeply files inside files are examined.
+/// The maximum nesting depth of embedded files, such as JSON inside a YAML file inside a ConfigMap.
 const MAX_DEPTH: usize = 3;
 
 /// A text that probably is not what its author meant. The description never quotes a value, which may be secret.
@@ -116,7 +116,7 @@ fn changed_value(before: &Text, after: &Text) -> Option<&'static str> {
     })
 }
 
-/// Describes a section of a file that turns into a single value, usually through its indentation.
+/// Describes a section of a file that turns into a single value, usually because of wrong indentation.
 fn lost_children(old: &Texts, path: &str, text: &Text) -> Option<&'static str> {
     let was_section =
         !text.pointer.is_empty() && (has_below(old, &format!("{path}.")) || has_below(old, &format!("{path}[")));
@@ -152,7 +152,8 @@ fn has_unsplit_flag(arguments: &str) -> bool {
     !arguments.contains("\\\n") && flags.any(|(name, _)| texts::is_name(name))
 }
 
-/// Whether a flag occurs twice. Many flags may be repeated with different values, so only an exact repetition counts.
+/// Whether a flag occurs twice. Programs often accept a flag several times with different values, so only an exact
+/// repetition counts.
 fn repeats_flag(arguments: &str) -> bool {
     let mut seen = HashSet::new();
     arguments.lines().any(|line| line.starts_with("--") && !line.ends_with('\\') && !seen.insert(line))

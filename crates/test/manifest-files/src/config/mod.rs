@@ -1,8 +1,8 @@
 //! The configuration that objects pass to programs: files, variables, arguments, scripts and fields of custom kinds.
 //!
-//! A cluster accepts any text there. `texts` finds those texts, `syntax` checks the syntax of a text, `damage` compares
-//! two versions of a text, and `settings` lists the values in a text. Nothing here knows what a particular program
-//! accepts.
+//! Kubernetes accepts any text in these places. `texts` finds those texts, `syntax` checks the syntax of a text,
+//! `damage` compares two versions of a text, and `settings` lists the values in a text. Nothing here knows what a
+//! particular program accepts.
 
 mod damage;
 mod settings;

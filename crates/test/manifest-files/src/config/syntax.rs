@@ -1,4 +1,5 @@
-//! Finds syntax flaws in a text. Most formats are not really parsed, so a flaw counts only if the old text lacks it.
+//! Finds syntax flaws in a text. Most formats are only checked by heuristics, so a flaw is reported only if the old
+//! version of the text does not have it.
 
 use std::collections::HashSet;
 
@@ -112,7 +113,7 @@ pub fn of_format(name: &str, text: &str, old: Option<&str>) -> Option<String> {
             _ => Some(format!("has a duplicate key ({})", manifest::duplicate_keys(text).first()?)),
         },
     };
-    // The file may be a template that the app itself renders, and then it need not parse yet.
+    // If the file is a template that the app renders later, it does not have to be valid yet.
     let is_template = ["{{", "{%", "<%", "${"].iter().any(|mark| text.contains(mark));
     error(text).filter(|_| !text.trim().is_empty() && old.map_or(!is_template, |old| error(old).is_none()))
 }
@@ -125,7 +126,8 @@ pub fn tree(text: &str) -> Option<Value> {
     parsed.filter(|value| value.is_object() || value.is_array())
 }
 
-/// Returns the number of a line in which two lines were joined by accident, for example by `{{-` or `-}}`.
+/// Finds two lines of `old` that were joined by accident, for example by `{{-` or `-}}`. Returns the line number in
+/// `new`.
 pub fn joined_line(old: &str, new: &str) -> Option<usize> {
     /// A shorter line may match the start or the end of another line by chance.
     const LENGTHS: std::ops::Range<usize> = 6..256;

@@ -13,8 +13,8 @@ const MAX_PATH_LEN: usize = 512;
 
 /// Texts by their path, such as `spec.containers[web].env[HOST].value`.
 ///
-/// An item of a list is identified by its name, so that it keeps its path if it moves. The path of an entry of a
-/// ConfigMap or a Secret is its key.
+/// An item of a list is identified by its name, so that it keeps its path if it moves. In a ConfigMap or a Secret, an
+/// entry's path is just its key.
 pub type Texts = BTreeMap<String, Text>;
 
 /// A scalar, or a list of strings with one item on each line.

@@ -23,8 +23,8 @@ struct Conflict {
 /// Returns the conflicts of a container. A conflict is harmless if the same program already runs with it in the old
 /// version.
 pub fn find(view: View<'_>, old: Option<View<'_>>) -> [Option<Failure>; 7] {
-    // Many runtimes let any user bind a low port inside a pod. So report one only on the host network, or if a change
-    // introduces it.
+    // Many runtimes let any user bind a low port inside a pod. So report a low port only if the pod uses the host
+    // network, or if the old version did not have the problem.
     let may_be_reserved = view.app.pod().host_network || old.is_some_and(|old| privileged_port(old).is_none());
     let low_port = if may_be_reserved { privileged_port } else { |_: View<'_>| None };
     [other_port, loopback, plain_probe, low_port, large_heap, service_link, late_variable].map(|check| {
@@ -37,14 +37,14 @@ pub fn find(view: View<'_>, old: Option<View<'_>>) -> [Option<Failure>; 7] {
     })
 }
 
-/// Returns whether `word`, from the name of a setting, may refer to the app's main server. For the image `shop`, every
-/// word of `SHOP_HTTP_PORT` does.
+/// Returns whether a word in a setting's name may refer to the app's main server. For example, `shop`, `http` and
+/// `port` all qualify if the image is `shop`.
 fn is_own_word(view: View<'_>, word: &str) -> bool {
     KNOWLEDGE.generic_words.contains(word) || name_words(repository_name(&view.container().image)).eq([word])
 }
 
-/// Returns whether `setting` configures the app's main server. A plain `host` or `port` in a file does not count: files
-/// are read without their section headers, so it may refer to a database.
+/// Returns whether `setting` configures the app's main server. A plain `host` or `port` in a file does not count. Files
+/// are read without their section headers, so such a key may belong to a database.
 fn is_about_server(view: View<'_>, setting: &Setting) -> bool {
     let is_clear = setting.origin <= Origin::Variable
         || setting.words.len() > 1
@@ -63,7 +63,7 @@ fn other_port(view: View<'_>) -> Option<Conflict> {
             || view.siblings().any(|other| ports::expected(other).contains(port))
     };
     let is_alone = view.member.is_main && view.siblings().next().is_none();
-    // A port that is declared beside the configured one is probably a second server.
+    // If the container declares both the configured port and another one, it probably listens on both.
     let declared = ports::declared(view);
     let is_served = |other: &u16| is_configured(other) || (declared.contains(other) && declared.contains(&port));
     let mut clients =

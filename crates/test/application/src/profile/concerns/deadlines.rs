@@ -1,4 +1,4 @@
-//! Compares the time that a container gets to start, to answer a probe and to stop with the time that it may need.
+//! Checks that a container gets enough time to start, to answer a probe and to stop.
 
 use squall_api::duration;
 use squall_api::names::image::NameParts;
@@ -40,8 +40,8 @@ pub fn grace_seconds(view: View<'_>) -> u64 {
     view.app.pod().termination_grace_period_seconds.map_or(DEFAULT_GRACE_SECONDS, i64::unsigned_abs)
 }
 
-/// Finds a probe that may kill an app while it migrates its data. Unless a Job or an init container migrates it, the
-/// first start of a release can take much longer than the old version's starts.
+/// Finds a probe that may kill an app while it migrates its data. If the app runs the migration itself, its first start
+/// after an upgrade can take much longer than usual.
 fn long_start(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     let container = new.container();
     let is_unstated = new.member.is_main && new.app.facts.starts_in.is_none();
@@ -65,7 +65,7 @@ fn long_start(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
             .any(|it| it.container().image == container.image && start_seconds(it) == Some(allowed))
     };
     let work = match () {
-        // A startup probe shows that a slow start is expected, but this one still has the default deadline.
+        // The author added a startup probe and so expects a slow start, but kept the default deadline.
         () if container.startup_probe.is_some() && allowed == DEFAULT_START_SECONDS => "initialize",
         () if (is_store || container.startup_probe.is_some()) && !is_new_release => return None,
         () if work::migrates(new) => "run its migration",
@@ -91,7 +91,8 @@ fn long_start(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     .about(new)
 }
 
-/// Returns the major and the minor version in the tag of an image. A tag that only numbers a build has neither.
+/// Returns the major and the minor version in the tag of an image. Returns `None` for a tag that is only a build
+/// number.
 fn release_of(view: View<'_>) -> Option<(&str, &str)> {
     let mut parts = NameParts::split(&view.container().image).tag?.split('.');
     parts.next().zip(parts.next()?.split('-').next())
@@ -159,8 +160,8 @@ fn long_shutdown(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
-/// Finds a worker that may be killed during a task. A worker needs time to finish its tasks, and a hook that asks it to
-/// stop must also wait for it.
+/// Finds a worker that may be killed during a task. Either its grace period is at most the default, or its `preStop`
+/// hook asks it to stop but does not wait for it.
 fn interrupted_worker(view: View<'_>) -> Option<Failure> {
     let (app, container, settings) = (view.app, view.container(), view.settings());
     let line = view.member.command_line();

@@ -1,7 +1,8 @@
-//! Checks whether NetworkPolicies block likely connections that the simulation does not open.
+//! Checks whether NetworkPolicies block connections that an app probably makes, but that the simulation does not try.
 //!
-//! The simulation misses an address that is only in an app's code or in an external Secret. A connection is still
-//! likely if the old version allows it, or if the new version prepares for it, for example with a Service port.
+//! The simulation misses a connection whose address is only in an app's code or in an external Secret. Such a
+//! connection probably exists if the old version allows it, or if the new version has a sign of it, such as a Service
+//! port.
 
 use std::collections::BTreeSet;
 
@@ -27,8 +28,8 @@ struct Network<'a> {
     policies: &'a [Policy],
 }
 
-/// Returns at most one concern for each direction of each app. `weight` says how certain it is that no policy outside
-/// `new` allows a connection.
+/// Returns at most one ingress problem and one egress problem for each app. `weight` says how certain it is that no
+/// policy outside `new` allows a connection.
 pub fn find<'a>(new: &'a Release<'a>, old: Option<&'a Release<'a>>, weight: &Weight) -> Vec<Failure> {
     let (network, old) = (Network::of(new), old.map(Network::of));
     let mut failures = Vec::new();
@@ -62,7 +63,7 @@ impl<'a> Network<'a> {
         concern(Outcome::RequestsSucceed, app, "all clients", &block, &effect)
     }
 
-    /// Returns the policies that isolate the pods behind a Service, if none of them has an ingress rule.
+    /// Returns the policies that block all connections to an app, because none of them has an ingress rule.
     fn blocks_everyone(&self, app: &App<'_>) -> Option<Blocked<'_>> {
         let allows_nothing = |policy: &&Policy| {
             let object =
@@ -104,8 +105,8 @@ impl<'a> Network<'a> {
         })
     }
 
-    /// Finds a setting such as `REDIS_URL` whose value is not in the manifests, while the policies block DNS or all the
-    /// usual ports for that setting.
+    /// Finds a blocked connection to an address that is not in the manifests, such as `REDIS_URL` from an external
+    /// Secret. It counts as blocked if the policies block DNS, or all ports that the setting's name suggests.
     fn blocked_dependency(&self, app: &App<'_>) -> Option<Failure> {
         let is_hidden_address =
             |it: &&Setting| !it.is_known() && it.source.is_some() && KNOWLEDGE.host_words.contains(it.last_word());
@@ -127,7 +128,7 @@ impl<'a> Network<'a> {
         })
     }
 
-    /// Finds an app that could use DNS, or HTTPS outside the cluster, in the old version and is now blocked.
+    /// Finds an app whose egress to DNS, or to HTTPS outside the cluster, is blocked only in the new version.
     fn lost_internet(&self, app: &App<'_>, (old, before): (&Self, &App<'_>)) -> Option<Failure> {
         let destinations = [
             ("DNS", Peer::AnyPodElsewhere, "UDP", DNS_PORT),

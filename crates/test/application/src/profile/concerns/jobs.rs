@@ -20,7 +20,8 @@ pub fn find(new: View<'_>, old: Option<View<'_>>) -> [Option<Failure>; 2] {
     }
 }
 
-/// Returns whether a container exists to migrate a database, by its command, its Job or its image.
+/// Returns whether a container's purpose is a database migration, judging by its command, its image or the name of its
+/// Job.
 pub fn is_migration(view: View<'_>) -> bool {
     view.member.must_exit && (work::migrates(view) || KNOWLEDGE.migrations.occurs_in(&view.container().image))
 }
@@ -50,7 +51,7 @@ fn unordered_migration(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> 
     })
 }
 
-/// Finds a Job that runs again after it expires. A tool that keeps the cluster in sync recreates the missing Job.
+/// Finds a Job that runs repeatedly: `ttlSecondsAfterFinished` deletes it, and Argo CD or Flux creates it again.
 fn recreated(view: View<'_>) -> Option<Failure> {
     let (tool, document) = (view.release.model.target.tool, view.release.model.document(view.app.object.document));
     let is_synced = matches!(tool.program, Program::Argocd | Program::Flux) && !tool.is_hook(document);

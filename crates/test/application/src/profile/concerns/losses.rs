@@ -1,6 +1,6 @@
 //! Finds what a container or an object had in the old version and loses in the new one.
 //!
-//! Owners often remove things on purpose, so each finding applies only if the app still needs what was removed.
+//! Users often remove things on purpose, so each finding applies only if the app still needs what was removed.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use crate::profile::data::lasting_mounts;
 use crate::profile::knowledge::KNOWLEDGE;
 use crate::profile::settings::{Origin, Setting};
 
-/// The maximum number of losses of one container that are named.
+/// The maximum number of losses to report for one container.
 const MAX_LOSSES: usize = 4;
 
 /// Returns what a container loses. Losses of the whole pod are reported for its main container.
@@ -64,8 +64,8 @@ fn failure(site: Site, message: String) -> Failure {
         .weighing(Weight::only_if("the app depends on what the old version has"))
 }
 
-/// Describes each thing that a container is granted, with the pod field that grants it. The field is empty if the
-/// container's own spec grants it.
+/// Lists what the manifests give a container, such as a host path or a toleration. Each key is a description, and each
+/// value is the field in the pod spec. An empty field means the container itself.
 fn grants(view: View<'_>) -> BTreeMap<String, &'static str> {
     let (container, pod) = (view.container(), view.app.pod());
     let mut all = BTreeMap::new();
@@ -112,8 +112,8 @@ fn directives(map: &BTreeMap<String, String>) -> impl Iterator<Item = String> {
     map.keys().filter(|key| KNOWLEDGE.directives.occurs_in(key)).map(|key| format!("the setting {key}"))
 }
 
-/// Describes a container that takes over the command of another workload with the same image. Both then do the same
-/// work, and nothing does the work of this one.
+/// Describes a container whose command changes to that of another workload with the same image. For example, `worker`
+/// starts to run the command of `web`, so nothing processes the queue.
 fn lost_command(new: View<'_>, old: View<'_>) -> Option<String> {
     let runs = |member: &Member<'_>, model: View<'_>, line: &str| {
         member.container.image == model.container().image && member.command_line() == line
@@ -125,7 +125,7 @@ fn lost_command(new: View<'_>, old: View<'_>) -> Option<String> {
     Some(format!("loses its own command, and runs that of {}", owner.id.name))
 }
 
-/// Describes each limit that shrinks by a third or more, and a memory limit where there was none.
+/// Describes each memory or time limit that shrinks by a third or more, and a newly added memory limit.
 fn lower_limits(new: View<'_>, old: View<'_>) -> impl Iterator<Item = String> {
     type Limit = fn(View<'_>) -> Option<u64>;
     let limits: [(&str, &str, Limit); 4] = [
@@ -152,8 +152,8 @@ fn other_user(new: View<'_>, old: View<'_>) -> Option<String> {
 
 /// Describes a variable or a mounted file that the container no longer gets under any name.
 ///
-/// If the program has changed or has new settings, it may not need the old variables, so only credentials and addresses
-/// count.
+/// If the program has changed or has new settings, it might not need the old variables. In that case, only lost
+/// credentials and addresses are reported.
 fn lost_input(new: View<'_>, old: View<'_>, hosts: &Hosts) -> Option<String> {
     let (before, after) = (old.settings(), new.settings());
     if !after.unknown_sources.is_subset(&before.unknown_sources) {

@@ -1,4 +1,4 @@
-//! Finds pods that are replaced at a bad time, by something unexpected, or never.
+//! Finds pods that are replaced at a bad time, that come back with another version, or that are never replaced.
 
 use squall_api::names::image::NameParts;
 use squall_manifest_model::Strategy;

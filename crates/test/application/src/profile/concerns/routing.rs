@@ -1,4 +1,5 @@
-//! Routes a sample request for each rule through the new version's routes, as an ingress controller or a gateway would.
+//! Checks that requests reach the intended backend. For each routing rule, it matches a sample request against the
+//! routes of the new version.
 //!
 //! The samples come from the rules of both versions. The simulation connects directly to each backend, so it cannot see
 //! a request that is routed elsewhere or nowhere.
@@ -35,8 +36,8 @@ pub fn find(new: &Release<'_>, old: Option<&Release<'_>>) -> Vec<Failure> {
     failures
 }
 
-/// Returns the rules of all routes. Skips a route with canary or condition annotations, which gets only some of the
-/// requests that its rules match.
+/// Returns the rules of all routes. Skips a route with canary or condition annotations, because such a route gets only
+/// some of the requests that its rules match.
 fn rules<'a>(release: &Release<'a>) -> Vec<Routed<'a>> {
     let model = release.model;
     let is_plain = |index: &usize| {
@@ -63,7 +64,7 @@ fn rules<'a>(release: &Release<'a>) -> Vec<Routed<'a>> {
         .collect()
 }
 
-/// Finds a route that no listener accepts, if all its Gateways are in the manifests.
+/// Finds a route that no Gateway listener accepts. Skips the route unless all of its Gateways are in the manifests.
 fn detached(routed: Routed<'_>, release: &Release<'_>) -> Option<Failure> {
     let model = release.model;
     let id = routed.route.id(&model.target.namespace);
@@ -137,7 +138,7 @@ fn diverted(old: Routed<'_>, table: &[Routed<'_>], release: &Release<'_>) -> Opt
     let is_kept =
         |it: &&Routed<'_>| it.rule.ties_with(old.rule) && old.rule.route_sample([it.rule].into_iter()).is_some();
     let (route, effect) = match old.rule.route_sample(rivals.iter().map(|it| it.rule)).map(|index| rivals[index]) {
-        // A rule that stays may get another backend on purpose.
+        // If a rule with the same match still exists, its backend was probably changed on purpose.
         Some(winner) if winner.leads_to(backend) || rivals.iter().any(is_kept) => return None,
         Some(winner) => (winner.route, format!("they go to {}", winner.rule.backends.first()?.service)),
         None => (same_host.route, "no rule matches them".to_owned()),

@@ -27,7 +27,7 @@ pub fn find(new: View<'_>, old: Option<View<'_>>) -> Vec<Option<Failure>> {
     ]
 }
 
-/// Returns whether the name of an image or its port suggests a store that is more than a cache.
+/// Returns whether a container's image name or port suggests a durable data store, as opposed to a cache.
 fn seems_durable(view: View<'_>) -> bool {
     let (container, image) = (view.container(), repository_name(&view.container().image));
     let stores = &KNOWLEDGE.durable_stores;
@@ -42,7 +42,7 @@ fn seems_durable(view: View<'_>) -> bool {
         && (is_named || (has_store_port && view.member.is_main))
 }
 
-/// Returns the file of an embedded database, or the data directory, that a setting names.
+/// Returns the path in a setting, if it is a data directory or the file of an embedded database.
 fn data_path(setting: &Setting) -> Option<&str> {
     let value =
         Some(setting.value.split('?').next()?).filter(|it| !setting.is_secret() && !it.contains(['$', ' ', '{']))?;
@@ -52,8 +52,8 @@ fn data_path(setting: &Setting) -> Option<&str> {
         .then_some(file)
 }
 
-/// Finds data without a persistent volume. This covers the programs whose data directory the simulation does not know,
-/// and so cannot test with a marker file.
+/// Finds data without a persistent volume. The simulation tests only the data directories that it knows, so this check
+/// covers the other programs.
 fn unstored_data(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     let simulated = Some(data::find(new, old)).filter(|_| new.app.facts.data_directories.is_empty())?;
     let is_volatile = |path: &str| {
@@ -122,8 +122,8 @@ fn state_in_empty_dir(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     .about(new)
 }
 
-/// Finds a member whose identity changes with each pod, although it stores that identity with its data. A pod never
-/// keeps its address, and keeps its name only in a StatefulSet.
+/// Finds a member of a clustered store that saves its pod's address or name with its data. A replacement pod gets a new
+/// address, and also a new name unless it belongs to a StatefulSet.
 fn changing_identity(view: View<'_>) -> Option<Failure> {
     lasting_mounts(view).next().filter(|_| !view.app.pod().host_network)?;
     let (variables, keeps_name) = (&view.container().env, view.app.id.is("StatefulSet"));

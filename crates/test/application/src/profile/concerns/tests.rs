@@ -1,4 +1,4 @@
-//! Tests each concern with manifests that raise it, and with a near miss.
+//! Tests each concern twice: with manifests that have the problem, and with similar manifests that do not.
 
 use squall_manifest_files::deploy_tool::DeployTool;
 use squall_manifest_model::fixtures::target;
@@ -6,9 +6,12 @@ use squall_manifest_model::{Context, Model};
 
 use crate::{Neighbors, Plan, Surroundings};
 
-/// Expands `CONTAINER | POD | OBJECT | …`. The first two are fields of the Deployment `app`, and each object is the name
-/// of one below. A `<a~b>` stands for `a` on side 0, and for `b` on side 1. A leading `SPEC =|` sets fields of
-/// the Deployment's spec.
+/// Builds manifests from a row of the form `CONTAINER | POD | OBJECT | …`.
+///
+/// - `CONTAINER` and `POD` are fields of the Deployment `app`.
+/// - Each `OBJECT` names a template in the function `object`.
+/// - `<a~b>` stands for `a` if `side` is 0, and for `b` if it is 1.
+/// - A leading `SPEC =|` sets fields of the Deployment's spec.
 fn model(row: &str, side: usize) -> Model {
     let pieces = row.split(['<', '>']).map(|piece| piece.split('~').nth(side).unwrap_or(piece));
     let row = String::from_iter(pieces).replace("MOUNT", "volumeMounts: [{name: data, mountPath: /data}]");

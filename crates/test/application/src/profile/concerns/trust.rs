@@ -11,7 +11,7 @@ use crate::profile::callbacks::{self, Callback};
 
 /// The annotation that makes cert-manager copy the CA of a Certificate to `caBundle`.
 const INJECT_FROM: &str = "cert-manager.io/inject-ca-from";
-/// The maximum number of calls to examine.
+/// The maximum number of webhooks and aggregated APIs to examine.
 const MAX_CALLBACKS: usize = 200;
 
 /// Reports each Service whose certificate the apiserver cannot verify.
