@@ -5,8 +5,7 @@
 //! model -> profile -> planning -> Plan -> simulation -> failures -> cause
 //! ```
 //!
-//! - `profile` infers what the program in each container does. It assumes that the old version of the manifests works,
-//!   and compares the new version with it.
+//! - `profile` infers what the program in each container does. It assumes that the old version works.
 //! - `planning` turns both versions into a [`Plan`], the input of the simulation. `plan` defines its types.
 //! - `simulation` runs inside the simulator. It deploys the plan to a cluster, and returns each [`Failure`].
 //! - [`cause`] splits a change into parts, and finds a minimal set of parts that still causes a failure.

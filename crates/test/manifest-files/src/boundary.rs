@@ -45,8 +45,7 @@ pub struct NamedPaths {
 /// A path that a [`Boundary`] does not permit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Outside {
-    /// The path as it was given. The destination of a symbolic link is not recorded, because a published report would
-    /// reveal it.
+    /// The path as it was given. A link's destination is not recorded, because a published report would reveal it.
     pub path: PathBuf,
 }
 

@@ -24,7 +24,7 @@ pub struct ChartInput {
     pub release_object: Option<Document>,
     /// Helm's output, if the chart has no random or time-dependent value. Rendering it again would give the same text.
     pub stable_output: Option<Arc<str>>,
-    /// The objects that the chart renders. Other objects may be tested together with them.
+    /// The objects that the chart renders. The test may include others.
     pub objects: HashSet<ObjectId>,
 }
 

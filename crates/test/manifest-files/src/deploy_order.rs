@@ -140,8 +140,7 @@ impl DeployTool {
         self.stages(object, Operation::Install).first().copied()
     }
 
-    /// Returns when the tool deletes an object that the new version no longer has. The deletion happens at the end of
-    /// the returned stage.
+    /// Returns the stage after which the tool deletes an object that the new version no longer has.
     pub fn deletion_stage(self, object: &Document) -> Stage {
         match self.prunes() && self.sync_option(object, "PruneLast", Settings::PRUNE_LAST) {
             true => Stage { phase: Phase::Main, wave: i64::MAX },

@@ -1,5 +1,4 @@
-//! A [`Plan`] is the complete input of a simulation. It has no line numbers, so it stays the same if files are only
-//! rearranged.
+//! A [`Plan`] is the complete input of a simulation. It has no line numbers, so rearranging files does not change it.
 
 mod program;
 

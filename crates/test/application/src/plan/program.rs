@@ -81,8 +81,7 @@ pub struct Call {
     pub setting: String,
     pub site: Site,
     pub address: Address,
-    /// Whether the same setting pointed inside the application in the old version. If so, the new address is expected
-    /// to be internal too.
+    /// Whether the old version's address was inside the application. If so, this address must be inside it too.
     pub is_internal: bool,
     /// Whether several workloads get the setting. If so, this workload might not use it.
     pub is_shared: bool,

@@ -20,8 +20,7 @@ use crate::profile::knowledge::KNOWLEDGE;
 const ORDINARY_REQUESTS: [(&str, i128); 3] =
     [("cpu", 4_000), ("memory", 8_000 << 30), ("ephemeral-storage", 20_000 << 30)];
 
-/// Returns the new requirements. If a required name is a misspelling of an object in the manifests, the requirement is
-/// certainly unmet.
+/// Returns the new requirements. A name that misspells an object in the manifests is certainly missing.
 pub fn new(new: &Release<'_>, old: &Release<'_>) -> Vec<Failure> {
     let known: BTreeSet<String> = demands(old, old).into_iter().map(|(what, _)| what).collect();
     let mut all = demands(new, old);

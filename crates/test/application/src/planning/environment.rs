@@ -91,8 +91,7 @@ pub fn hosts(new: &Release<'_>, old: Option<&Release<'_>>, neighbors: &Neighbors
     }
     let namespaces = new.model.target.own_documents().filter(|document| document.kind() == "Namespace");
     hosts.own_namespaces.extend(namespaces.map(|document| document.name().to_owned()));
-    // Leave out the objects of other targets that this target never mentions. They would needlessly change the plan,
-    // and with it the key of the cached result.
+    // Leave out the objects that this target never mentions. They would needlessly change the plan's cache key.
     let settings = new.apps.iter().flat_map(|app| &app.members).flat_map(|member| &member.settings.all);
     let words = settings.flat_map(|setting| setting.value.split(|c: char| !c.is_ascii_alphanumeric() && c != '-'));
     let routes = new.model.accepted().map(|index| new.model.content(index));

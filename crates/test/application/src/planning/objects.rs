@@ -66,8 +66,7 @@ pub fn deployed(model: &Model, document: usize, id: ObjectId, json: Value) -> Ma
     let removal = match document.lender.unwrap_or(tool).prunes() {
         _ if tool.is_hook(document) || tool.spares(document) => Removal::Kept,
         true => Removal::Pruned,
-        // A removed Secret, claim or ServiceAccount has often just moved to another tool. That is rare for a Service or
-        // a ConfigMap.
+        // Secrets, claims and ServiceAccounts often move to another tool. Services and ConfigMaps rarely do.
         false if id.is("Service") || id.is("ConfigMap") => Removal::LeftBehind,
         false => Removal::Kept,
     };

@@ -77,8 +77,7 @@ pub fn component(app: &App<'_>, release: &Release<'_>, old: Option<&Release<'_>>
     component
 }
 
-/// If a volume refers directly to a disk or a network file system, returns the name of the PersistentVolumeClaim that
-/// replaces it in the test cluster.
+/// Returns the name of the claim that replaces a volume, if the volume refers directly to a disk or a network share.
 pub fn inline_claim(source: &VolumeSource) -> Option<String> {
     let location = match (&source.host_path, &source.nfs) {
         (Some(host), _) => host.path.clone(),

@@ -88,8 +88,7 @@ pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts, local_ports: &B
 }
 
 /// Returns the calls among the pods of a StatefulSet, which often discover each other without a setting. Only a
-/// NetworkPolicy can break these calls. The pods are assumed to call each other on the ports that no ordinary Service
-/// exposes.
+/// NetworkPolicy can break these calls. The calls are assumed to use the ports that no ordinary Service exposes.
 fn peer_calls(view: View<'_>) -> Vec<Call> {
     let (app, service) = (view.app, text(&view.app.object.json, "/spec/serviceName"));
     let has_peers =

@@ -218,8 +218,8 @@ fn missing_credential(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
-/// Finds a container that calls a data store, but has none of the store's passwords. This check requires that the
-/// manifests contain all settings of the container and the store.
+/// Finds a container that calls a data store, but has none of the store's passwords. The manifests must contain all
+/// settings of both.
 fn unknown_password(view: View<'_>, hosts: &Hosts) -> Option<Failure> {
     let own = view.settings();
     let is_open = own.unknown_sources.is_empty()

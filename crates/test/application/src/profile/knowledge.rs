@@ -1,5 +1,4 @@
-//! Loads `knowledge.yaml`, which has facts about well-known images, and the word lists that classify settings and
-//! commands.
+//! Loads `knowledge.yaml`: facts about well-known images, and word lists that classify settings and commands.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;

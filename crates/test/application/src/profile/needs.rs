@@ -67,8 +67,8 @@ fn lost_variable(setting: &Setting, new: View<'_>, old: View<'_>, hosts: &Hosts)
     let called = addresses(setting, old.settings());
     let is_address = called.iter().filter_map(|to| hosts.find(&to.host, &old.app.id.namespace)).any(is_deployed);
     let is_port = || configured(old).any(|(other, port)| std::ptr::eq(other, setting) && expected(new).contains(&port));
-    // A new setting may replace the variable. But a new variable with the same value is no replacement: the variable
-    // was only renamed, and the unchanged program does not read the new name.
+    // A new setting may replace the variable. Renaming the variable does not count, because the unchanged program does
+    // not read the new name.
     let is_replaced = settings.all.iter().any(|other| {
         old.settings().counterpart(other).is_none()
             && (other.origin != Origin::Variable || other.value != setting.value)

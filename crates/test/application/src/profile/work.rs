@@ -119,8 +119,7 @@ pub fn awaits_migration(new: View<'_>, old: Option<View<'_>>) -> Option<Weight> 
                         .installation_stage(document)
                         .is_some_and(|it| it.phase == Phase::After)
             };
-            // If an init container runs a wait command from the app's own image, it probably waits for the database
-            // schema.
+            // A wait command in an init container with the app's own image probably waits for the schema.
             let waits = new.app.members.iter().any(|it| {
                 it.is_init && it.container.image == new.container().image && it.command_line().contains("wait")
             });

@@ -13,8 +13,7 @@ use crate::plan::{Component, ComponentKind, Manifest, Removal, Step, Version};
 pub const MAIN_STEP: Step = (1, 0);
 
 impl Cluster {
-    /// Deploys `to` in place of `from`. Returns a failure for each workload that does not become ready, and for each
-    /// Job that does not complete.
+    /// Deploys `to` in place of `from`. Returns a failure for each workload or Job that gets stuck.
     pub async fn deploy(&self, to: &'static Version, from: Option<&'static Version>) -> anyhow::Result<Vec<Failure>> {
         let world = self.world;
         self.switch_to(to);

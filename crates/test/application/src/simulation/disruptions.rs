@@ -1,5 +1,4 @@
-//! The events that replace the pods of a deployed application. Each event returns a failure for every workload that
-//! does not recover.
+//! The events that replace an application's pods. Each returns a failure for every workload that does not recover.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

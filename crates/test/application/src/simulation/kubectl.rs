@@ -1,5 +1,5 @@
-//! Simulates a container's requests to the apiserver. The simulation checks the permissions for a request and may wait
-//! for an object, but changes nothing in the cluster.
+//! Simulates a container's requests to the apiserver. It checks permissions and may wait for an object, but changes
+//! nothing.
 
 use serde_json::Value;
 use squall_api::labels::Labels;

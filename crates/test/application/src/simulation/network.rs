@@ -190,8 +190,7 @@ impl<'a> Caller<'a> {
         if outside.contains(&name.key()) || hosts.is_provided(name) {
             return true;
         }
-        // Decide whether the manifests seem to define every Service in this namespace. If so, a missing one is a
-        // mistake.
+        // A missing Service is a mistake if the manifests seem to define every Service in its namespace.
         let is_in_namespace =
             |key: &String| key.split_once('.').is_some_and(|(_, namespace)| namespace == name.namespace);
         let is_complete = world.plan.old.is_some()

@@ -1,5 +1,4 @@
-//! Takes an application through each [`Event`], and returns the failures. A failure that only follows from another one
-//! is left out.
+//! Takes an application through each [`Event`], and returns the failures that no other failure explains.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;

@@ -135,8 +135,7 @@ impl PodNetwork for Script {
         Box::pin(async move {
             let (container, address) = (&self.container, Address::new(host, Some(port)));
             let result = container.caller().connect(&address).await.map(drop);
-            // A local port may be open after all: the script may start a server, or an unknown program may listen on an
-            // undeclared port.
+            // The port may be open: a script may start a server, and an unknown program may use undeclared ports.
             let is_own_port = result.as_ref().is_err_and(|obstacle| obstacle.key.starts_with("localhost"))
                 && match container.program.lifetime {
                     Lifetime::Server => !container.is_serving() || !container.program.is_proven,

@@ -1,6 +1,5 @@
-//! Watches an application during an event, such as a deploy or a drain. During an upgrade, the old and the new pods
-//! keep calling their dependencies. A request to a workload counts as failed if the workload cannot reach a direct or
-//! indirect dependency.
+//! Watches an application during an [`Event`]. During an upgrade, the old and the new pods keep calling their
+//! dependencies. A request to a workload counts as failed if the workload cannot reach a direct or indirect dependency.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -22,8 +21,7 @@ const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub struct Recording {
     pub timeline: Timeline,
-    /// The calls that failed because of a name, a port or a policy, by caller and key. Each has the total time for
-    /// which it failed.
+    /// The calls that failed because of a name, a port or a policy, by caller and key, with how long each failed.
     broken_calls: BTreeMap<(ObjectId, String), (Failure, Duration)>,
 }
 

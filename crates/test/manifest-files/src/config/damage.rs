@@ -152,8 +152,7 @@ fn has_unsplit_flag(arguments: &str) -> bool {
     !arguments.contains("\\\n") && flags.any(|(name, _)| texts::is_name(name))
 }
 
-/// Whether a flag occurs twice. Programs often accept a flag several times with different values, so only an exact
-/// repetition counts.
+/// Whether a flag occurs twice. Only an exact repetition counts, because many flags take several values.
 fn repeats_flag(arguments: &str) -> bool {
     let mut seen = HashSet::new();
     arguments.lines().any(|line| line.starts_with("--") && !line.ends_with('\\') && !seen.insert(line))

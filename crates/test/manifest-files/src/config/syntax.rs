@@ -126,8 +126,7 @@ pub fn tree(text: &str) -> Option<Value> {
     parsed.filter(|value| value.is_object() || value.is_array())
 }
 
-/// Finds two lines of `old` that were joined by accident, for example by `{{-` or `-}}`. Returns the line number in
-/// `new`.
+/// Finds two lines that were joined by accident, for example by `{{-` or `-}}`. Returns the line number in `new`.
 pub fn joined_line(old: &str, new: &str) -> Option<usize> {
     /// A shorter line may match the start or the end of another line by chance.
     const LENGTHS: std::ops::Range<usize> = 6..256;

@@ -91,8 +91,7 @@ fn long_start(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     .about(new)
 }
 
-/// Returns the major and the minor version in the tag of an image. Returns `None` for a tag that is only a build
-/// number.
+/// Returns the major and minor version in an image's tag, or `None` if the tag is only a build number.
 fn release_of(view: View<'_>) -> Option<(&str, &str)> {
     let mut parts = NameParts::split(&view.container().image).tag?.split('.');
     parts.next().zip(parts.next()?.split('-').next())

@@ -28,8 +28,8 @@ struct Network<'a> {
     policies: &'a [Policy],
 }
 
-/// Returns at most one ingress problem and one egress problem for each app. `weight` says how certain it is that no
-/// policy outside `new` allows a connection.
+/// Returns at most one ingress and one egress problem for each app. `weight` says how certain it is that no policy
+/// outside `new` allows a connection.
 pub fn find<'a>(new: &'a Release<'a>, old: Option<&'a Release<'a>>, weight: &Weight) -> Vec<Failure> {
     let (network, old) = (Network::of(new), old.map(Network::of));
     let mut failures = Vec::new();

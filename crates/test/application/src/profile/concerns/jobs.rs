@@ -20,8 +20,7 @@ pub fn find(new: View<'_>, old: Option<View<'_>>) -> [Option<Failure>; 2] {
     }
 }
 
-/// Returns whether a container's purpose is a database migration, judging by its command, its image or the name of its
-/// Job.
+/// Returns whether a container is a database migration, judging by its command, image or Job name.
 pub fn is_migration(view: View<'_>) -> bool {
     view.member.must_exit && (work::migrates(view) || KNOWLEDGE.migrations.occurs_in(&view.container().image))
 }
