@@ -2,8 +2,8 @@
 
 /// What is printed in place of a value.
 pub const REDACTED: &str = "***";
-/// The delimiters around each quotation of the input in an error message. An empty delimiter means the end of the
-/// message.
+/// The delimiters around each quotation of the input in an error message. An empty closing delimiter means that the
+/// quotation runs to the end of the message.
 const QUOTATIONS: [[&str; 2]; 8] = [
     ["literal sources [", ", expected key=value"],
     ["]: line [", ""],

@@ -60,7 +60,7 @@ impl Files {
         Self { root: real_path(root), started, opened: BTreeMap::new(), protected: Vec::new() }
     }
 
-    /// Forbids edits to files that untested targets use.
+    /// Forbids edits to `paths`. Use it for files that untested charts read.
     pub fn protect<'a>(&mut self, paths: impl IntoIterator<Item = &'a PathBuf>) {
         self.protected.extend(paths.into_iter().map(|path| real_path(path)));
     }
@@ -169,7 +169,7 @@ impl Rewrite {
         TextDiff::from_lines(&self.file.content.text, &self.text).unified_diff().to_string()
     }
 
-    /// Returns the name of the file in a diff. If [`visible`] would change it, it is quoted as git does.
+    /// Returns the name of the file in a diff. A name that [`visible`] would escape is quoted as git does.
     pub fn label(&self, side: &str) -> String {
         let label = format!("{side}/{}", self.file.name);
         if visible(&label) == label && !label.contains(['"', '\\']) {

@@ -92,7 +92,7 @@ pub fn is_helmfile_text(text: &str) -> bool {
     has("helmfiles:") || (has("releases:") && (text.contains("chart:") || has("bases:")))
 }
 
-/// Returns whether a text that cannot be parsed has the top-level lines of an object.
+/// Returns whether a text has the top-level keys of an object, such as `kind`. The text need not be valid YAML.
 pub fn resembles_manifest(text: &str) -> bool {
     if text.trim_start().strip_prefix('{').is_some_and(|rest| rest.trim_start().starts_with('"')) {
         let first_key = text.split('"').nth(1).unwrap_or_default();
@@ -108,7 +108,7 @@ pub fn resembles_manifest(text: &str) -> bool {
     }
 }
 
-/// Returns whether an API version is that of a tool's configuration.
+/// Returns whether an `apiVersion` marks the configuration file of a tool, such as Skaffold.
 pub fn is_tool_version(api_version: &str) -> bool {
     let group = api_version.split('/').next().unwrap_or_default();
     TOOL_GROUPS.contains(&group) || group.ends_with(".config.k8s.io")

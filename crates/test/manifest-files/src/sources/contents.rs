@@ -19,7 +19,7 @@ const MAX_ENTRIES: usize = 20_000;
 /// The files of a directory or an archive.
 #[derive(Debug, Default, Clone)]
 pub struct Contents {
-    /// The content of each file, by its relative path. A single file has the empty path.
+    /// The content of each file, by its relative path. If only one file was read, its path is empty.
     pub files: BTreeMap<PathBuf, Vec<u8>>,
     /// The relative paths of the symbolic links that were not followed, because they leave the boundary.
     pub refused: Vec<PathBuf>,
@@ -42,7 +42,7 @@ impl Contents {
         boundary.check(root)?;
         ensure!(root.is_dir() || root.is_file(), "{} is neither a file nor a directory", root.display());
         let mut contents = Self::default();
-        // A chart at the root of a repository uses this file to leave out the source code.
+        // A chart at the root of a repository uses `.helmignore` to leave out the app's source code.
         let ignore_file = root.join(".helmignore");
         let has_ignore_file = ignore_file.is_file() && boundary.permits(&ignore_file);
         let ignored = if has_ignore_file { Gitignore::new(ignore_file).0 } else { Gitignore::empty() };
@@ -76,7 +76,7 @@ impl Contents {
         Self::read(chart, boundary)?.unpacked()
     }
 
-    /// Like [`Self::read_chart`], for a chart in the workspace.
+    /// Like [`Self::read_chart`], for a chart that Squall has copied to a temporary directory.
     pub fn read_copy(chart: &Path) -> anyhow::Result<Self> {
         Self::read_chart(chart, &Boundary::default().with([chart]))
     }

@@ -1,4 +1,4 @@
-//! Discovers the targets of one version of the manifests.
+//! Discovers the [targets](crate::target) of one version of the manifests.
 
 use std::path::Path;
 
@@ -8,15 +8,15 @@ use super::workspace::Workspace;
 use super::{kustomize, rounds, surroundings};
 use crate::boundary::{Boundary, NamedPaths, resolve};
 
-/// Returns the boundary of a command. If a kustomization on the command line belongs to no project, its bases are
-/// permitted too.
+/// Returns the [`Boundary`], which limits the files that a command may read. If a kustomization on the command line
+/// belongs to no project, its bases may be read too.
 #[must_use]
 pub fn boundary(working_directory: &Path, named: &NamedPaths) -> Boundary {
     let boundary = Boundary::new(working_directory, named);
     boundary.with(boundary.loose_directories().iter().flat_map(|directory| kustomize::bases_of(directory)))
 }
 
-/// Finds, renders and groups the manifests of the requests. Dropping the future kills the processes that it started.
+/// Finds, renders and groups the requested manifests. Dropping the future kills the processes that it started.
 ///
 /// # Errors
 ///

@@ -12,11 +12,11 @@ use super::tool::{Invocation, Network, Tool};
 use super::workspace::Workspace;
 use crate::boundary::{self, Boundary};
 
-/// The number of paths in one command line.
+/// The maximum number of paths in one command line.
 const PATHS_PER_COMMAND: usize = 1_000;
-/// The longest chain of symbolic links whose targets are exported.
+/// The maximum length of a chain of symbolic links that an export follows.
 const MAX_LINK_DEPTH: usize = 8;
-/// If a directory contains one of these files, any file below that directory may be an input.
+/// If a directory contains one of these files, any file below that directory may affect the rendered manifests.
 pub(crate) const DEFINITIONS: [&str; 4] = ["Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization"];
 /// The settings that keep git from writing to the repository, and from running its hooks.
 const SETTINGS: [&str; 5] = [
@@ -139,7 +139,7 @@ impl Git {
         let mut wanted: HashSet<PathBuf> = definitions.filter_map(|it| it.path.parent().map(Path::to_owned)).collect();
         wanted.extend(named.iter().filter_map(|path| path.strip_prefix(&self.root).ok().map(Path::to_owned)));
 
-        // A checkout through a separate index converts line endings and decrypts files as in the work tree.
+        // Check out through a separate index, so that git converts line endings and decrypts files as in the work tree.
         let index = workspace.directory()?.join("index");
         let settings = OFFLINE_SETTINGS.iter().filter(|_| boundary.is_offline).flat_map(|setting| ["-c", setting]);
         let with_index =
@@ -173,7 +173,7 @@ impl Git {
     }
 
     /// Points an exported symbolic link at the old version of its destination, and returns the destination's relative
-    /// path. A destination outside the repository has only one version.
+    /// path. A destination outside the repository has no old version, so the result is `None`.
     fn redirect_link(&self, link: &Path, destination: &Path) -> std::io::Result<Option<PathBuf>> {
         let exported = destination.join(link);
         let target = paths::normalize(&self.root.join(link).with_file_name(fs::read_link(&exported)?));

@@ -7,7 +7,7 @@ use squall_objects::ObjectId;
 
 use crate::target::Target;
 
-/// Returns whether two targets define the same objects in the same way, in whatever files and order.
+/// Returns whether two [targets](crate::target) define the same objects in the same way, in whatever files and order.
 pub fn have_same_objects(left: &Target, right: &Target) -> bool {
     definitions(left) == definitions(right)
 }

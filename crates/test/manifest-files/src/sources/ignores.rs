@@ -18,7 +18,7 @@ pub fn is_ignored(ignores: &[Rc<Gitignore>], absolute: &Path) -> bool {
 /// Reads the `.gitignore` file of a directory.
 pub fn gitignore_in(directory: &Path) -> Option<Rc<Gitignore>> {
     let file = directory.join(".gitignore");
-    // Like git, follow no link, and use the valid patterns of a file that also has invalid ones.
+    // Like git, do not follow a symbolic link, and skip invalid patterns instead of rejecting the file.
     (file.is_file() && !file.is_symlink()).then(|| Rc::new(Gitignore::new(file).0))
 }
 
@@ -38,7 +38,8 @@ pub fn ignores_above(directory: &Path) -> Vec<Rc<Gitignore>> {
     ignores
 }
 
-/// The user's exclude patterns. A pattern with a slash is relative to the working directory or to the named directory.
+/// The user's exclude patterns. A pattern with a slash is relative to the working directory or to the directory that
+/// the user named.
 pub struct Exclusions(Vec<Gitignore>);
 
 impl Exclusions {

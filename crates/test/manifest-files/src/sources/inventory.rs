@@ -1,4 +1,4 @@
-//! Lists and names the targets of one search, before Helm or kustomize runs.
+//! Lists and names the [targets](crate::target) that a search for manifests finds, before Helm or kustomize runs.
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
@@ -23,14 +23,14 @@ pub struct Inventory {
     pub jobs: Vec<Job>,
     /// The targets of plain manifests.
     pub targets: Vec<Target>,
-    /// What may contain workloads but cannot be tested.
+    /// The files and directories that may contain workloads but cannot be tested.
     pub skipped: Vec<Skipped>,
     /// The files that no target reads.
     pub files: FileUses,
 }
 
 impl Inventory {
-    /// Walks the paths of a request, and reads the plain manifests. `tracked` is as for [`walk::walk`].
+    /// Walks the paths of a request, and reads the plain manifests. See [`walk::walk`] for `tracked`.
     pub fn take(request: &Arc<Request>, tracked: &HashSet<PathBuf>) -> anyhow::Result<Self> {
         ensure!(
             !request.paths.is_empty(),
@@ -128,7 +128,7 @@ impl Inventory {
     }
 }
 
-/// Takes the first free name among `name`, `alternative`, and `name` with a number.
+/// Returns the first name that is not in `taken`, and adds it. Tries `name`, `alternative`, `name (2)` and so on.
 pub fn claim_name(name: &str, alternative: Option<String>, taken: &mut HashSet<String>) -> String {
     let numbered = (2..).map(|number| format!("{name} ({number})"));
     let mut candidates = [name.to_owned()].into_iter().chain(alternative).chain(numbered);

@@ -1,4 +1,4 @@
-//! A rendering job: a target that a program such as Helm or kustomize still has to render.
+//! A rendering job: a [target](crate::target) that a program such as Helm or kustomize still has to render.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -22,7 +22,7 @@ pub struct Job {
     /// Objects to add to the result. For example, in `squall test chart secret.yaml`, the file supplies a Secret that
     /// the chart expects to exist.
     pub supplement: Option<Arc<Target>>,
-    /// Whether the user named this and nothing else. A missing program is then a usage error.
+    /// Whether the user named only this source. It is then a usage error if Helm or kustomize is not installed.
     pub is_alone: bool,
 }
 
@@ -55,8 +55,8 @@ impl Job {
         }
     }
 
-    /// Returns whether the job can be postponed: it is an overlay that Flux may build with other settings, and it
-    /// contains no object that could supply such settings.
+    /// Returns whether the job can be postponed until the Flux settings are known. That holds for an overlay with a
+    /// `HelmRelease`, unless the user named it or it has an object that could supply settings, such as a ConfigMap.
     pub fn can_wait(&self) -> bool {
         let Source::Overlay(overlay) = &self.source else { return false };
         let has_settings =
@@ -73,7 +73,7 @@ impl Job {
         }
     }
 
-    /// Returns the files that define what the job renders.
+    /// Returns the files that define the job's source, such as `Chart.yaml`.
     pub fn definitions(&self) -> Vec<PathBuf> {
         let mut files = match &self.source {
             Source::Chart(chart) if chart.path.is_dir() => vec![chart.path.join(helm::CHART_FILE)],

@@ -3,8 +3,9 @@
 //!
 //! The `walk` module lists charts, kustomizations and other files. `helm` renders the charts, `kustomize` builds the
 //! kustomizations, `generator` runs helmfile and commands, and `plain` reads and groups the other files. `gitops` finds
-//! what Flux and Argo CD deploy, `surroundings` the objects that apply to other targets, and `old` the version that a
-//! change replaces. `tool` starts every program. Nothing here validates an object or changes a user's file.
+//! what Flux and Argo CD deploy. `surroundings` shares objects, such as a NetworkPolicy, between targets. `old` finds
+//! the version that a change replaces. All external programs are started through `tool`. Nothing here validates an
+//! object or changes a user's file.
 
 mod request;
 

@@ -49,7 +49,7 @@ pub fn shorten(path: &Path) -> PathBuf {
     normalize(relative.as_deref().unwrap_or(path))
 }
 
-/// Returns whether a path in a repository, as Flux and Argo CD write it, means the root.
+/// Returns whether a path in a Flux or Argo CD object, such as `./`, means the root of the repository.
 pub fn is_root(path: &str) -> bool {
     path.trim_matches(['.', '/']).is_empty()
 }

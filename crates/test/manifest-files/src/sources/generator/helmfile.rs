@@ -33,7 +33,7 @@ pub struct Release {
 /// The objects of each release.
 pub type Releases = BTreeMap<Release, Vec<Document>>;
 
-/// Returns whether helmfile reads a file by default.
+/// Returns whether the `helmfile` program would read `file` without being given `--file`.
 pub fn is_helmfile(file: &Path) -> bool {
     ["helmfile.yaml", "helmfile.yaml.gotmpl"].iter().any(|name| file.ends_with(name))
         || file.parent().is_some_and(|directory| directory.ends_with(DIRECTORY))
@@ -60,7 +60,7 @@ pub fn take(files: &mut Vec<Entry>) -> Vec<PathBuf> {
     roots
 }
 
-/// Returns the objects of all releases. `helmfile` is the command without a subcommand.
+/// Returns the objects of all releases. The argument `helmfile` is the command line without a subcommand.
 pub async fn render(helmfile: Invocation, boundary: &Boundary, workspace: &Workspace) -> Result<Releases> {
     let output = workspace.directory()?;
     helmfile

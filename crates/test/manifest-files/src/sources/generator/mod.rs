@@ -1,5 +1,5 @@
-//! Runs helmfile and the commands of the project file, which print manifests. They can run arbitrary code, so the
-//! command line must allow them.
+//! Runs the programs that print manifests: helmfile, and the commands in `squall.yaml`. They can run arbitrary code, so
+//! they need `--allow-commands`.
 
 mod helmfile;
 mod run;

@@ -1,4 +1,4 @@
-//! Turns the output of a command or of helmfile into a target.
+//! Turns the output of a command or of helmfile into a [target](crate::target).
 
 use std::path::{Path, PathBuf};
 
@@ -17,7 +17,7 @@ use crate::sources::workspace::Workspace;
 use crate::sources::{background, helm, paths, template};
 use crate::target::{Document, Input, Skipped, Target};
 
-/// Why a generator does not run.
+/// Why a generator is skipped without `--allow-commands`.
 pub const NOT_ALLOWED: &str = "it can run any program; if you trust the repository, pass --allow-commands";
 /// The replacement for a value that differs from run to run. It is valid in a name, in a label, and as base64.
 const FIXED_VALUE: &str = "abcd1234";
@@ -33,7 +33,7 @@ pub struct Generator {
 }
 
 impl Generator {
-    /// Returns the command of a request, if it has one.
+    /// Returns a generator for the shell command of `request`, if it has one.
     pub fn of(request: &Request) -> Option<Self> {
         let (command, directory) = request.command.as_ref().zip(request.paths.first())?;
         Some(Self { file: command.file.clone(), directory: directory.clone(), script: Some(command.script.clone()) })
@@ -51,7 +51,7 @@ impl Generator {
         if self.script.is_some() { &self.directory } else { &self.file }
     }
 
-    /// Runs the program. A failure may be due to this machine, so it is not an error in the manifests.
+    /// Runs the program. A failure may be due to the local environment, so it counts as skipped, not as an error.
     pub async fn run(&self, request: &Request, workspace: &Workspace) -> Rendered {
         match self.target(request, workspace).await {
             Ok(target) => Rendered::Target(Box::new(target)),
@@ -164,7 +164,8 @@ impl Generator {
     }
 }
 
-/// Replaces the parts of strings that differ in another run, so that they do not count as changes.
+/// Replaces the random parts of strings by [`FIXED_VALUE`], so that they do not count as changes. A part is random if
+/// it differs in `again`, the output of a second run.
 fn fix_random_values(value: &mut Value, again: &Value) {
     match (value, again) {
         (Value::Object(fields), _) => fields.iter_mut().for_each(|(key, it)| fix_random_values(it, &again[key])),

@@ -28,15 +28,15 @@ pub fn is_application_set(document: &Document) -> bool {
     document.kind() == "ApplicationSet" && document.group() == "argoproj.io"
 }
 
-/// Returns a target with the generated objects, and adds the files that the generators read to `files`.
+/// Returns a [target](crate::target) with the generated objects, and adds the generators' input files to `files`.
 pub async fn expand(
     set: &Document,
     request: &Request,
     workspace: &Workspace,
     files: &mut Vec<PathBuf>,
 ) -> Result<Target> {
-    // The variables of Go templates, such as `$name`, look like placeholders. So use the object as it was written,
-    // unless it has a `${VAR}` placeholder.
+    // Squall may have mistaken a Go template variable, such as `$name`, for an `envsubst` placeholder and replaced it.
+    // So use the object as it was written, unless it has a real `${VAR}` placeholder.
     let spec = &set.symbolic.as_ref().filter(|it| !it.to_string().contains("${")).unwrap_or(&set.json)["spec"];
     let templates = Templates::new(spec, workspace);
     let mut generators = Generators { templates, request, files, runs: 0, has_unmatched_pattern: false };
@@ -63,8 +63,8 @@ pub async fn expand(
     Ok(Target { documents, assumptions, ..Target::default() })
 }
 
-/// Removes the empty fields from a generator's template. Such a template must contain all required fields, so an empty
-/// one means "do not override".
+/// Removes the empty fields from a generator's template. Users must write all required fields there, and leave a field
+/// empty to keep its value from the main template.
 fn without_empty_fields(template: &Value) -> Value {
     let Value::Object(fields) = template else { return template.clone() };
     let stated = fields.iter().filter(|(_, value)| !value.is_null() && *value != "");
@@ -196,7 +196,7 @@ impl Generators<'_> {
         Ok(rows)
     }
 
-    /// Returns the files that match the entries of a git generator; with [`Wildcard::Name`], the directories.
+    /// Returns the files that match the entries of a git generator. With [`Wildcard::Name`], returns directories.
     fn matches(&self, entries: &[Value], root: &Path, wildcard: Wildcard) -> Result<BTreeSet<PathBuf>> {
         let (mut found, mut excluded) = (BTreeSet::new(), Vec::new());
         for entry in entries {
@@ -209,8 +209,8 @@ impl Generators<'_> {
             for file in pattern.candidates(root, &self.request.boundary).map_err(Error::msg)? {
                 let is_listed = |path: &&Path| match wildcard {
                     Wildcard::Path => *path == file,
-                    // Skip a directory without manifests. It deploys nothing, and the export of the old version leaves
-                    // it out.
+                    // Skip a directory without manifests. It deploys nothing, and it would look new because Squall does
+                    // not export it from the old git revision.
                     Wildcard::Name => *path != file && is_visible(path) && appearance::has_manifest_extension(&file),
                 };
                 found.extend(file.ancestors().filter(is_listed).filter(|it| pattern.matches(it)).map(Path::to_owned));

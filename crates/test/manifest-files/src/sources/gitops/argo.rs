@@ -14,9 +14,9 @@ use crate::sources::patterns::is_pattern;
 use crate::sources::workload::items;
 use crate::target::{Document, HelmOptions};
 
-/// The finalizer with which deleting an `Application` deletes its objects.
+/// The finalizer that makes Argo CD delete an `Application`'s objects along with it.
 pub const FINALIZER: &str = "resources-finalizer.argocd.argoproj.io";
-/// The file name prefix of the files that override the settings of a source.
+/// A file whose name has this prefix overrides the source settings of an `Application`.
 const OVERRIDE_FILE: &str = ".argocd-source";
 
 /// Returns whether an object is an `Application`.
@@ -24,7 +24,7 @@ pub fn is_application(document: &Document) -> bool {
     document.kind() == "Application" && document.group() == "argoproj.io"
 }
 
-/// Returns the sources of an `Application`. As in Argo CD, `sources` replaces `source`.
+/// Returns the sources of an `Application`. As in Argo CD, `source` is ignored if `sources` is set.
 pub fn sources(application: &Document) -> &[Value] {
     match items(&application.json, "/spec/sources") {
         [] => std::slice::from_ref(&application.json["spec"]["source"]),
@@ -32,7 +32,7 @@ pub fn sources(application: &Document) -> &[Value] {
     }
 }
 
-/// Returns what each source with a chart installs, or the reason why it cannot be tested.
+/// Reads each source that has a chart. Returns what the source installs, or the reason why it cannot be tested.
 pub fn read(application: &Document, scope: &Scope<'_>) -> Vec<Result<Installation, String>> {
     let read_source = |source: &Value| -> Result<Option<Installation>, String> {
         let (source, files) = with_overrides(application, source, scope)?;
@@ -42,7 +42,8 @@ pub fn read(application: &Document, scope: &Scope<'_>) -> Vec<Result<Installatio
     sources(application).iter().map(read_source).filter_map(Result::transpose).collect()
 }
 
-/// Returns whether a file overrides the settings of any source that points at the file's directory.
+/// Returns whether `file` is an override file, such as `.argocd-source.yaml`. Argo CD applies it to the sources that
+/// point at its directory.
 pub fn is_override_file(file: &Path) -> bool {
     file.file_name().is_some_and(|name| name.to_string_lossy().starts_with(OVERRIDE_FILE))
 }
@@ -73,7 +74,7 @@ pub fn with_overrides(
     Ok((merged, files))
 }
 
-/// Applies a JSON merge patch, in which a list replaces a list. A null in place of the whole patch changes nothing.
+/// Applies a JSON merge patch, in which a list replaces a list. If the whole patch is null, nothing changes.
 pub fn merge(value: &mut Value, patch: &Value) {
     match (value, patch) {
         (_, Value::Null) => {}
@@ -167,7 +168,7 @@ fn installation(
         ..HelmOptions::default()
     };
     for parameter in items(helm, "/parameters") {
-        // Go ignores the case of a key, and Argo CD Image Updater relies on that.
+        // Argo CD Image Updater writes `forcestring`, which works because Go ignores the case of JSON keys.
         let is_string = parameter["forceString"] == true || parameter["forcestring"] == true;
         let list = if is_string { &mut options.set_string } else { &mut options.set };
         list.push(assignment(&scalar(&parameter["name"]).unwrap_or_default(), &expand(&parameter["value"])));
@@ -214,8 +215,7 @@ fn values_files(
     Ok(values)
 }
 
-/// Converts `path`, as `source` writes it, to a path from the root of the repository; `None` for a path in a downloaded
-/// chart.
+/// Makes a path from `source` relative to the root of the repository. Returns `None` for a path in a downloaded chart.
 fn from_root(path: &str, source: &Value, chart: &ChartSource) -> Option<String> {
     // `$values/a.yaml` is relative to the root of the source whose `ref` is `values`.
     match (path.strip_prefix('$').and_then(|rest| rest.split_once('/')), chart) {

@@ -1,4 +1,4 @@
-//! Turns a directory into a target, with the settings of the object that applies it.
+//! Builds a directory into a [target](crate::target), with the settings of the Flux or Argo CD object that applies it.
 
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -20,12 +20,12 @@ pub struct Build {
 }
 
 impl Synced {
-    /// Returns whether the tool runs kustomize for the directory.
+    /// Returns whether Flux or Argo CD runs kustomize for the directory.
     pub fn is_built(&self) -> bool {
         self.is_overlay || self.tool.program == Program::Flux
     }
 
-    /// Returns the resources of the kustomization that Flux generates for a directory without one.
+    /// Returns the `resources` that Flux generates for a directory that has no kustomization file.
     fn resources(&self, request: &Request) -> Result<Vec<String>, String> {
         let mut resources: Vec<PathBuf> = Vec::new();
         for file in patterns::files_below(&self.path, &request.boundary)? {

@@ -1,4 +1,5 @@
-//! Removes the releases (Flux and Argo CD objects that install a chart) from the targets that contain them.
+//! Removes the releases (Flux and Argo CD objects that install a chart) from the [targets](crate::target) that contain
+//! them.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -11,13 +12,13 @@ use crate::sources::request::Request;
 use crate::sources::workload::items;
 use crate::target::{Document, Target};
 
-/// A file with one of these words may define an object that affects other targets.
+/// A file with one of these strings may define a Flux or Argo CD object, which can affect other targets.
 pub const MARKERS: [&str; 2] = ["toolkit.fluxcd.io/v", "repoURL"];
-/// The kinds that users add next to a release if the chart lacks them.
+/// The kinds that users often define next to a release, because its chart has no template for them.
 const NEIGHBOR_KINDS: [&str; 3] = ["PodDisruptionBudget", "HorizontalPodAutoscaler", "ScaledObject"];
 
-/// Removes the objects that install a chart from the targets, and returns them. `requests` has the request of each
-/// target by name.
+/// Removes the objects that install a chart from the targets, and returns them. `requests` maps the name of each target
+/// to the [`Request`] that found it.
 pub fn take_releases(targets: &mut [Target], requests: &HashMap<String, Arc<Request>>) -> Vec<Release> {
     let releases = read_releases(targets, requests);
     for target in targets {
@@ -58,8 +59,8 @@ pub fn read_releases(targets: &[Target], requests: &HashMap<String, Arc<Request>
     releases
 }
 
-/// Returns whether a `valuesFrom` object of a `HelmRelease`, or a `substituteFrom` ConfigMap of a `Kustomization`, is
-/// in none of the targets.
+/// Returns whether a Flux object takes values from an object that none of the targets defines. This covers the
+/// `valuesFrom` of a `HelmRelease`, and the `substituteFrom` ConfigMaps of a `Kustomization`.
 pub fn lacks_values(targets: &[Target]) -> bool {
     let catalog = Catalog::new(targets);
     targets.iter().any(|target| {

@@ -60,7 +60,7 @@ pub fn read(release: &Document, scope: &Scope<'_>) -> Result<Installation, Strin
     Ok(installation)
 }
 
-/// Returns the object that a reference in `owner` names.
+/// Resolves a reference, such as a `sourceRef`. `owner` is the object that contains the reference.
 pub fn find<'a>(reference: &Value, owner: &Document, scope: &Scope<'a>) -> Result<&'a Document, String> {
     let namespace = reference["namespace"].as_str().unwrap_or(owner.namespace_or(""));
     let title = title(reference);
@@ -131,7 +131,7 @@ fn add_values_from(
         },
         (Some(text), None) if !is_secret || is_mapping(&text) => installation.values.push(Values::Inline(text)),
         (None, _) if reference["optional"] == true => {}
-        // Secrets are usually encrypted or kept elsewhere, and rarely decide how a workload is deployed.
+        // Secrets are usually encrypted or kept elsewhere, and rarely affect a rollout. So test without them.
         (_, Some(path)) if is_secret => {
             installation.options.set_string.push(assignment(&path, "placeholder"));
             installation.assumptions.push(format!("the value {path} from {title} was made up"));
@@ -155,8 +155,8 @@ pub fn entry(object: &Document, key: &str) -> Option<String> {
     scalar(&object.json["stringData"][key]).or_else(decoded)
 }
 
-/// Returns what identifies the Helm release of a `HelmRelease`. If that identity changes, Flux uninstalls the release
-/// first.
+/// Returns the release name, `targetNamespace` and `storageNamespace` of a `HelmRelease`. If any of them changes, Flux
+/// uninstalls the old release first.
 pub fn installed_as(object: &Document) -> Option<[String; 3]> {
     let namespace =
         |field: &str| scalar(&object.json["spec"][field]).unwrap_or_else(|| object.namespace_or("").to_owned());

@@ -1,10 +1,13 @@
 //! Reads the objects with which Flux and Argo CD deploy other manifests.
 //!
-//! A *release* is a Flux `HelmRelease`, or an Argo CD `Application` with a chart. `flux` and `argo` read what a release
-//! installs, with the help of `scope`, and `rendering` turns it into a target. `synced` reads the objects that apply a
-//! directory, and `build` renders the directory with the object's settings. `tools` infers the deploy tool of the
-//! directories without settings. `application_set` generates `Application` objects, and `owner` says what all of these
-//! objects delete.
+//! A *release* is a Flux `HelmRelease`, or an Argo CD `Application` with a chart. The modules are:
+//!
+//! - `flux` and `argo` read what a release installs, and `scope` resolves its references.
+//! - `rendering` turns a release into a [target](crate::target).
+//! - `synced` reads the objects that apply a directory, and `build` renders the directory with their settings.
+//! - `tools` infers which tool deploys each directory that is applied without such settings.
+//! - `application_set` generates `Application` objects.
+//! - `owner` says which objects Flux and Argo CD delete.
 
 mod release;
 

@@ -50,8 +50,8 @@ impl OwnerKind {
                     && !object.lists("helm.sh/resource-policy", "keep")
                     && object.kind() != "CustomResourceDefinition"
             }
-            // Without a finalizer, all Applications are deleted with the set. With one, the controller can first detach
-            // the Applications that it must keep.
+            // If the set has no finalizer, all its Applications are deleted with it. A finalizer lets the controller
+            // first detach the Applications that it must keep.
             Self::ApplicationSet => self.prunes(owner, object) || items(&owner.json, "/metadata/finalizers").is_empty(),
             Self::HelmRelease => is_active && DeployTool::HELM.manages(object) && !DeployTool::HELM.spares(object),
             Self::Kustomization => {
@@ -77,7 +77,7 @@ impl OwnerKind {
         owner.json["spec"]["suspend"] != true && tool.prunes() && tool.manages(object) && !tool.spares(object)
     }
 
-    /// Returns the setting with which a deleted owner leaves its objects in the cluster.
+    /// Describes the setting that keeps an owner's objects in the cluster when the owner is deleted.
     pub const fn orphaning(self) -> &'static str {
         match self {
             Self::Application => "without the finalizer `resources-finalizer.argocd.argoproj.io`",

@@ -14,7 +14,7 @@ use crate::target::{Document, HelmOptions, Skipped};
 pub struct Release {
     /// The `HelmRelease` or the `Application`.
     pub object: Document,
-    /// The name of the target that contains the object.
+    /// The name of the [target](crate::target) that contains the object.
     pub parent: String,
     /// What it installs, or the reason why it cannot be tested.
     pub installation: Result<Installation, String>,
@@ -76,7 +76,8 @@ impl Release {
     }
 }
 
-/// Returns the target name for the release `object`, which the target `parent` contains.
+/// Returns the name of the target for a release, such as `apps (HelmRelease web)`. The target `parent` contains
+/// `object`.
 pub fn release_name(parent: &str, object: &Document) -> String {
     format!("{parent} ({})", object.title())
 }

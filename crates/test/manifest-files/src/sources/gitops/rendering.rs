@@ -1,4 +1,4 @@
-//! Turns a release into a target.
+//! Renders the chart of a `HelmRelease` or an `Application` into a [target](crate::target).
 
 use std::path::{Path, PathBuf};
 
@@ -15,7 +15,7 @@ use crate::sources::workspace::Workspace;
 use crate::sources::{helm, paths, template, workload};
 use crate::target::{Document, Input, Target};
 
-/// Renders the chart of a release. Of the user's options, only those that describe the cluster apply.
+/// Renders the chart of a release. The user's Helm options are ignored, except the Kubernetes and API versions.
 pub async fn render(release: Release, request: &Request, role: Role, workspace: &Workspace) -> Rendered {
     match render_chart(&release, request, role, workspace).await {
         Ok(target) => Rendered::Target(Box::new(target)),
@@ -108,15 +108,15 @@ fn write_values(installation: &Installation, chart: &Path, directory: &Path) -> 
     Ok(files)
 }
 
-/// Returns whether a failure to render would also happen in the cluster. It may not if the chart needs a value that
-/// Squall cannot read, or an API that only the cluster has.
+/// Returns whether a failure to render would also happen in the cluster. The cluster might succeed if the chart needs a
+/// value that Squall cannot read, or an API that only the cluster has.
 fn is_fault_of_manifests(message: &str, release: &Release, installation: &Installation) -> bool {
     let original = release.object.symbolic.as_ref().unwrap_or(&release.object.json);
     let has_all_values = installation.assumptions.is_empty() && !original.to_string().contains("${");
     has_all_values && (release.local_chart().is_some() || helm::violates_schema(message))
 }
 
-/// Sets all locations in a downloaded chart to that of the release object, because the user can edit nothing else.
+/// Points all locations at the `HelmRelease` or `Application`, because the user cannot edit a downloaded chart.
 fn locate_at(object: &Document, target: &mut Target) {
     let location = object.location("");
     let position = template::position_at(location.line);

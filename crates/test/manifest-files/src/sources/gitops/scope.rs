@@ -1,4 +1,4 @@
-//! Resolves what a release refers to: other objects, and paths. A path never leaves the [`Boundary`].
+//! Resolves what a Flux or Argo CD object refers to: other objects, and paths. A path never leaves the [`Boundary`].
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use crate::sources::request::Request;
 use crate::sources::{helm, paths};
 use crate::target::{Document, Target};
 
-/// The objects of all targets, by kind and name.
+/// The objects of all [targets](crate::target), by kind and name.
 pub struct Catalog<'a>(HashMap<String, Vec<Listed<'a>>>);
 
 struct Listed<'a> {
@@ -23,7 +23,7 @@ pub struct Scope<'a> {
     pub catalog: &'a Catalog<'a>,
     /// The target.
     pub target: &'a Target,
-    /// The files.
+    /// The directories in which paths are resolved.
     pub roots: Roots,
 }
 
@@ -45,7 +45,8 @@ impl<'a> Catalog<'a> {
         Self(objects)
     }
 
-    /// Finds an object for the target `from`. An empty namespace matches any, because Flux may set it later.
+    /// Finds the object that the target `from` refers to. An empty namespace matches all, because Flux may set it
+    /// later.
     ///
     /// An object in `from` is preferred, and then an object in a target with a similar path, such as `sources/staging`
     /// for `apps/staging`.

@@ -20,12 +20,12 @@ use crate::target::{Document, Target};
 /// The source that `flux bootstrap` creates for the repository that configures the cluster.
 const BOOTSTRAP_SOURCE: &str = "GitRepository flux-system";
 
-/// A directory that an object applies.
+/// A directory that a Flux `Kustomization` or an Argo CD `Application` applies.
 #[derive(Debug)]
 pub struct Synced {
     /// The `Kustomization` or the `Application`.
     pub object: Document,
-    /// The name of the target that contains the object.
+    /// The name of the [target](crate::target) that contains the object.
     pub parent: String,
     /// The directory.
     pub path: PathBuf,
@@ -37,7 +37,7 @@ pub struct Synced {
     pub namespace: Option<String>,
     /// The tool that applies the directory.
     pub tool: DeployTool,
-    /// The settings.
+    /// The kustomize settings of `object`, such as its patches and images.
     pub customization: Customization,
     /// The files that the settings were read from, besides the file that defines `object`.
     pub files: Vec<PathBuf>,
@@ -47,7 +47,7 @@ pub struct Synced {
     pub assumptions: Vec<String>,
 }
 
-/// Returns the directories that the objects of all targets apply from the work tree.
+/// Returns the directories of the work tree that Flux or Argo CD applies, according to the objects in `targets`.
 pub fn synced_directories(targets: &[Target], requests: &HashMap<String, Arc<Request>>) -> Vec<Synced> {
     let mut catalog = None;
     let mut all = Vec::new();
@@ -91,7 +91,7 @@ impl Synced {
 
 fn of_source(application: &Document, source: &Value, scope: &Scope<'_>) -> Option<Synced> {
     let path = scope.roots.directory(source["path"].as_str()?).filter(|path| !helm::is_chart(path))?;
-    // `argo::read` reports a file that cannot be read.
+    // Ignore an unreadable override file here, because `argo::read` reports it.
     let (source, files) = argo::with_overrides(application, source, scope).ok()?;
     let is_filtered = ["include", "exclude"].iter().any(|field| scalar(&source["directory"][field]).is_some());
     let is_other_type = ["chart", "helm", "plugin"].iter().any(|field| source.get(field).is_some());
@@ -156,7 +156,7 @@ fn of_kustomization(object: &Document, scope: &Scope<'_>) -> Option<Synced> {
     for field in ["namePrefix", "nameSuffix"] {
         result.set(field, spec[field].clone());
     }
-    // The kustomization's name and version for an image still apply, unless the Flux object overrides them.
+    // If the kustomization file also sets an image, keep its name and version unless the Flux object overrides them.
     let images = items(spec, "/images").iter().map(|own| {
         let version = own.get("newTag").or(own.get("digest")).is_none().then_some("*");
         let mut image = json!({"newName": "*"});

@@ -1,5 +1,5 @@
-//! Fills in the templates of an `ApplicationSet`. Helm evaluates Go templates, because it has the same engine and the
-//! same library of functions as Argo CD.
+//! Fills in the templates of an `ApplicationSet`. Squall runs Helm to evaluate the Go templates, because Helm has the
+//! same engine and the same library of functions as Argo CD.
 
 use std::collections::BTreeMap;
 
@@ -15,8 +15,8 @@ use crate::sources::workspace::Workspace;
 const MAX_BYTES: usize = 32 << 20;
 /// What a Go template prints for a missing parameter.
 const NO_VALUE: &str = "<no value>";
-/// A Helm template that prints one document for each set of parameters, with the results of the templates `0`, `1` and
-/// so on.
+/// A Helm template that prints one document for each set of parameters, with the results of the Go templates named `0`,
+/// `1` and so on.
 const DRIVER: &str = r#"
 {{- define "normalize" }}{{ regexReplaceAll "[^-a-z0-9.]" (lower .) "-" | trunc 253 | trimAll "-." }}{{ end }}
 {{- $input := .Files.Get "input.json" | fromJson }}
@@ -31,7 +31,7 @@ texts:
 
 /// The template engine of one `ApplicationSet`.
 pub struct Templates<'a> {
-    /// Whether the templates are Go templates. Otherwise they only name parameters, which are flat strings.
+    /// Whether the templates are Go templates. Otherwise they can only insert a string parameter, as in `{{name}}`.
     pub is_go: bool,
     /// Whether a missing parameter is an error.
     is_strict: bool,
@@ -102,7 +102,7 @@ impl<'a> Templates<'a> {
         let directory = self.workspace.directory()?;
         chart.write(&directory).context("writing to the temporary directory")?;
         let output = Invocation::new(Tool::Helm, Network::Denied).arg("template").arg(directory).output().await;
-        // The rest of Helm's message is about the temporary chart.
+        // Keep only the cause. The rest of Helm's message is about the temporary chart.
         let output = output.map_err(|error| {
             let message = error.to_string();
             let cause = message.rsplit("_fields.tpl:").next().unwrap_or_default().split(" Use --debug").next();
@@ -159,7 +159,7 @@ fn map_templates(value: &Value, replace: &mut impl FnMut(&str) -> String) -> Val
     }
 }
 
-/// Turns calls of `normalize`, which Helm lacks, into calls of the template of that name.
+/// Rewrites calls of Argo CD's function `normalize`, which Helm lacks, to use the replacement in [`DRIVER`].
 fn with_argo_functions(text: &str) -> String {
     let mut result = String::new();
     let mut is_in_action = false;

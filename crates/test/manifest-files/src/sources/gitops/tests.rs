@@ -21,7 +21,7 @@ const SOURCES: &str = "\
     {kind: ConfigMap, metadata: {name: a}, data: {values.yaml: 'a: 1', hosts: 'x,y'}}\n---\n\
     {kind: Secret, metadata: {name: a}, data: {values.yaml: YjogMg==}}";
 
-/// Describes what an object installs with each of the specifications.
+/// Combines `header` with each of `specs`, and describes what the resulting object installs.
 fn installations(header: &str, specs: &[&str]) -> String {
     let files = ["repo/.git/config", "repo/web/Chart.yaml", "repo/web/prod.yaml", "outside/Chart.yaml"];
     let tree = Tree::new(&files.map(|file| (file, "")));

@@ -24,15 +24,15 @@ const FLUX_MODIFIERS: [&str; 8] =
 
 /// A directory that Flux or Argo CD applies.
 struct SyncedDirectory {
-    /// The absolute path. If the source is an artifact built from some directory of the repository, the path is
-    /// relative to that artifact.
+    /// The absolute path. If the source is an artifact, such as an `OCIRepository`, the path is instead relative to the
+    /// directory from which the artifact was built.
     path: PathBuf,
     tool: DeployTool,
     /// Whether the files are applied as they are in the work tree.
     is_verbatim: bool,
 }
 
-/// An `Application` or a Flux `Kustomization` whose result is not tested.
+/// An `Application` or a Flux `Kustomization` whose manifests are not tested as it would apply them.
 pub struct UntestedSync {
     /// The object.
     pub object: Value,
@@ -40,11 +40,12 @@ pub struct UntestedSync {
     pub skipped: Skipped,
 }
 
-/// Sets the tool of each target that is not a chart. `others` has the absolute paths of further targets.
+/// Sets the tool of each [target](crate::target) that is not a chart. `others` has the absolute paths of further
+/// targets.
 ///
-/// Also removes each `Application` and Flux `Kustomization` from its target, and returns those whose result is not
-/// tested by any target. `built` lists the objects that already have a target of their own, each with the name of the
-/// target that contains the object.
+/// Also removes each `Application` and Flux `Kustomization` from its target, and returns the untested ones. The objects
+/// in `built` count as tested, because they have targets of their own. Each is listed with the name of the target that
+/// contains it.
 pub fn infer_tools(
     targets: &mut [Target],
     requests: &HashMap<String, Arc<Request>>,
@@ -96,8 +97,8 @@ fn reason_to_skip(synced: &[SyncedDirectory], covered: &HashSet<&Path>) -> Optio
     }
 }
 
-/// Returns the paths by which a [`SyncedDirectory`] could include `directory`. For `/a/b`, these are first the
-/// ancestors (`/a/b`, `/a`, `/`), and then the suffixes (`b`, `a/b`).
+/// Returns each [`SyncedDirectory`] path that would cover `directory`. For `/a/b`, these are first the ancestors
+/// (`/a/b`, `/a`, `/`), and then the suffixes (`b`, `a/b`).
 fn spellings(directory: &Path) -> impl Iterator<Item = &Path> {
     let suffixes = directory.ancestors().skip(1).filter_map(|ancestor| directory.strip_prefix(ancestor).ok());
     directory.ancestors().chain(suffixes)

@@ -21,9 +21,9 @@ impl Replacement<'_> {
         result + template
     }
 
-    /// Copies the start of `rest` up to the end of the action, and returns what follows.
+    /// Copies `rest` to `result` up to the `}}` that ends the current action, and returns what follows.
     fn copy_action<'t>(&self, mut rest: &'t str, result: &mut String) -> &'t str {
-        // For the action and each open parenthesis, whether a replaced call still needs its tail.
+        // Each level of parentheses has an entry, which is true while a replaced call there still needs its `tail`.
         let mut open_calls = vec![false];
         while !rest.is_empty() {
             let token;

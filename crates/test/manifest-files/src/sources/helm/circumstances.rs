@@ -1,7 +1,7 @@
 //! Gives `helm template` what only a real upgrade has: a cluster for `lookup`, a later revision, and a later time.
 //!
-//! A copy of the chart gets a template with the installed objects, and its calls of `lookup` go to that template. Helm
-//! therefore needs no connection, and the chart cannot reach a real cluster.
+//! Squall copies the chart, and adds a template that holds the installed objects. Each call of `lookup` is rewritten to
+//! read that template. Helm therefore needs no connection, and the chart cannot reach a real cluster.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -19,7 +19,8 @@ use crate::target::{Document, Target, TargetKind};
 pub const FOREIGN_LOOKUP: &str = "squall: lookup outside the release: ";
 const LOOKUP: Replacement<'_> =
     Replacement { function: "lookup", head: "list", tail: " | include `squall.lookup` | fromJson " };
-/// The sum of a year, a month, a day, an hour and 90 seconds, so that each part of a timestamp changes.
+/// How far a chart's clock is moved forward: a year, a month, a day, an hour and 90 seconds. Each part of a timestamp
+/// changes.
 const CLOCK_STEP_SECONDS: u32 = (365 + 31 + 1) * 86_400 + 3_690;
 
 /// Whether a chart may render an upgrade differently from an installation.
@@ -54,13 +55,13 @@ pub fn advance_clock(chart: &mut Contents) {
     replace(chart, &Replacement { function: "now", head, tail: "" });
 }
 
-/// Disables the checks with which a chart rejects its values, so that it still renders its objects.
+/// Disables `required` and `fail`, so that a chart renders even with values that it would reject.
 pub fn disable_refusals(chart: &mut Contents) {
     replace(chart, &Replacement { function: "required", head: "default", tail: "" });
     replace(chart, &Replacement { function: "fail", head: "and ``", tail: "" });
 }
 
-/// Makes `chart` render as the second revision of the release `installed`. If `known` is given, a `lookup` of a name
+/// Makes `chart` render as an upgrade from `installed`, with revision 2. If `known` is given, a `lookup` of a name
 /// outside that list fails.
 pub fn follow(chart: &mut Contents, installed: &Target, known: Option<&[String]>) {
     if calls(chart, &["lookup"]) {

@@ -52,7 +52,7 @@ fn has_scheme(file: &Path) -> bool {
     file.to_string_lossy().contains("://")
 }
 
-/// Returns the command that renders a chart as a release. `chart` must be a copy that has been checked.
+/// Returns the command that renders a chart as a release. `chart` must be a copy with only permitted files.
 pub fn template(chart: &Path, release: &str, request: &Request) -> Invocation {
     let options = &request.helm;
     let mut command = Invocation::new(Tool::Helm, Network::unless_offline(request.boundary.is_offline))

@@ -1,5 +1,5 @@
-//! Copies a chart into the workspace. Helm is given only such copies. In the original, Helm would follow any symbolic
-//! link, and would let a chart at the root of a repository read `.git`.
+//! Copies a chart into a temporary directory. Helm is given only such copies. In the original, Helm would follow any
+//! symbolic link, and would let a chart at the root of a repository read `.git`.
 
 use std::path::{Path, PathBuf};
 
@@ -38,7 +38,7 @@ impl ChartCopy {
         Ok(Self { path, unpacked: contents.unpacked(), is_library })
     }
 
-    /// Returns the files of the original chart that look like manifests, without those of subcharts.
+    /// Returns the files of the original chart that look like manifests. Subcharts are left out.
     pub fn manifest_files(&self, original: &Path) -> Vec<PathBuf> {
         let files = self.unpacked.iter().filter(|_| original.is_dir()).flat_map(|contents| &contents.files);
         let own = files.filter(|(path, _)| !path.starts_with("charts") && appearance::may_be_manifest(path));

@@ -16,7 +16,7 @@ use crate::target::{Input, Target};
 
 /// The maximum number of hunks that are reverted. Each takes one rendering.
 const MAX_TRIED: usize = 24;
-/// A longer line is not quoted.
+/// The maximum length of a line that a message quotes.
 const MAX_QUOTED_LEN: usize = 200;
 /// After this time, the comparison of a file settles for larger hunks.
 const DIFF_TIMEOUT: Duration = Duration::from_secs(2);
@@ -30,7 +30,7 @@ struct Hunk<'a> {
     new_lines: Range<usize>,
 }
 
-/// Adds the cause to the error of a chart that cannot even be installed.
+/// If `new` fails to render even as an installation, adds the change that causes the failure to its error message.
 pub async fn explain_error(new: &mut Target, old: &Target, workspace: &Workspace) -> Result<()> {
     let (Input::Chart(after), Input::Chart(before), [error]) = (&new.input, &old.input, &new.errors[..]) else {
         return Ok(());

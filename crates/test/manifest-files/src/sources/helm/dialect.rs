@@ -1,5 +1,5 @@
-//! Rewrites the forms that Helm's YAML parser accepts, although the YAML specification does not. Templates produce them
-//! by trimming white space.
+//! Rewrites invalid YAML that Helm's parser accepts, such as a comment with no space before its `#`. Templates produce
+//! such YAML by trimming white space.
 
 use std::borrow::Cow;
 
@@ -8,7 +8,8 @@ use squall_api::manifest::{self, SyntaxError};
 /// The maximum number of lines of one template that are rewritten. Each takes another pass of the parser.
 const MAX_REWRITTEN: usize = 20;
 
-/// Returns the output of a template as standard YAML. Only lines at the parser's `error` change.
+/// Returns the output of a template as standard YAML. Only the lines that the parser rejects are changed, starting with
+/// the line of `error`.
 pub fn standardized<'a>(text: &'a str, error: &SyntaxError) -> Cow<'a, str> {
     let (mut text, mut line) = (Cow::Borrowed(text), error.line);
     for _ in 0..MAX_REWRITTEN {

@@ -9,7 +9,7 @@ use crate::sources::request::HelmOptions;
 use crate::sources::tool::Outcome;
 
 const DEFAULT_VALUES: &str = "values.yaml";
-/// The directories of a chart whose files are not the values of a deployment.
+/// The directories of a chart that do not hold values for a real installation.
 const OTHER_DIRECTORIES: [&str; 6] = ["charts", "ci", "crds", "examples", "templates", "tests"];
 
 /// Returns whether a path, relative to its chart, is named like a values file other than the default one.

@@ -15,8 +15,7 @@ pub struct Position {
     pub line: Option<u64>,
 }
 
-/// Returns a reason to skip the chart, which says what the user has to do. Returns `None` if the chart itself is at
-/// fault.
+/// Returns why the chart is skipped, and what the user has to do. Returns `None` if the chart itself is at fault.
 pub fn reason_to_skip(output: &str, chart: &str, options: &HelmOptions) -> Option<String> {
     let rest_of_line = |marker: &str| output.split_once(marker).and_then(|(_, rest)| rest.lines().next());
     if let Some(names) = rest_of_line("missing in charts/ directory: ") {

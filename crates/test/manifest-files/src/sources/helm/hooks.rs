@@ -1,4 +1,4 @@
-//! Applies the meaning of Helm's hook annotations to rendered objects.
+//! Filters and sorts rendered objects by their Helm hook annotations.
 
 use crate::target::Document;
 

@@ -1,5 +1,5 @@
-//! Finds the user's values that a new version of a chart ignores. Helm accepts any value, so a renamed one silently
-//! falls back to its default.
+//! Finds the user's values that a new version of a chart ignores. Helm accepts unknown keys. If the chart renames a
+//! key, the user's value silently gives way to the default.
 //!
 //! A value is lost if Helm's output does not depend on it. The text of the templates is used only to choose which
 //! values are tried first.
@@ -33,9 +33,9 @@ struct Chart {
     directory: PathBuf,
     values_file: PathBuf,
     request: Request,
-    /// All templates, and the default values.
+    /// The text of all templates and of the default values.
     source: String,
-    /// All texts of each object, by its title.
+    /// The configuration strings of each object, joined by line breaks. The key is the object's kind and name.
     objects: BTreeMap<String, String>,
 }
 
@@ -121,7 +121,8 @@ impl Chart {
     }
 }
 
-/// Returns the user's merged values. Helm merges the values files and flags by rendering a chart that has no defaults.
+/// Returns the user's merged values. To let Helm merge the values files and flags, this renders a chart that has no
+/// defaults and only prints `.Values`.
 async fn user_values(target: &Target, input: &ChartInput, workspace: &Workspace) -> Result<Value> {
     let template = "apiVersion: v1\nkind: Values\nmetadata: {name: a}\nspec: {{ toJson .Values }}";
     let mut chart = Contents::default();
@@ -142,8 +143,8 @@ fn leaves<'a>(value: &'a Value, pointer: &str) -> Vec<(String, &'a Value)> {
     }
 }
 
-/// Returns the title of an object that contains a string from `value` in `old`, but not in `new`. A string that has
-/// moved to another object does not count.
+/// Finds an object that has lost a string of `value` between `old` and `new`, and returns its kind and name. A string
+/// that has moved to another object does not count.
 fn losing_object(value: &Value, old: &Chart, new: &Chart) -> Option<String> {
     match value {
         Value::Array(items) => items.iter().take(MAX_TRIED).find_map(|item| losing_object(item, old, new)),

@@ -1,4 +1,5 @@
-//! Makes up the next release of a chart: the same files with a higher chart version and app version.
+//! Makes up the next version of a chart, so that an upgrade can be tested without an old version. It has the same
+//! files, with a higher chart version and app version.
 
 use std::path::Path;
 

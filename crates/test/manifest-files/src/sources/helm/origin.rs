@@ -46,7 +46,7 @@ impl Origins {
         Self { chart, definition, boundary, templates: HashMap::new() }
     }
 
-    /// Adds the objects in the output of `helm template` to a target.
+    /// Adds the objects in the output of `helm template` to a [target](crate::target).
     pub fn read(&mut self, output: &str, target: &mut Target) {
         for (number, chunk) in output.split(SOURCE_MARKER).enumerate() {
             let (source, text) = if number == 0 { ("", chunk) } else { chunk.split_once('\n').unwrap_or((chunk, "")) };

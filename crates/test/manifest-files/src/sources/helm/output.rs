@@ -1,4 +1,4 @@
-//! Reads additional renderings of a chart, which are only compared with the first one and so need no locations.
+//! Renders a chart again, for comparison with its first rendering. The resulting objects need no source locations.
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -83,8 +83,8 @@ pub fn restore_secrets(documents: &mut [Document], installation: &str) {
     }
 }
 
-/// Adds the ConfigMaps, Secrets and claims that only the installation has. The test of the chart's next version then sees
-/// that an upgrade deletes them.
+/// Adds the ConfigMaps, Secrets and PersistentVolumeClaims that the chart renders in an installation, but not in an
+/// upgrade. The upgrade test can then see that they are deleted.
 pub fn restore_data(target: &mut Target, installation: &str, origins: &mut Origins) {
     let mut installed = Target::default();
     origins.read(installation, &mut installed);

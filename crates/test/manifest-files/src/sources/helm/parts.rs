@@ -14,7 +14,7 @@ use crate::sources::contents::Contents;
 /// The maximum nesting of subcharts.
 const MAX_DEPTH: usize = 8;
 
-/// The parts of a chart that say which values it has.
+/// The files that show which values a chart accepts.
 #[derive(Debug, Default)]
 pub struct ChartParts {
     /// `Chart.yaml`.

@@ -1,4 +1,5 @@
-//! Replaces the random words of a rendered chart by fixed ones, so that a test has the same output in every run.
+//! Replaces the random words in a rendered chart, such as generated passwords, by fixed words, so that a test has the
+//! same output in every run.
 
 use std::collections::HashMap;
 
@@ -11,8 +12,8 @@ use crate::target::Document;
 /// Numbers with fewer digits are not replaced. They may have a meaning, such as a random minute in a schedule.
 const MIN_DIGITS: usize = 4;
 
-/// Replaces the words in which `documents` differ from a second rendering. Equal words stay equal, and each revision of
-/// a release gets other words.
+/// Replaces the words that differ between `documents` and `again`, a second rendering. A word gets the same replacement
+/// wherever it occurs. The replacements differ for each `revision` of the release.
 pub fn assign(documents: &mut [Document], again: &[Document], revision: u32) {
     let mut pseudonyms = Pseudonyms { revision, numbers: HashMap::new() };
     if documents.iter().map(Document::kind).eq(again.iter().map(Document::kind)) {

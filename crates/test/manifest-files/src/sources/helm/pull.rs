@@ -14,7 +14,7 @@ use crate::sources::request::Request;
 use crate::sources::tool::{Invocation, Network, Tool};
 use crate::sources::workspace::Workspace;
 
-/// How long the cached chart for a range of versions is used before the repository is asked again.
+/// How long a chart stays valid in the cache if it was requested by a version range, such as `1.x`.
 const RANGE_LIFETIME: Duration = Duration::from_secs(3600);
 /// The maximum number of charts in the cache. The oldest are removed first.
 const MAX_CACHED_CHARTS: usize = 1_000;
@@ -60,7 +60,7 @@ impl RemoteChart {
         self.is_digest() || is_exact && !self.version.contains([' ', '|', ','])
     }
 
-    /// Returns the path of the chart's archive, which is valid as long as the workspace.
+    /// Returns the path of the chart's archive, which stays valid until `workspace` is dropped.
     pub async fn get(&self, request: &Request, workspace: &Workspace) -> Result<PathBuf, String> {
         let describe = |error| format!("the chart {self} cannot be downloaded: {error:#}");
         let download = async { self.get_through_cache(request, workspace).await.map_err(describe) };
@@ -91,7 +91,7 @@ impl RemoteChart {
 
     async fn download(&self, arguments: Vec<String>, directory: &Path) -> anyhow::Result<()> {
         let Err(error) = pull(arguments, directory).await else { return Ok(()) };
-        // Helm sends the credentials of `helm repo add` only if the repository is given by its name.
+        // Retry with the repository's name. Given a URL, Helm does not send the credentials of `helm repo add`.
         let Some(alias) = self.repository_alias().await else { return Err(error) };
         pull(vec![format!("--version={}", self.version), "--".into(), format!("{alias}/{}", self.name)], directory)
             .await

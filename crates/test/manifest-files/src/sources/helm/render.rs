@@ -1,4 +1,4 @@
-//! Turns a chart into a target.
+//! Turns a chart into a [target](crate::target).
 
 use std::collections::HashSet;
 use std::io;
@@ -72,7 +72,8 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
     let tells_apart = |contents: &Contents| contents.mentions(".IsUpgrade") || contents.mentions(".IsInstall");
     let is_told = role != Role::Old && target.tool.is_helm() && copy.unpacked.as_ref().is_ok_and(tells_apart);
     let upgrade = is_told.then(|| as_upgrade(&request));
-    // Render the made-up next version concurrently, unless it depends on the objects of this version.
+    // Without an old version, the test upgrades to a copy of the chart with higher version numbers. Render that copy
+    // alongside the chart, unless it needs the chart's rendered objects.
     let early =
         copy.unpacked.as_ref().ok().filter(|it| role == Role::Only && !upgrade::differs_from_installation(&target, it));
     let early = OptionFuture::from(early.map(|contents| next::render(contents, &request, workspace)));
@@ -174,8 +175,9 @@ struct Renderings {
 impl Renderings {
     /// Renders a chart as an installation.
     ///
-    /// If the request `upgrade` renders other objects, such as a migration hook, its output is used instead. Many
-    /// charts refuse an upgrade without the current passwords, so a failure of `upgrade` is not an error.
+    /// If `upgrade` is given, also renders the chart as an upgrade. That output becomes the `outcome` if it has
+    /// different objects than the installation, such as a migration hook. A failed upgrade is not an error, because
+    /// many charts refuse an upgrade without the current passwords.
     async fn make(chart: &Path, request: &Request, upgrade: Option<Request>, role: Role) -> anyhow::Result<Self> {
         let name = command::release(&request.helm);
         let gets_fixes = role != Role::Old;
@@ -195,7 +197,7 @@ impl Renderings {
         Ok(Self { outcome, marked, installation: None })
     }
 
-    /// Returns Helm's output if it is deterministic for the same values.
+    /// Returns Helm's output if the chart always renders the same text.
     fn stable_output(&self, contents: &Contents, request: &Request) -> Option<Arc<str>> {
         let Outcome::Succeeded(output) = &self.outcome else { return None };
         let unmarked = self.marked.as_ref()?.replace(release::MARKER, command::release(&request.helm));

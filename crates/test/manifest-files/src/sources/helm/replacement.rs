@@ -14,8 +14,8 @@ use crate::target::{HelmOptions, Input, Target};
 
 const DEFAULTS: &str = "values.yaml";
 
-/// Sets [`Target::keeps_values`]. Adds an assumption if the upgrade would fail with the old chart's default values,
-/// which `--reuse-values` keeps.
+/// Sets [`Target::keeps_values`]. Also checks whether `helm upgrade --reuse-values` would fail, because that flag keeps
+/// the old chart's default values. If so, records the assumption that the user does not pass the flag.
 pub async fn examine(new: &mut Target, old: &Target, workspace: &Workspace) -> Result<()> {
     let (Input::Chart(after), Input::Chart(before)) = (&new.input, &old.input) else { return Ok(()) };
     if after.copy == before.copy || !has_same_values(&after.options, &before.options) {
@@ -32,7 +32,7 @@ pub async fn examine(new: &mut Target, old: &Target, workspace: &Workspace) -> R
     Ok(())
 }
 
-/// Returns a YAML file of a chart; null if it is missing or empty. Helm has accepted it already.
+/// Returns a YAML file of a chart; null if it is missing or empty. Helm has already checked its syntax.
 pub fn parsed(chart: &Contents, file: &str) -> Value {
     let text = chart.files.get(Path::new(file)).and_then(|bytes| str::from_utf8(bytes).ok());
     text.and_then(|text| manifest::parse(text).ok()).unwrap_or_default()

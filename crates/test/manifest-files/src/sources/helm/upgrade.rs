@@ -22,10 +22,9 @@ use crate::target::{ChartInput, Document, Input, Location, Refusal, Target};
 
 /// The fields of a ConfigMap or a Secret that have its entries.
 const DATA_FIELDS: [&str; 2] = ["data", "stringData"];
-/// The fields that a real cluster fills, and that the result of `lookup` lacks.
+/// The fields that a real cluster fills in, and that Squall's simulated `lookup` does not return.
 const SERVER_FIELDS: [&str; 6] = ["status", "clusterIP", "nodePort", "volumeName", ".uid", ".secrets"];
-/// A `lookup` of an object outside the release may be the cause of an error. At most this many such lookups are tested,
-/// with one rendering each.
+/// The maximum number of lookups outside the release that are tried as the cause of an error. Each takes one rendering.
 const MAX_FOREIGN_LOOKUPS: usize = 8;
 
 /// The upgrade of a release to a chart.
@@ -47,7 +46,7 @@ pub enum Redeploy {
     Ignored,
 }
 
-/// Replaces the objects of `new` by those that an upgrade from `old` renders.
+/// Renders `new` again as an upgrade from `old`, and replaces its objects with the result.
 pub async fn render_pair(
     new: &mut Target,
     old: &mut Target,
@@ -87,7 +86,7 @@ pub async fn render_pair(
     Ok(())
 }
 
-/// Whether the upgrade to a chart needs a rendering of its own.
+/// Whether a chart may render differently in an upgrade than in an installation.
 pub fn differs_from_installation(target: &Target, contents: &Contents) -> bool {
     volatile::is_generating(contents) || (target.tool.is_helm() && circumstances::matter_to(contents))
 }
@@ -120,8 +119,8 @@ fn has_same_effect([upgraded, again]: &[Target; 2], repeated: &Target) -> bool {
 }
 
 impl Upgrade<'_> {
-    /// Returns two copies of the upgraded target, which differ only in their generated values. Existing documents keep
-    /// their indexes, and new ones are appended.
+    /// Returns two copies of the upgraded [target](crate::target), which differ only in their generated values.
+    /// Existing documents keep their indexes, and new ones are appended.
     pub async fn render(&self) -> anyhow::Result<[Target; 2]> {
         let (chart, request) = self.prepare(None);
         let again = volatile::is_generating(&chart).then(|| output::later(&chart, &request, self.workspace));
@@ -203,7 +202,7 @@ impl Upgrade<'_> {
         Some((source, lines.take(line?.try_into().ok()?).filter(ends_object).count()))
     }
 
-    /// Returns the names for which the result of `lookup` is known from the manifests.
+    /// Returns the names of the release's objects and of its namespace. Squall can answer a `lookup` of these.
     async fn known_names(&self) -> Vec<String> {
         let (mut lenient, request) = self.prepare(None);
         circumstances::disable_refusals(&mut lenient);
@@ -260,7 +259,8 @@ impl Upgrade<'_> {
                 }
                 None => document.is_install_only = true,
             }
-            // If the upgrade does not update an object, its newly generated values do not count as a change.
+            // If the upgrade does not update an object, its newly generated values never reach the cluster. So keep the
+            // installed values.
             let has_unused_values = (document.is_install_only || !document.regenerated.is_empty())
                 && (tool.stage(document).is_none() || tool.only_creates(document));
             let is_same = |it: &&Document| it.name() == document.name() && it.id(namespace) == document.id(namespace);

@@ -7,7 +7,8 @@ use crate::sources::tool::{Invocation, Network, Tool};
 
 static INSTALLED: OnceCell<Settings> = OnceCell::const_new();
 
-/// Resolves [`Settings::AS_INSTALLED`]. If Helm does not run, rendering the chart reports why.
+/// If `tool` has [`Settings::AS_INSTALLED`], adds the settings of the installed Helm version. A failure to run Helm is
+/// ignored here, because rendering the chart reports it.
 pub async fn resolve(tool: DeployTool, network: Network) -> DeployTool {
     let ask = async || {
         let version = Invocation::new(Tool::Helm, network).args(["version", "--short"]).output().await;

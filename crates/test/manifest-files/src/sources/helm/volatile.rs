@@ -20,8 +20,8 @@ use crate::target::{Document, Input, Target};
 /// The template functions whose result differs from call to call.
 const GENERATORS: &str = "bcrypt encryptAES genCA genPrivateKey genSelfSignedCert genSignedCert htpasswd now randAlpha \
                           randAlphaNum randAscii randBytes randInt randNumeric shuffle uuidv4";
-/// Parts of the names of the template functions that may read the clock. `tpl` is listed because it can render a value
-/// that calls such a function. A chance match only costs another rendering.
+/// Substrings that suggest that a template reads the clock. `tpl` is listed because it can render a value that calls
+/// such a function. A chance match only costs another rendering.
 const CLOCK_FUNCTIONS: [&str; 6] = ["now", " ago", "date ", "Date", "dateIn", "tpl "];
 /// The labels and annotations of a workload's pods.
 const POD_METADATA: &str = "/spec/template/metadata";
@@ -84,15 +84,15 @@ pub fn copy_volatile(target: &Target, repeated: &Target, other: &mut Target) {
     }
     for (document, original) in other.documents.iter_mut().zip(original) {
         if document.name() != original.name() {
-            // Undo the copy for an object with a random name. Each release creates a new object, so no immutable field
-            // changes.
+            // Give an object with a random name its own name back. Each upgrade creates a new object, so it must not
+            // look like an update of immutable fields.
             *document = original;
         } else if has_new_configuration
             && let Some(metadata) = document.json.pointer_mut(POD_METADATA)
             && let Some(original) = original.json.pointer(POD_METADATA)
         {
-            // Keep the checksum annotation of the pod template. The checksum may include configuration that really
-            // changed, which must restart the pods.
+            // Undo the copy for the pod template's metadata. A checksum annotation there may cover configuration that
+            // really changed, and such a change must restart the pods.
             metadata.clone_from(original);
         }
     }
@@ -116,8 +116,8 @@ pub fn counterparts(target: &Target, other: &Target) -> Vec<Option<usize>> {
     namesakes.into_iter().zip(&target.documents).map(|(index, it)| index.or_else(|| next_of_kind(it))).collect()
 }
 
-/// Finds the fields that differ between `first` and `again`, and copies them from `first` to `other` if `other` has
-/// them.
+/// Copies the volatile fields, which differ between `first` and `again`, from `first` to `other`. Fields that `other`
+/// lacks are not added.
 fn copy_fields(first: &Value, again: &Value, other: &mut Value) {
     match (first, other) {
         _ if first == again => {}

@@ -31,7 +31,7 @@ pub struct OverlayFiles {
 }
 
 impl OverlayFiles {
-    /// Reads the kustomization of a target. If it cannot be read, [`Self::build_with`] fails later.
+    /// Reads the kustomization of a [target](crate::target). If it cannot be read, [`Self::build_with`] fails later.
     pub fn new(directory: &Path, target: &Target) -> Self {
         let (boundary, customization) = (&target.boundary, target.customization.clone());
         let file = file_in(directory).unwrap_or_else(|| directory.join("kustomization.yaml"));

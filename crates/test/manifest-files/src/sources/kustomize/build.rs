@@ -1,4 +1,4 @@
-//! Turns a kustomization into a target.
+//! Turns a kustomization into a [target](crate::target).
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::sources::tool::Outcome;
 use crate::sources::{background, paths, placeholders};
 use crate::target::{Document, Input, Location, ReadError, Skipped, Target, TargetKind};
 
-/// The label or annotation that exempts an object from the variables of Flux.
+/// The label or annotation that exempts an object from Flux's variable substitution.
 const FLUX_SUBSTITUTE: &str = "kustomize.toolkit.fluxcd.io/substitute";
 /// The maximum size of the objects in which variables were substituted.
 const MAX_SUBSTITUTED_BYTES: usize = 64 << 20;
@@ -105,8 +105,8 @@ fn read(output: &str, overlay: &Overlay, location: &Location, request: &Request,
     }
 }
 
-/// Returns a reason to skip the kustomization, which says what the user has to do. Returns `None` if the kustomization
-/// itself is at fault.
+/// Returns why the kustomization is skipped, and what the user has to do. Returns `None` if the kustomization is at
+/// fault.
 fn reason_to_skip(output: &str, name: &str, included: &[&Kustomization]) -> Option<String> {
     let name = paths::as_shell_argument(name);
     if output.contains("proxyconnect") && output.contains(":0: ") {
@@ -118,8 +118,8 @@ fn reason_to_skip(output: &str, name: &str, included: &[&Kustomization]) -> Opti
             "the remote resource {remote} cannot be fetched; check that `kustomize build {name}` works on this machine"
         ));
     }
-    // Squall does not pass these options itself, because they run programs, download charts into the user's directory,
-    // or read files outside that directory.
+    // Squall does not pass the following options to kustomize, because they run programs, download charts into the
+    // user's directory, or read files outside that directory.
     let options = if output.contains("--enable-helm") {
         "--enable-helm"
     } else if output.contains("external plugins disabled") {

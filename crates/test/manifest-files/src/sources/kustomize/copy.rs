@@ -23,7 +23,7 @@ use crate::sources::{background, paths};
 const BUILDERS: [(Tool, &str); 2] = [(Tool::Kustomize, "build"), (Tool::Kubectl, "kustomize")];
 /// Plugins may read files that no kustomization lists. Such files are copied up to this size.
 const MAX_UNLISTED_BYTES: u64 = 4 << 20;
-/// The number of files and directories that are searched for the inputs of plugins.
+/// The maximum number of files and directories that are searched for the inputs of plugins.
 const MAX_UNLISTED_ENTRIES: usize = 20_000;
 /// A git setting that makes every `file://` URL fail, even one that a remote base names.
 const NO_LOCAL_REPOSITORIES: &str = "'url.refused://.insteadOf=file://'";
@@ -87,7 +87,7 @@ impl Inputs {
             _ if self.boundary.is_offline => {
                 Some(format!("the remote resource {remote} is not fetched, because --offline is set"))
             }
-            // kustomize passes the revision to git, which would take it for an option.
+            // kustomize passes the revision to git, which would read a revision with a leading dash as an option.
             _ if remote.contains("=-") || remote.to_lowercase().contains("=%2d") => {
                 Some(format!("the revision of the remote resource {} starts with a dash", shell_word(remote)))
             }

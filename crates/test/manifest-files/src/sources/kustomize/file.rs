@@ -18,10 +18,10 @@ use crate::target::{Document, Location, ReadError};
 pub const FILE_NAMES: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 /// The fields that list files and directories with objects.
 const RESOURCE_FIELDS: [&str; 3] = ["resources", "bases", "components"];
-/// The fields whose entries can name files in ways that Squall does not follow.
+/// The fields that configure plugins. Squall cannot tell which files a plugin reads.
 const PLUGIN_FIELDS: [&str; 5] =
     ["generators", "helmChartInflationGenerator", "helmCharts", "transformers", "validators"];
-/// The keys below the top level whose values are paths. As in kustomize, their case does not matter.
+/// The nested keys whose values are paths. As in kustomize, the keys are case-insensitive.
 const PATH_KEYS: [&str; 6] = ["additionalValuesFiles", "env", "envs", "files", "path", "valuesFile"];
 
 /// A kustomization file and the resource files that it lists.
@@ -49,7 +49,7 @@ pub struct Kustomization {
     pub directories: Vec<Directory>,
     /// The canonical paths of all files that the kustomization lists.
     pub inputs: Vec<PathBuf>,
-    /// The absolute paths in the list entries that are commented out.
+    /// The absolute paths of the entries that are commented out, such as `# - web.yaml`.
     pub disabled: Vec<PathBuf>,
     /// Maps each listed path that passes through a symbolic link to its canonical path.
     pub links: BTreeMap<PathBuf, PathBuf>,
@@ -61,7 +61,7 @@ pub struct Kustomization {
     pub objects: Vec<Document>,
     /// The syntax errors in the file and in its resource files.
     pub errors: Vec<ReadError>,
-    /// An error for each object in a resource file that overwrites the previous object, because a `---` is missing.
+    /// An error for each missing `---` in a resource file, which makes one object overwrite another.
     pub merged_objects: Vec<ReadError>,
 }
 
@@ -85,7 +85,7 @@ pub fn file_in(directory: &Path) -> Option<PathBuf> {
     (!is_flux).then(|| paths::normalize(&file))
 }
 
-/// Returns the canonical paths of the files that the kustomization in a directory lists, if there is one.
+/// Returns the canonical paths of the files that a directory's kustomization lists; empty if it has no kustomization.
 pub fn inputs_of(directory: &Path, boundary: &Boundary) -> Vec<PathBuf> {
     Kustomization::read(directory, boundary).map(|kustomization| kustomization.inputs).unwrap_or_default()
 }
@@ -200,8 +200,8 @@ impl Reader<'_> {
         real.is_file().then(|| self.result.inputs.push(real)).map(|()| path)
     }
 
-    /// Returns the canonical path of an entry, if it is permitted. As in kustomize, `..` cancels the name before it
-    /// even if that is a link.
+    /// Returns the canonical path of an entry, if it is permitted. As in kustomize, `a/../b` means `b` even if `a` is a
+    /// symbolic link.
     fn locate(&mut self, entry: &str) -> Option<PathBuf> {
         let listed = boundary::clean(&self.directory.real.join(entry));
         let real = self.boundary.check(&listed).map_err(|outside| self.result.refused.push(outside)).ok()?;

@@ -37,7 +37,8 @@ pub struct Selection {
     /// The kustomizations that cannot be tested: unrendered templates, and components that have workloads but that no
     /// overlay includes.
     pub skipped: Vec<Skipped>,
-    /// What became of the files of the unused kustomizations, which are neither tested nor included by a tested one.
+    /// Why the files of each unused kustomization are not tested. A kustomization is unused if it is neither tested nor
+    /// included by a tested one.
     pub files: FileUses,
     inputs: HashSet<PathBuf>,
     inputs_of_named: HashSet<PathBuf>,
@@ -51,7 +52,7 @@ impl Overlay {
         Self { path: path.to_owned(), is_named: false, real: boundary::resolve(path), graph }
     }
 
-    /// Returns the canonical paths of its directory, and of all that it includes.
+    /// Returns the canonical paths of the overlay's directory and of all directories that it includes.
     pub fn directories(&self) -> impl Iterator<Item = &PathBuf> {
         self.included().into_iter().flat_map(|it| &it.directories).map(|it| &it.real).chain([&self.real])
     }
@@ -174,7 +175,7 @@ impl Graph {
         graph
     }
 
-    /// Reads one kustomization with the settings of Flux or Argo CD, and all that it includes.
+    /// Reads one kustomization with the settings of Flux or Argo CD, and all kustomizations that it includes.
     pub fn read_with(directory: &Path, customization: Option<Arc<Customization>>, boundary: &Boundary) -> Self {
         let Some(root) = Kustomization::read_with(directory, customization, boundary) else { return Self::default() };
         let mut graph = Self::read(root.directories.clone(), boundary);
@@ -182,7 +183,7 @@ impl Graph {
         graph
     }
 
-    /// Returns the files and directories that a kustomization above them has commented out.
+    /// Returns the files and directories whose entries are commented out in a kustomization.
     fn disabled(&self) -> HashSet<PathBuf> {
         self.0.iter().flat_map(|(own, it)| it.disabled.iter().filter(move |path| *path != own)).cloned().collect()
     }

@@ -1,4 +1,5 @@
-//! Decides what became of each file that a change touches.
+//! Decides how the test covers each changed file: a [target](crate::target) reads it, it has no effect, or it stays
+//! untested.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -11,14 +12,14 @@ use crate::sources::request::Request;
 use crate::sources::{appearance, gitops, helm, kustomize, paths};
 use crate::target::{Input, Skipped, Target};
 
-/// What the two versions do with their files.
+/// How the old and the new version of the manifests use their files.
 pub struct Uses<'a> {
     pub tree: &'a OldTree,
     pub new: &'a FileUses,
     pub old: &'a FileUses,
-    /// The requests of the new version.
+    /// The paths and options with which the new version is searched.
     pub requests: &'a [Request],
-    /// The requests of the old project file, translated to the paths of the new version.
+    /// The requests from the old `squall.yaml`, translated to the paths of the new version.
     pub earlier_requests: &'a [Request],
     /// The targets of the new version.
     pub targets: &'a [Target],
@@ -31,9 +32,9 @@ pub struct Uses<'a> {
 /// The changed files.
 #[derive(Default)]
 pub struct ChangedFiles {
-    /// What became of each file.
+    /// How the test covers each file.
     pub uses: FileUses,
-    /// The changed files that should have been tested, and that nothing else reports.
+    /// The changed files that should have been tested but were not, unless they are reported elsewhere.
     pub untested: Vec<Skipped>,
 }
 

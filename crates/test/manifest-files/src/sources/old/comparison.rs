@@ -1,4 +1,4 @@
-//! Keeps the targets that differ between two versions, and gives each its old version.
+//! Keeps the [targets](crate::target) that differ between two versions, and gives each its old version.
 
 use std::collections::HashSet;
 use std::path::Path;
@@ -25,15 +25,16 @@ pub struct OldVersion {
     pub tree: OldTree,
     /// The requests that find its targets, with the paths of the old files.
     pub requests: Vec<Request>,
-    /// The requests of the old project file, translated to the paths of the new version. They reveal a change that
-    /// edits files and also excludes them from the test.
+    /// The requests from the old `squall.yaml`, translated to the paths of the new version. They reveal a change that
+    /// edits a file and also excludes that file from the test.
     pub earlier_requests: Vec<Request>,
 }
 
 /// Finds the targets that differ between two versions, and gives each its old version.
 ///
 /// # Errors
-/// As [`discover`](crate::sources::discover). Also fails if the user named an old version and none of it can be read.
+/// Fails in the same cases as [`discover`](crate::sources::discover). Also fails if the user named an old version and
+/// none of it can be read.
 pub async fn compare(mut requests: Vec<Request>, old: OldVersion) -> anyhow::Result<Discovery> {
     let OldVersion { tree, requests: mut old, earlier_requests } = old;
     tree.separate(&mut requests, &mut old);

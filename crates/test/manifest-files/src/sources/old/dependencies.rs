@@ -1,7 +1,7 @@
 //! Restores the subcharts of a chart in an old revision. They are usually missing, because git ignores them.
 //!
 //! A dependency that did not change is taken from the work tree. A changed `file://` dependency is taken from the old
-//! revision, and any other is downloaded.
+//! revision, and any other changed dependency is downloaded.
 
 use std::collections::HashSet;
 use std::fs;
@@ -51,7 +51,7 @@ pub fn local(chart: &Path, boundary: &Boundary) -> Vec<LocalDependency> {
     found
 }
 
-/// Adds the missing subcharts to an exported chart.
+/// Adds the missing subcharts to a chart that was exported from the old revision.
 pub async fn restore(chart: &Path, request: &Request, tree: &OldTree) -> anyhow::Result<()> {
     restore_once(chart, request, tree, &mut HashSet::new()).await
 }
@@ -110,7 +110,8 @@ fn is_stale(copy: &Path, source: &Path, boundary: &Boundary) -> bool {
         match (copy.files.get(path), source.files.get(path)) {
             (Some(copied), Some(original)) => copied != original,
             // Packaging renames the directories of subcharts, and leaves out hidden files and what `.helmignore` lists.
-            // So a file that only one side has counts only if it is one of the chart's own templates.
+            // So ignore a file that is missing from the copy or from the source, unless it is one of the chart's own
+            // templates.
             (None, _)
                 if !path.extension().is_some_and(|it| ["yaml", "yml", "tpl"].iter().any(|known| it == *known)) =>
             {

@@ -14,14 +14,14 @@ use crate::sources::job::{Job, Source};
 use crate::sources::{kustomize, surroundings, workload};
 use crate::target::{Document, HelmOptions};
 
-/// The input of a rendering job.
+/// A summary of the input of a rendering job.
 #[derive(Debug, Clone, Default)]
 pub struct Fingerprint {
     /// The hash of the input. It does not depend on where the files are.
     pub hash: Vec<u8>,
     /// The canonical paths of the input files.
     pub files: Vec<PathBuf>,
-    /// Whether the input may define Flux or Argo CD objects, which affect other targets.
+    /// Whether the input may define Flux or Argo CD objects, which affect other [targets](crate::target).
     pub affects_others: bool,
     /// Whether the input may define objects that apply to the workloads of other targets.
     pub may_offer: bool,

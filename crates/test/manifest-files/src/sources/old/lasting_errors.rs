@@ -1,4 +1,5 @@
-//! Handles the read errors that both versions have. The change did not cause them, so they must not fail the test.
+//! Handles the read errors that the old and the new manifests share. The change did not cause them, so they must not
+//! fail the test.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -9,10 +10,10 @@ use crate::sources::paths;
 use crate::sources::version::Version;
 use crate::target::{ReadError, Skipped, Target};
 
-/// Removes the errors that both versions of a target have.
+/// Removes the errors that both versions of a [target](crate::target) have.
 ///
-/// A chart or an overlay that cannot be rendered is skipped, because the change to it stays untested. A broken file that
-/// the change does not touch is left out of its target.
+/// A chart or an overlay that cannot be rendered is reported as skipped, because its change is untested. A broken file
+/// that the change does not touch is left out of its target.
 pub fn set_aside(version: &mut Version, old: &mut Version, tree: &OldTree) {
     let mut old: HashMap<TargetKey, &mut Target> =
         old.targets.iter_mut().map(|target| (TargetKey::of(&target.name), target)).collect();

@@ -1,6 +1,7 @@
-//! Finds what Flux and Argo CD delete because a change removes, renames or empties the owner of an object.
+//! Finds what Flux and Argo CD delete because a change removes, renames or empties the owner of an object. An *owner*
+//! deploys other objects, as a Flux `Kustomization` or an Argo CD `Application` does.
 //!
-//! The manifests of such an object may stay the same. A new owner does not protect the object. Owners are reconciled
+//! An object can be deleted even if its manifest stays the same and a new owner deploys it. Owners are reconciled
 //! independently, so the old owner may delete the object before the new one has taken it over.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -20,10 +21,10 @@ use crate::target::{Deletion, Disposal, Document, Input, Target};
 /// The kinds whose deletion loses data.
 const DATA_KINDS: [&str; 3] = ["CustomResourceDefinition", "Namespace", "PersistentVolumeClaim"];
 
-/// The name of a target, and an object in that target.
+/// The name of a [target](crate::target), and an object in that target.
 type Place = (String, ObjectId);
 
-/// What the changes to owners do to the old version.
+/// The objects of the old version that are deleted or orphaned because their owners change.
 #[derive(Default)]
 pub struct Consequences {
     disposals: HashMap<Place, Disposal>,
@@ -61,8 +62,8 @@ impl Consequences {
         let mut pending = Vec::new();
         let places: HashSet<Place> = after.iter().map(|owner| owner.object.place()).collect();
         for (owner, _) in before.iter().zip(&successors).filter(|(_, successor)| successor.is_none()) {
-            // If the owner still exists but has no successor, it installs a different Helm release. The old release is
-            // then uninstalled even without pruning.
+            // If the owner still exists but was not matched, it is a `HelmRelease` whose release name or namespace
+            // changed. Flux then uninstalls the old release even without pruning.
             let is_automatic = owner.object.target.tool.prunes() || places.contains(&owner.object.place());
             pending.push((owner.object, owner.removal(is_automatic, tree)));
             result.disposals.extend(owner.members.values().map(|member| (member.place(), Disposal::Orphaned)));
@@ -85,8 +86,8 @@ impl Consequences {
                 let has_left = successor.is_complete || arrivals.contains(id);
                 match nested.filter(is_removed).filter(|_| owner.kind != OwnerKind::ApplicationSet) {
                     Some(index) => pending.push((*member, before[index].removal(true, tree))),
-                    // Skip an ordinary object that the manifests drop. The comparison of its own target reports that
-                    // deletion.
+                    // Skip an object that left the manifests, unless it is an owner. The comparison of its target
+                    // reports that deletion.
                     None if has_left && (nested.is_some() || remaining.contains(id)) => {
                         pending.push((*member, successor.pruning()));
                     }
@@ -160,7 +161,7 @@ impl<'a> Member<'a> {
     }
 }
 
-/// Returns the owners of a version, each with the objects of the rendered targets that it deploys.
+/// Returns the owners in a version. Each owner lists the objects that it deploys, as far as they were rendered.
 fn owners<'a>(version: &'a Version, tree: &OldTree) -> Vec<Owner<'a>> {
     let owner = |object: Member<'a>| {
         let (members, targets, directories) = Default::default();
@@ -204,7 +205,7 @@ fn owners<'a>(version: &'a Version, tree: &OldTree) -> Vec<Owner<'a>> {
     owners
 }
 
-/// Returns the index of the new version of each owner.
+/// Returns, for each owner in `before`, the index of the same owner in `after`.
 ///
 /// Several clusters may have owners of the same name. Among those, the owner in the same target is preferred, and then
 /// the owner with the same directories.

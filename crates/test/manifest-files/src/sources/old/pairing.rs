@@ -1,4 +1,4 @@
-//! Decides which old target each new target replaces.
+//! Decides which old [target](crate::target) each new target replaces.
 //!
 //! Targets are paired first by path, and then by the objects that they share. If an object moves from one target to
 //! another, its old version is moved too, so that the object does not count as deleted.
@@ -21,7 +21,7 @@ pub struct TargetKey {
     labels: Vec<String>,
 }
 
-/// The targets that cannot be read completely, each with the reason.
+/// The *gaps* of a version: the targets that cannot be read completely, each with the reason.
 pub type Gaps = BTreeMap<TargetKey, String>;
 
 /// One version of all targets.
@@ -115,8 +115,8 @@ pub fn pair(new: Side, old: Side, to_new: impl Fn(&str) -> PathBuf) -> Vec<Pair>
     pairs
 }
 
-/// Returns why `target` could not be read in the version that `gaps` describes. For a release, a gap in the target that
-/// defines the release counts too.
+/// Returns why `target` could not be read in the version that `gaps` describes. For `apps (HelmRelease web)`, a failure
+/// to read its parent `apps` counts too.
 pub fn gap_around<'a>(target: &Target, gaps: &'a Gaps) -> Option<&'a String> {
     let mut key = TargetKey::of(&target.name);
     while !gaps.contains_key(&key) {
@@ -130,7 +130,7 @@ fn without_documents(target: &Target) -> Target {
     Target { name: name.clone(), kind: kind.clone(), namespace: namespace.clone(), tool: *tool, ..Target::default() }
 }
 
-/// Merges plain targets whose files were one target in the old version.
+/// Merges targets of plain manifests if their files were one target in the old version.
 ///
 /// Directories form a target if their objects refer to each other. A change that breaks such a reference, such as a
 /// wrong selector, splits the target. The parts have to be tested together to show the damage.

@@ -1,4 +1,5 @@
-//! Completes the pairs of versions: renders each chart as an upgrade, and adds the objects of other targets.
+//! Prepares the old and the new version of each [target](crate::target) for the test. Renders each chart as an upgrade,
+//! and adds the objects that the target borrows from other targets.
 
 use std::collections::HashMap;
 
@@ -13,7 +14,7 @@ use crate::sources::version::Version;
 use crate::sources::{helm, tool};
 use crate::target::Input;
 
-/// Gives both versions of each target the objects with which they are tested.
+/// Renders the upgrade of each pair, and adds the borrowed objects to both versions.
 pub async fn complete(pairs: &mut [Pair], version: &Version, tree: &OldTree) {
     let upgrades = pairs.iter_mut().map(|pair| {
         let is_named = !tree.is_revision() && version.requests.get(&pair.new.name).is_some_and(|it| it.is_new);
@@ -41,12 +42,12 @@ async fn render_upgrade(pair: &mut Pair, redeploy: Redeploy, tree: &OldTree) {
         Ok(lost) => pair.new.lost_values = lost,
         Err(error) => pair.new.assumptions.push(format!("the chart still reads all of your values: {error:#}")),
     }
-    // Do not examine a chart that the commits themselves edit. Their author knows what changes in it.
+    // Do not look for surprises in a chart that the tested commits edit. Their author knows what changes in it.
     let is_edited = tree.is_revision() && matches!(&pair.new.input, Input::Chart(chart) if chart.path.is_dir());
     if !is_edited && let Err(error) = helm::examine_new_chart(&mut pair.new, old, workspace).await {
         pair.new.assumptions.push(format!("the new chart keeps your settings: {error:#}"));
     }
-    // Rendering may have replaced the old documents, so restore their disposals.
+    // Rendering may have replaced the old documents, so mark again which of them Flux or Argo CD deletes or orphans.
     for document in &mut old.documents {
         document.disposal = disposals.get(&document.id(&old.namespace)).cloned().flatten();
     }
@@ -64,8 +65,8 @@ fn share(pairs: &mut [Pair]) {
     let new_offers = Offers::of(pairs.iter().map(|pair| &pair.new));
     let old_offers = Offers::of(pairs.iter().map(|pair| match &pair.previous {
         Previous::Known(old) => old,
-        // If the old version is unknown, use the new one. Otherwise its objects would look new to the targets that
-        // borrow them.
+        // If the old version is unknown, use the new one. Otherwise this target's objects would look new to the targets
+        // that borrow them.
         Previous::Unreadable(_) | Previous::NotCompared(_) => &pair.new,
     }));
     for Pair { new, previous } in pairs.iter_mut().filter(|pair| !pair.new.documents.is_empty()) {

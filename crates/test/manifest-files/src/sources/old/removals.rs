@@ -1,5 +1,5 @@
-//! Finds the changes that no remaining target would report: removed inputs, and changes to what Flux or Argo CD
-//! applies.
+//! Finds the changes that no remaining [target](crate::target) would report: removed inputs, and changes to what Flux
+//! or Argo CD applies.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::Path;
@@ -12,7 +12,7 @@ use crate::sources::version::Version;
 use crate::sources::{gitops, helm, paths, workload};
 use crate::target::{Document, Input, ReadError, Skipped};
 
-/// Makes it an error if a chart still exists, but renders nothing any more.
+/// Adds an error if a chart had objects in the old version, but renders nothing in the new version.
 pub fn reject_empty_chart(Pair { new, previous }: &mut Pair) {
     let (Input::Chart(chart), Previous::Known(old)) = (&new.input, previous) else { return };
     let Some(main) = workload::main_document(old).filter(|_| new.documents.is_empty() && new.delegated.is_empty())
@@ -30,7 +30,8 @@ pub fn reject_empty_chart(Pair { new, previous }: &mut Pair) {
     });
 }
 
-/// Returns the removed inputs that could not be read, and the changes to what Flux and Argo CD apply.
+/// Returns two kinds of untested changes: removals of manifests whose old version cannot be read, and changes to the
+/// Flux and Argo CD objects that apply a directory.
 pub fn untested(new: &Version, old: &Version, tree: &OldTree) -> Vec<Skipped> {
     let removal = |it: &Skipped| {
         let mut location = it.location.clone();

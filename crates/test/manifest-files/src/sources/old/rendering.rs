@@ -1,4 +1,5 @@
-//! Renders the old and the new version side by side, except for the jobs that have the same input in both.
+//! Renders the old and the new version of the manifests. A chart or overlay with the same input in both is rendered
+//! only if it interacts with the change.
 
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -22,7 +23,7 @@ use crate::sources::version::Version;
 use crate::sources::{gitops, helm, paths, rounds, surroundings};
 use crate::target::{Skipped, Target};
 
-/// Both versions. The old targets are named after the paths that they would have in the new version.
+/// Both versions. The old [targets](crate::target) are named after the paths that they would have in the new version.
 pub struct Comparison {
     pub new: Version,
     pub old: Version,
@@ -139,7 +140,7 @@ impl Comparison {
         }
     }
 
-    /// Renders the identical jobs whose objects may lose their owner.
+    /// Renders the jobs in `identical` whose objects may lose their Flux or Argo CD owner.
     async fn render_disowned(&mut self) -> anyhow::Result<()> {
         let affected = Consequences::of(&self.old, &self.new, &gaps(&self.new), &self.tree);
         let is_affected = |it: &IdenticalJob| match &it.job.source {
@@ -159,8 +160,8 @@ impl Comparison {
             offered.map(|document| &document.json).collect::<HashSet<_>>()
         });
         let changed: Vec<String> = new.symmetric_difference(&old).map(|object| scope_of(object).to_owned()).collect();
-        // A release states its namespace, so skip it if no changed object applies there. That avoids most downloads of
-        // charts.
+        // The namespace of a release is known without rendering it. Skip the release if no changed object applies to
+        // that namespace. That avoids most downloads of charts.
         let may_be_affected = |job: &Job| match &job.source {
             Source::Release(release) => {
                 let installation = release.installation.as_ref();

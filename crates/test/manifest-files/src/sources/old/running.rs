@@ -1,7 +1,7 @@
-//! Takes the old version of each target from the objects of a cluster. The caller reads the cluster.
+//! Takes the old version of each [target](crate::target) from the objects of a cluster. The caller reads the cluster.
 //!
-//! Helm keeps its record of a release in a Secret, but Squall never requests Secrets. The objects that the new version
-//! drops are therefore recognized by the ownership labels and annotations of the deploy tool.
+//! Helm keeps its record of a release in a Secret, but Squall never requests Secrets. To find the objects that the new
+//! version drops, Squall uses the ownership labels and annotations that the deploy tool sets.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use crate::sources::request::Discovery;
 use crate::sources::workload::items;
 use crate::target::{Document, Input, OtherVersion, Target, TargetKind};
 
-/// The kinds that are read even if the new version has none, by API version.
+/// The kinds, grouped by API version, that are read from the cluster even if the new version has no such objects.
 const USUAL_KINDS: [(&str, &[&str]); 8] = [
     ("v1", &["ConfigMap", "PersistentVolumeClaim", "Service", "ServiceAccount"]),
     ("apps/v1", &["DaemonSet", "Deployment", "StatefulSet"]),
@@ -143,7 +143,8 @@ fn is_applied(target: &Target) -> bool {
     objects(target) == objects(running)
 }
 
-/// Returns the objects that a target defines, and any objects with the same owner that no target has claimed.
+/// Returns the live objects that `target` defines. Also returns others of the same [`Owner`] that are not yet
+/// `claimed`.
 fn select<'a>(
     target: &Target,
     live: &'a BTreeMap<ObjectId, Document>,
@@ -197,8 +198,8 @@ fn owner(object: &Document, tool: DeployTool) -> Option<Owner> {
         }
         Program::Argocd => {
             let tracked = entry("annotations", "argocd.argoproj.io/tracking-id");
-            // Trust the standard label only on an object that was applied. The claims of a StatefulSet inherit the
-            // label, but were never applied.
+            // Trust the label `app.kubernetes.io/instance` only on an object with a last-applied annotation. The PVCs
+            // of a StatefulSet inherit the label, although Argo CD never applied them.
             let standard = || entry("annotations", LAST_APPLIED).and(entry("labels", "app.kubernetes.io/instance"));
             let id = tracked.or_else(|| entry("labels", "argocd.argoproj.io/instance")).or_else(standard)?;
             id.split(':').next().map(|name| Owner::Application(name.to_owned()))

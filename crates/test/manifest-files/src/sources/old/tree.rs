@@ -1,4 +1,4 @@
-//! Where the files of the old version are, and which file of the new version each corresponds to.
+//! Locates the files of the old version, and maps paths between the old and the new version.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::fs;
@@ -23,7 +23,7 @@ pub struct OldTree {
     /// The name by which the user knows the old version.
     pub(super) name: String,
     pub(super) workspace: Workspace,
-    /// The temporary directory of a git revision.
+    /// The temporary directory to which the old version was exported, if it is a git revision.
     pub(super) export: Option<PathBuf>,
     counterparts: Vec<Counterpart>,
     /// The old paths, if they do not correspond to the new paths one by one.
@@ -63,7 +63,7 @@ impl OldTree {
         self.counterparts.is_empty() && self.unmatched.is_empty()
     }
 
-    /// Returns the tree in which the paths `old` take the place of the paths `new`.
+    /// Returns the tree for `--from`, in which the paths `old` are the old version of the paths `new`.
     ///
     /// # Errors
     /// If an old path does not exist.
@@ -83,10 +83,10 @@ impl OldTree {
         Ok(Self { name, boundary, counterparts: pairs.collect(), ..Self::default() })
     }
 
-    /// Exports the commit at which `HEAD` branched off from `revision`, from the repository that the requests name.
+    /// Exports the commit at which `HEAD` branched off from `revision`, from the repository of the tested paths.
     ///
     /// # Errors
-    /// If git does not have that commit, or cannot have an old version of a requested path.
+    /// If git does not have that commit, or does not track one of the tested paths.
     pub async fn at_revision(revision: &str, requests: &[Request], boundary: &Boundary) -> anyhow::Result<Self> {
         let tested: Vec<&PathBuf> = requests.iter().flat_map(|request| &request.paths).collect();
         let git = Git::containing(tested.first().map_or(Path::new("."), |path| path))?;
@@ -110,7 +110,7 @@ impl OldTree {
         let export = tree.workspace.directory()?;
         git.export(&commit, &named, &export, boundary, &tree.workspace).await?;
         tree.touched = Some(touched);
-        // The parent is the whole workspace, which also has the downloaded subcharts of old charts.
+        // Permit the export's parent directory, because the subcharts of old charts are downloaded there too.
         tree.boundary = boundary.with(export.parent());
         // An empty `.git` marks the export as a repository root. Searches for `.gitignore` files, for the project file
         // and for charts stop there.
@@ -128,7 +128,8 @@ impl OldTree {
         Ok(tree)
     }
 
-    /// Gives the old version of each command the libraries that are installed in the work tree.
+    /// Links the work tree's installed libraries, such as `node_modules`, into the export, so that commands can run
+    /// there.
     fn share_libraries(&self, requests: &[Request]) -> std::io::Result<()> {
         let commands = requests.iter().filter(|request| request.command.is_some() && self.boundary.allows_commands);
         for directory in commands.flat_map(|request| &request.paths).map(|path| paths::absolute(path)) {
@@ -143,7 +144,7 @@ impl OldTree {
         Ok(())
     }
 
-    /// Copies files such as the `.env` of a `secretGenerator`, without which an old overlay cannot be built.
+    /// Copies the files that an old overlay needs but git ignores, such as the `.env` of a `secretGenerator`.
     fn share_ignored_inputs(&self) -> std::io::Result<()> {
         let ancestors: HashSet<&Path> = self.ignored.iter().flat_map(|path| path.ancestors().skip(1)).collect();
         let inputs = ancestors.into_iter().flat_map(|directory| kustomize::inputs_of(directory, &self.boundary));

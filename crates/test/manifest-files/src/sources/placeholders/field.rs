@@ -1,4 +1,4 @@
-//! Finds the strings in an object where a literal placeholder would be invalid, and the type that each field expects.
+//! Finds the fields of an object in which a literal `${VAR}` would be invalid, and the type that each field expects.
 
 use serde_json::Value;
 
@@ -85,7 +85,7 @@ pub struct Field<'a> {
     pub pointer: String,
     /// The field's key. For an item of a list, this is the key of the list.
     pub key: &'a str,
-    /// The key of the object that has the field.
+    /// The key of the enclosing mapping, such as `limits` for `limits.cpu`.
     pub parent: &'a str,
     /// The string.
     pub text: &'a str,
@@ -168,7 +168,8 @@ impl<'a> Search<'a, '_> {
             return None;
         }
         let expected = by_key(parent, key);
-        // The schema of a custom resource is not known here, and most of its strings accept anything.
+        // The schema of a custom resource is not known here, and most of its string fields accept anything. So skip its
+        // `Text` fields.
         (expected != Expected::Text || is_built_in(self.document)).then_some(expected)
     }
 }

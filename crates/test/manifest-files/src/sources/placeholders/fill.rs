@@ -10,7 +10,7 @@ use crate::quoted_input::REDACTED;
 use crate::sources::request::Request;
 use crate::target::Document;
 
-/// The maximum number of variables that an assumption lists.
+/// The maximum number of variables that [`Assumed::describe`] lists.
 const MAX_LISTED: usize = 12;
 
 /// The values that were assumed for variables that the user did not set.

@@ -11,7 +11,7 @@ use crate::target::Document;
 
 /// The word "placeholder" in base64.
 pub const BASE64: &str = "cGxhY2Vob2xkZXI=";
-/// The variables that stand for the namespace that the manifests are applied to.
+/// The usual names of a variable that holds the namespace of the manifests.
 const NAMESPACE_VARIABLES: [&str; 5] = ["NAMESPACE", "NS", "K8S_NAMESPACE", "KUBE_NAMESPACE", "KUBERNETES_NAMESPACE"];
 /// The maximum length of a made-up name. This is the limit for a port name, and it leaves room for the text around a
 /// placeholder in other names.

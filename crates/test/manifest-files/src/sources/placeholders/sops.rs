@@ -1,4 +1,4 @@
-//! Stands in for SOPS, which decrypts Secrets before they are applied.
+//! Makes up values for SOPS-encrypted Secrets, which a real deploy would decrypt first.
 
 use serde_json::Value;
 

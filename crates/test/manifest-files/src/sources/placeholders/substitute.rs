@@ -1,4 +1,4 @@
-//! Substitutes variables as Flux does after a build: in the text of an object, whatever the field.
+//! Substitutes variables as Flux's `postBuild` does: anywhere in the YAML text of an object.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ pub fn substitute(text: &str, variables: &BTreeMap<String, String>, max_bytes: u
         let written = &text[range.clone()];
         let modifier = written.get("${".len() + name.len()..written.len() - 1).unwrap_or_default();
         let given = variables.get(name).map(String::as_str);
-        // Quotes around a default stay, because they decide its type.
+        // Keep the quotes around a default, because they determine its YAML type.
         let value = match modifier.trim_start_matches(':').strip_prefix(['-', '=']) {
             Some(quoted) => given.filter(|value| !value.is_empty()).or(default.and(Some(quoted))),
             None => given.filter(|_| modifier.is_empty()),

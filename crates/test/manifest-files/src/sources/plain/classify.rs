@@ -74,7 +74,7 @@ fn is_object(document: &Document) -> bool {
     let is_meant = match (api_version, document.kind()) {
         ("", kind) => has_metadata && is_built_in_kind(kind),
         (_, "") => has_metadata && Kind::ALL.iter().any(|known| known.info().api_version() == api_version),
-        // Helm values files may have `kind` and `apiVersion` too, but they have no `spec`.
+        // Helm values files may have `kind` and `apiVersion` too, so these two keys are not enough.
         (_, kind) => {
             has_metadata
                 || is_built_in_kind(kind) && ["spec", "data"].iter().any(|key| document.json.get(key).is_some())

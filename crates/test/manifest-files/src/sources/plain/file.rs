@@ -1,4 +1,4 @@
-//! Reads one file.
+//! Reads one file that may contain plain manifests.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -23,7 +23,7 @@ pub struct ManifestFile {
     pub path: PathBuf,
     /// The objects, with their placeholders filled in.
     pub documents: Vec<Document>,
-    /// What could not be read.
+    /// The errors in reading or parsing the file.
     pub errors: Vec<ReadError>,
     /// The values that its placeholders were given.
     pub assumed: Assumed,
@@ -69,8 +69,8 @@ pub fn read(entry: &Entry, request: &Request) -> Content {
         match classify::classify(&entry.path, &text, &documents, &errors) {
             Class::Manifest => documents.retain(|document| !classify::is_tool_configuration(document)),
             Class::Template | Class::Generator => return unrendered(file, &text),
-            // If a `---` is missing, the inert object may have overwritten a real manifest. Keep the file, so that the
-            // error is reported.
+            // If a `---` is missing, an object without effect may have overwritten a real manifest. Keep the file, so
+            // that the error is reported.
             Class::Inert(_) if !separators::missing(&text).is_empty() => documents.clear(),
             Class::Inert(reason) => return Content::Inert(reason),
             Class::Other => return Content::Other,

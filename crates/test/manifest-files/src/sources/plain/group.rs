@@ -1,6 +1,6 @@
-//! Merges units (usually directories of manifests) into groups, each of which becomes a target.
+//! Merges units (usually directories of manifests) into groups, each of which becomes a [target](crate::target).
 //!
-//! Two units are merged if an object in one refers to an object in the other, starting with the closest directories.
+//! Two units are merged if an object in one refers to an object in the other. The closest directories are merged first.
 //! Two units that define the same object are never merged.
 
 use std::collections::{BTreeSet, HashSet};
@@ -29,7 +29,7 @@ struct Groups {
     group_of: Vec<usize>,
 }
 
-/// Groups units. The files that the user named are tested with the directories in `named_directories`.
+/// Merges units into groups. Files that the user named join the groups of the directories in `named_directories`.
 pub fn group<'a>(units: &'a [Unit], named_directories: &[PathBuf], namespace: &'a str) -> Vec<Group> {
     let identities = |unit: &'a Unit| unit.documents().filter_map(|document| identity(document, namespace));
     let single_unit_group =

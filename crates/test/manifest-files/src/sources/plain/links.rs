@@ -12,7 +12,7 @@ use super::unit::Unit;
 use crate::sources::references::{self, Reference};
 use crate::target::Document;
 
-/// The search for an object's definition examines this many definitions before a unit, and as many after it.
+/// How many definitions of an object are examined on each side of the unit that refers to it.
 ///
 /// Units are sorted by path, so these are the nearby directories. The limit keeps the search linear.
 const WINDOW: usize = 64;
@@ -146,8 +146,7 @@ impl<'a> Linker<'a> {
         self.serve(unit, &self.nearest(unit, &rarest, is_selected));
     }
 
-    /// Links each unit to the parent directories that define its Namespace, or a ResourceQuota or LimitRange for that
-    /// namespace.
+    /// Links each unit to the parent directories that define its Namespace, ResourceQuota or LimitRange.
     fn link_parents(&mut self) {
         let mut parents: HashMap<&Path, Vec<Definition<'a>>> = HashMap::new();
         for (unit, content) in self.units.iter().enumerate().filter(|(_, unit)| !unit.is_named) {

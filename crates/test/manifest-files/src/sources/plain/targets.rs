@@ -17,7 +17,7 @@ use crate::target::{Skipped, Target};
 /// The maximum size of all plain manifests together.
 const MAX_TOTAL_BYTES: usize = 256 << 20;
 
-/// The plain manifests of a request.
+/// The plain manifests that a [`Request`] finds.
 #[derive(Debug, Default)]
 pub struct Manifests {
     /// The target with the files that the user named, if no other files were grouped with them.
@@ -30,7 +30,7 @@ pub struct Manifests {
     pub files: FileUses,
 }
 
-/// Reads and groups the files that a walk found.
+/// Reads and groups the files that the search for manifests found.
 pub fn read(found: &Found, request: &Request) -> anyhow::Result<Manifests> {
     let mut manifests = Manifests::default();
     let mut named = Vec::new();

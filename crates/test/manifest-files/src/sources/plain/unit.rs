@@ -70,8 +70,8 @@ pub fn divide(named: Vec<ManifestFile>, found: Vec<ManifestFile>) -> Vec<Unit> {
     units
 }
 
-/// Returns the identity of a document, if it has a name. The namespace of a workload is left out, because its copies
-/// for several environments often differ only in their namespace.
+/// Returns the ID of a document, if it has a name. The namespace of a workload is left out, because its copies for
+/// several environments often differ only in their namespace.
 pub fn identity(document: &Document, default_namespace: &str) -> Option<ObjectId> {
     let mut id = document.id(default_namespace);
     if workload::is_workload(document) {
