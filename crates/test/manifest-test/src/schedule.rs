@@ -27,16 +27,16 @@ pub struct Job<'a> {
     pub batch: Batch,
     pub check: Check,
     pub setup: Setup,
-    /// Counts the seeds of the check, from zero.
+    /// Which of the check's seeds this job uses, counted from zero.
     pub trial: u64,
 }
 
-/// Workloads to observe, in one version of a target's manifests.
+/// A set of workloads to test, together with one version of their manifests.
 pub struct Subject<'a> {
     /// The manifests to deploy, possibly with fixes.
     pub model: &'a Model,
-    /// The manifests without fixes. They decide the batches and the minimum number of seeds, so that the runs with and
-    /// without fixes are comparable.
+    /// The manifests without fixes. They determine which workloads share a cluster, and the minimum number of seeds.
+    /// This keeps the runs with and without fixes comparable.
     pub original: &'a Model,
     /// The indexes of the workloads.
     pub workloads: BTreeSet<usize>,
@@ -44,7 +44,7 @@ pub struct Subject<'a> {
     pub checks: &'a [Check],
     pub setup: Setup,
     /// Whether to turn off two shortcuts: using one seed for pods that are always spread evenly, and grouping workloads
-    /// by shape.
+    /// that behave alike (see `plan::shape`).
     pub is_exhaustive: bool,
 }
 
@@ -65,8 +65,8 @@ pub fn jobs<'a>(subjects: &[Subject<'a>]) -> Vec<Job<'a>> {
 }
 
 impl<'a> Subject<'a> {
-    /// Gives workloads that share a shape (see `plan::shape`) their own group. A shared shape is probably common in
-    /// other batches and targets too, so the group's job can often be skipped.
+    /// Gives workloads that share a shape (see `plan::shape`) their own group. Such a shape probably occurs elsewhere
+    /// in the test too. If it has been simulated there, the group's job is skipped.
     fn split_by_shape(&self, workloads: &[usize]) -> Vec<Vec<usize>> {
         if self.is_exhaustive || workloads.len() < 3 {
             return vec![workloads.to_vec()];
@@ -115,8 +115,8 @@ impl<'a> Subject<'a> {
         jobs
     }
 
-    /// Returns the number of seeds. One is enough for a single pod or a DaemonSet, which can be placed in only one way,
-    /// and for real processes, which have no seed.
+    /// Returns the number of seeds. One is enough for a one-replica workload or a DaemonSet, whose pods can be placed
+    /// in only one way. Real processes have no seed, and also run once.
     fn seeds(&self, check: Check, model: &Model, workload: &Workload) -> u64 {
         let may_differ = workload.kind != WorkloadKind::DaemonSet
             && workload.replicas > 1
@@ -130,14 +130,14 @@ impl<'a> Subject<'a> {
     }
 }
 
-/// Whether a workload needs different steps in a check than most workloads do. A drain that is known to be blocked is
-/// given up early, and a workload's only pod is placed on the node that fails.
+/// Whether a workload needs different steps in a check than most workloads do. If a budget is known to block the drain,
+/// the check gives up early. If the workload has only one pod, the check places that pod on the node that fails.
 fn runs_apart(check: Check, model: &Model, workload: &Workload) -> bool {
     (check == Check::Drain && model.blocking_budget(workload).is_some())
         || (check == Check::NodeLost && workload.has_one_pod())
 }
 
-/// Splits workloads with one pod each into groups whose pods can all be placed on the node that fails.
+/// Groups one-pod workloads so that all pods of a group can run together on the node that fails.
 fn groups_that_fit_one_node(model: &Model, workloads: Vec<usize>) -> Vec<Vec<usize>> {
     let mut groups: Vec<Vec<usize>> = Vec::new();
     for index in workloads {
@@ -161,7 +161,7 @@ fn is_always_hit_alike(check: Check, model: &Model, workload: &Workload) -> bool
         || !workload.placement.disks.is_empty();
     let pods = usize::try_from(tested_replicas(workload)).unwrap_or(0);
     let (nodes, failing) = (model.cluster.node_count(), model.cluster.failing_nodes().count());
-    // These checks kill the busiest node, which may run only pods of other workloads.
+    // These checks kill the busiest node, which might have no pod of this workload.
     let may_be_missed = matches!(check, Check::NodeDies | Check::NodeLost) && pods < nodes && model.workloads.len() > 1;
     !is_constrained && !model.cluster.is_stated() && pods > failing.max(nodes - failing) && !may_be_missed
 }

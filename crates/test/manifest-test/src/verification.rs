@@ -1,12 +1,12 @@
 //! Decides which sets of fixes to try, and judges each fix by the results.
 //!
-//! A fix must make nothing worse, whether it is applied alone or with the other fixes. But it has to remove its symptom
-//! only when it is applied with the others, because some fixes need each other. For example, a second pod survives a
-//! drain only with a PodDisruptionBudget.
+//! A fix must make nothing worse, whether it is applied alone or with the other fixes. But a fix need not remove its
+//! symptom, such as lost requests, on its own. It must do so together with the others, because some fixes need each
+//! other. For example, a second pod survives a drain only with a PodDisruptionBudget.
 //!
 //! Most fixes are harmless, so all are tried at once first. A fix that passes is [`Cleared`]. A cleared fix is still
-//! tried alone, but only in the checks where another fix could have hidden its harm. The other fixes go through every
-//! [`Stage`] in full.
+//! tried alone, but only in the checks where another fix could have hidden its harm. A fix that is not cleared goes
+//! through every [`Stage`] in full.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -41,7 +41,7 @@ pub enum Stage {
     Alone,
     /// All fixes that did no harm alone are tried at once.
     Together,
-    /// The verified fixes are tried again without the unsuccessful ones, because this is the set that the user gets.
+    /// The verified fixes are tried again without the unsuccessful ones, because the user gets only the verified ones.
     Offered,
 }
 
@@ -75,7 +75,7 @@ impl Cleared {
     }
 }
 
-/// Returns the fixes that have done harm, and those that interact with them, directly or through others.
+/// Returns the fixes that have done harm, and all fixes that interact with them directly or indirectly.
 fn suspects(model: &Model, findings: &[Finding]) -> BTreeSet<usize> {
     let is_harmful = |index: &usize| findings[*index].fix().is_some_and(|fix| !fix.verification.is_harmless());
     let mut pending: Vec<usize> = (0..findings.len()).filter(is_harmful).collect();
@@ -100,8 +100,8 @@ fn interact(model: &Model, first: &Finding, second: &Finding) -> bool {
         .is_some_and(|(one, other)| affects(model, one, other) || affects(model, other, one))
 }
 
-/// Returns `target` with `fixes` applied. A chart may be compared with a copy of itself that has the next version
-/// number. That copy gets the fixes too.
+/// Returns `target` with `fixes` applied. To test upgrades, a chart may come with a copy of itself that has the next
+/// version number. That copy gets the fixes too.
 pub fn apply<'a>(target: &Target, fixes: impl IntoIterator<Item = &'a Fix>) -> Target {
     let mut target = target.clone();
     let changes: Vec<&Change> = fixes.into_iter().flat_map(|fix| &fix.changes).collect();
@@ -112,7 +112,7 @@ pub fn apply<'a>(target: &Target, fixes: impl IntoIterator<Item = &'a Fix>) -> T
     target
 }
 
-/// Returns the experiments of a stage for the findings of one target.
+/// Returns the experiments of a stage for the findings in `model`.
 pub fn experiments(stage: Stage, model: &Model, findings: &[Finding], cleared: &Cleared) -> Vec<Experiment> {
     let is_harmless = |index: &usize| findings[*index].fix().is_some_and(|fix| fix.verification.is_harmless());
     let is_verified = |index: &usize| findings[*index].fix().is_some_and(|fix| fix.verification.is_verified());

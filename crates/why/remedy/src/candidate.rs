@@ -1,4 +1,5 @@
-//! A proposed fix, as command lines. A trial runs exactly the commands that are printed for the user.
+//! A proposed fix, as command lines. A trial (the simulation of a fix) runs exactly the commands that are printed for
+//! the user.
 
 use serde::{Deserialize, Serialize};
 use squall_api::Kind;
@@ -27,7 +28,7 @@ pub struct Command {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Form {
     Kubectl,
-    /// kubectl lacks this command.
+    /// Run with `squall`, because kubectl lacks this command.
     Squall,
     Helm,
     /// The arguments make kubectl print an object. The `sed` script edits that output, and the object is recreated from
@@ -54,12 +55,12 @@ pub struct Candidate {
     pub replaces_configuration: bool,
 }
 
-/// The part of a [`Diagnosis`] that can be compared between the cluster and its copy.
+/// The part of a [`Diagnosis`] that can be compared between the real cluster and its simulated copy.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Finding {
     /// The name of the root cause.
     pub reason: Reason,
-    /// The type and name of the object at the root.
+    /// The type and name of the object that is the root cause.
     pub root: String,
     /// The root cause, for display only.
     pub cause: String,
@@ -99,7 +100,8 @@ impl CommandLine {
     }
 }
 
-/// Translates a flag of kubectl. A flag that Helm lacks is kept, so that Helm fails instead of using another cluster.
+/// Translates a kubectl flag to Helm's equivalent. A flag that Helm lacks is kept, so that Helm fails instead of using
+/// another cluster.
 fn helm_flag(flag: &str) -> String {
     let Some((name, value)) = flag.trim_start_matches('-').split_once('=') else { return flag.to_owned() };
     let name = match name {
@@ -203,7 +205,7 @@ impl Finding {
         self.candidates.iter().filter(|candidate| !candidate.is_rollback)
     }
 
-    /// Returns whether `other` has the same kind of root cause, and calls for one of the same repairs.
+    /// Returns whether `other` has the same kind of root cause, and shares one of this finding's repairs, if any.
     pub fn has_same_cause(&self, other: &Self) -> bool {
         // Compare only the first command. A later one may contain a resource version, which differs in the copy.
         let is_shared =

@@ -1,4 +1,4 @@
-//! Decides what the outcome of a trial proves about the real cluster.
+//! Decides what a trial (the simulation of a fix) proves about the real cluster.
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -39,9 +39,10 @@ pub enum Verdict {
     },
 }
 
-/// Returns how the baseline differs from the real cluster, or `None` if it is stuck for the same reason.
+/// Returns how the baseline (the trial without a fix) differs from the real cluster. Returns `None` if both are stuck
+/// for the same reason.
 pub fn mismatch(operation: Operation, real: &Finding, baseline: &Outcome) -> Option<String> {
-    // Only in a rollout does a started pod prove progress. In a release or a drain, other workloads proceed while one
+    // A started pod proves progress only in a rollout. In a Helm release or a drain, other workloads proceed while one
     // is stuck.
     let is_rollout = operation == Operation::Rollout;
     if baseline.progress == Progress::Complete || (is_rollout && baseline.started_pods > 0) {
@@ -55,7 +56,7 @@ pub fn mismatch(operation: Operation, real: &Finding, baseline: &Outcome) -> Opt
         .then(|| format!("the simulated copy is stuck for another reason: {cause}"))
 }
 
-/// Judges the trial of a candidate. The baseline must have no [`mismatch`].
+/// Judges the trial of a proposed fix. The baseline must have no [`mismatch`].
 pub fn verdict(copy: &ClusterCopy, candidate: &Candidate, baseline: &Outcome, outcome: &Outcome) -> Verdict {
     let unverified = |reason| Verdict::Unverified { reason };
     if let Some(missing) = candidate.targets.iter().find(|key| !copy.has_original(key)) {
@@ -92,8 +93,8 @@ pub fn verdict(copy: &ClusterCopy, candidate: &Candidate, baseline: &Outcome, ou
     if copy.operation == Operation::Drain && matches!(next.reason, Reason::Deadlock | Reason::Cordoned) {
         return Verdict::Failed { reason: format!("a new pod has no node, because {}; add a node first", next.cause) };
     }
-    // A fix may remove its blocker and uncover another one, for which a trial can verify no fix. The first fix then
-    // counts as unverified, not as failed.
+    // A fix may remove its blocker and uncover a second one. If no trial can verify a fix for the second blocker, the
+    // first fix counts as unverified, not as failed.
     let is_first_step =
         has_new_blocker && (!next.is_reproducible || next.repairs().all(|repair| repair.writes_configuration));
     let is_one_of_several = copy.operation != Operation::Rollout && copy.other_roots.contains(&next.root);

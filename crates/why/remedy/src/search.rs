@@ -1,4 +1,4 @@
-//! Tries the candidates of a diagnosis, the least invasive first, until one is verified.
+//! Tries the proposed fixes (*candidates*) of a diagnosis, the least invasive first, until one is verified.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -15,8 +15,8 @@ use crate::trial::{Progress, Simulator};
 
 /// Once there are this many candidates, no more combined fixes are added.
 const MAX_CANDIDATES: usize = 24;
-/// The reasons for which a rollout waits on a component that the simulation lacks. A healthy rollout gets past these
-/// waits, but its copy never would.
+/// These reasons mean that a rollout waits for a component that is not simulated. A healthy rollout gets past these
+/// waits in the real cluster, but never would in the simulation.
 const EXTERNAL_WAITS: [Reason; 5] =
     [Reason::Autoscaler, Reason::Finalizers, Reason::ReadinessGate, Reason::Scheduler, Reason::SchedulingGates];
 const NOT_REPRODUCIBLE: &str =
@@ -69,7 +69,7 @@ fn unverified(candidates: impl IntoIterator<Item = Candidate>, reason: &str) -> 
     candidates.into_iter().map(attempt).collect()
 }
 
-/// The state of a search. It is consistent at every point at which the timeout can end the search.
+/// The state of a search. It is consistent at every `await`, because the timeout can end the search there.
 struct Search {
     queue: VecDeque<Candidate>,
     attempts: Vec<Attempt>,
@@ -89,7 +89,7 @@ impl Search {
         if diagnosis.reason != Reason::PodSecurity {
             copy.lift_pod_security();
         }
-        // The copy has no Helm release, so use the release's blocked object instead.
+        // The simulated copy has no Helm release. For a release, diagnose its blocked object instead.
         let member = diagnosis
             .chain
             .iter()
@@ -97,7 +97,7 @@ impl Search {
             .map(|link| &link.target)
             .find(|it| copy.operation == Operation::Release && copy.subjects.contains(it));
         let simulator = Simulator::new(&copy, member.cloned().unwrap_or_else(|| Target::from(&diagnosis.object)))?;
-        // The first candidate usually works, so its trial runs alongside the baseline.
+        // The first candidate usually works, so simulate it in parallel with the baseline (the run without a fix).
         let (baseline, mut outcome) = tokio::try_join!(simulator.run(None), simulator.run(self.queue.front()))?;
         if let Some(mismatch) = judge::mismatch(copy.operation, real, &baseline) {
             bail!(mismatch);
@@ -124,7 +124,7 @@ impl Search {
         Ok(())
     }
 
-    /// Adds a combination after the simpler repairs, but before any rollback.
+    /// Queues a combined fix after the simpler fixes, but before any rollback.
     fn enqueue(&mut self, candidate: Candidate) {
         let mut known = self.queue.iter().chain(self.attempts.iter().map(|attempt| &attempt.candidate));
         if known.clone().count() >= MAX_CANDIDATES || known.any(|other| other.includes(&candidate)) {

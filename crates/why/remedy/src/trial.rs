@@ -1,4 +1,4 @@
-//! Runs a trial in the simulator, which is a child process, and defines the messages between the two processes.
+//! Runs a trial (the simulation of a fix) in a child process, and defines the messages between the two processes.
 
 use std::path::PathBuf;
 
@@ -13,7 +13,7 @@ use crate::candidate::{Candidate, Finding};
 use crate::copy::ClusterCopy;
 use crate::operation::Operation;
 
-/// The argument that makes the simulator run [`trial_job`](crate::trial_job).
+/// The argument that makes the child process run [`trial_job`](crate::trial_job).
 pub const TRIAL_ARGUMENT: &str = "trial";
 /// Every trial has the same seed, so that the same state gives the same result.
 const SEED: u64 = 1;
@@ -33,7 +33,7 @@ pub struct Request {
     /// The objects whose rollout must complete.
     pub subjects: Vec<Target>,
     pub knows_secrets: bool,
-    /// The fix to try, or `None` for the baseline.
+    /// The fix to try, or `None` for the *baseline*, which is the trial without a fix.
     pub candidate: Option<Candidate>,
 }
 
@@ -66,7 +66,8 @@ pub struct Cost {
 /// What happened in a trial.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Outcome {
-    /// In the baseline, the diagnosis once the controllers have seen the copy. Otherwise, the diagnosis at the end.
+    /// The diagnosis at the end of the trial. The baseline instead takes it as soon as the controllers have seen the
+    /// copied objects.
     pub finding: Finding,
     pub progress: Progress,
     pub cost: Cost,

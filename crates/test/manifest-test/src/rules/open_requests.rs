@@ -1,4 +1,4 @@
-//! Shared code for the rules about kept connections, long requests and streams.
+//! Shared code for the rules about keep-alive connections, long requests and streams.
 
 use squall_edge::Targets;
 use squall_manifest_model::{FirstProcess, KnownShutdown, Member, PreStop, Shutdown};
@@ -9,10 +9,11 @@ use super::case::Case;
 use crate::finding::Symptom;
 use crate::observation::{ClientKind, Observation};
 
-/// Returns the number of requests on kept connections that failed because their pod exited.
+/// Returns the number of requests on keep-alive connections that failed because their pod exited.
 ///
-/// This includes the requests of an edge that keeps connections to the Service's address. Such an edge does not know
-/// which pod a connection leads to, so it fails like any other keep-alive client.
+/// This includes the requests of the edge (the ingress controller or load balancer), if it keeps connections open to
+/// the Service's address. Such an edge does not know which pod a connection leads to, so it fails like any other
+/// keep-alive client.
 pub fn cut_requests(case: &Case<'_>, observation: &Observation) -> usize {
     let cut = |client| Symptom::ClientLost(client, CauseKind::CutShort).measure(observation);
     let mut profiles = case.workload.edge.iter().map(|edge| &edge.profile);
@@ -20,13 +21,14 @@ pub fn cut_requests(case: &Case<'_>, observation: &Observation) -> usize {
     cut(ClientKind::Kept) + if is_edge_blind { cut(ClientKind::Edge) } else { 0 }
 }
 
-/// Returns what is known about the shutdown of the container that takes the connections, and of the app behind it.
+/// Returns the known shutdown behavior of two containers: the one that accepts the connections, such as a proxy, and
+/// the app behind it.
 pub fn known_shutdowns(case: &Case<'_>) -> impl Iterator<Item = KnownShutdown> {
     [case.workload.shutdown(), case.workload.app_shutdown()].into_iter().flatten()
 }
 
-/// Returns the launcher, such as npm, that keeps the stop signal from reaching the program of `member`. Returns `None`
-/// if the program may stop in an orderly way without the signal.
+/// Returns the launcher, such as npm, that keeps the stop signal from reaching the program in the container `member`.
+/// Returns `None` if the program may stop in an orderly way without the signal.
 pub fn launcher<'a>(case: &Case<'a>, member: &Member) -> Option<&'a FirstProcess> {
     let process = &case.workload.inspections.get(&member.name)?.first_process;
     let is_abrupt = matches!(member.behavior(), Some(Shutdown::Immediate | Shutdown::Ignore));

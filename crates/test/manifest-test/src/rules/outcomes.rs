@@ -1,5 +1,7 @@
-//! Turns the failures of an application into findings. If another rule already reports a failure at least as severely,
-//! the cause is added to that rule's finding instead.
+//! Turns the failures of an application (all workloads, simulated together) into findings.
+//!
+//! If another rule already reports the same failure with at least the same severity, the cause is added to that rule's
+//! finding instead.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +19,7 @@ use crate::rule::{Property, Rule};
 /// The maximum number of callers that a finding lists. The same limit applies to the changes that caused a failure.
 const MAX_LISTED: usize = 5;
 
-/// Adds the findings for the failures of a target to its other findings.
+/// Adds the findings for `failures` to `findings`, which holds the findings of the other rules.
 pub fn add(rules: &[Rule], model: &Model, failures: &[TracedFailure], findings: &mut Vec<Finding>) {
     let mut own = Vec::new();
     for traced in failures {
@@ -34,11 +36,11 @@ pub fn add(rules: &[Rule], model: &Model, failures: &[TracedFailure], findings: 
     let mut added = Vec::new();
     for (traced, finding) in own {
         let mut lines = Vec::from_iter(parts(traced).iter().map(|part| part.location.clone()));
-        // Failures with the same cause are merged. But one new image may trigger several unrelated flaws, so do not
-        // merge their failures.
+        // Merge failures that have the same cause, unless that cause is a new image. One new image may trigger several
+        // unrelated flaws.
         let is_new_image = parts(traced).iter().all(|part| part.site.pointer.ends_with("/image"));
         let key = if lines.is_empty() || (is_new_image && traced.is_evident) { &*traced.failure.key } else { "" };
-        // Leave out the location of a new requirement, so that it is reported once for all workloads.
+        // Ignore the location of a `new-requirement` finding, so that it is reported once and not for each workload.
         lines.extend((traced.failure.outcome != Outcome::NeedsNothingNew).then(|| finding.location.clone()));
         if !causes.insert((lines, key)) {
             continue;
@@ -105,8 +107,8 @@ fn finding(rule: Rule, model: &Model, traced: &TracedFailure) -> Finding {
     finding.advice_if(is_unproven)
 }
 
-/// Adds a note that names the callers that fail while a workload is down. A finding about the workload's drain already
-/// names them in its impact, so there is no note in that case.
+/// Adds a note that lists which callers fail while a workload is down. The note is omitted if the workload has a
+/// finding about a drain, because that finding already lists the callers.
 fn add_impact(rule: Rule, model: &Model, failure: &Failure, findings: &mut Vec<Finding>) {
     let workload = workload_index(model, &failure.subject);
     let verb = if failure.callers.len() == 1 { "fails" } else { "fail" };

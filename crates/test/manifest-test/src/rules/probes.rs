@@ -1,4 +1,4 @@
-//! What the rules about probes share.
+//! Shared code for the rules about probes.
 
 use squall_api::core::v1::Probe;
 

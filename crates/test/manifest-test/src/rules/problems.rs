@@ -1,4 +1,4 @@
-//! Turns the problems that the validation of a target has found into findings.
+//! Turns the validation problems of the manifests into findings.
 
 use squall_manifest_model::{Model, ProblemKind};
 

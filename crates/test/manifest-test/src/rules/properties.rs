@@ -131,7 +131,7 @@ const CHOICES: [&[&str]; 19] = [
     ],
 ];
 
-/// The number of rules whose fixes the generated manifests are known to need.
+/// At least this many rules must propose a fix for the generated manifests.
 const EXERCISED_RULES: usize = 15;
 
 /// Collects the JSON pointers of the values in `old` that are missing or different in `new`.
@@ -148,7 +148,7 @@ fn differences(old: &Value, new: &Value, pointer: &str, found: &mut Vec<String>)
     }
 }
 
-/// Returns the worst behaviors, and adds a stalled rollout in the check `no-room`.
+/// Returns [`worst_behaviors`], in which every check goes wrong, and adds a stalled rollout in the check `no-room`.
 fn behaviors(model: &Model) -> Vec<Behavior> {
     let mut behaviors = worst_behaviors(model);
     let no_room = behaviors.iter_mut().filter_map(|behavior| behavior.observations.get_mut(&Check::NoRoom));

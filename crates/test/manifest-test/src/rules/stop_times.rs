@@ -42,7 +42,7 @@ pub fn align_grace_periods(case: &Case<'_>, findings: &mut [Finding]) {
     }
 }
 
-/// The times that decide how a pod stops, in seconds from its deletion or from SIGTERM.
+/// The durations that determine how a pod stops, in seconds.
 pub struct StopTimes {
     /// How long the pod must accept connections after its deletion.
     pub needed: u64,
@@ -59,8 +59,8 @@ pub struct StopTimes {
 impl StopTimes {
     pub fn of(case: &Case<'_>) -> Self {
         let workload = case.workload;
-        // Ignore the known shutdown behavior of a real program, because its behavior is observed. Also ignore it if
-        // `explains_early_exit` holds. The known delay may then belong to another container, and must not be added to
+        // Ignore the known shutdown behavior in two cases. If the real program runs, its behavior is observed instead.
+        // If `explains_early_exit` holds, the known delay may belong to another container, so it must not be added to
         // the main container's hook.
         let known = workload.shutdown().filter(|_| !case.runs_real_program() && !workload.chain.explains_early_exit());
         let behavior = known.as_ref().map(|known| known.behavior);
@@ -103,7 +103,7 @@ pub fn grace_pointer() -> String {
     format!("{POD}/terminationGracePeriodSeconds")
 }
 
-/// Returns the checks in which requests reached a pod that had stopped serving, if more time could have prevented that.
+/// Returns the checks in which requests reached a pod that had stopped serving; `None` if stopping later cannot help.
 pub fn misrouted(case: &Case<'_>) -> Option<Vec<Check>> {
     let has_other_cause =
         case.workload.chain.explains_early_exit() || case.model.unready_addresses(case.workload).is_some();
@@ -111,7 +111,8 @@ pub fn misrouted(case: &Case<'_>) -> Option<Vec<Check>> {
         return None;
     }
     let mut checks = case.checks_showing(Symptom::Misrouted, &CHECKS)?;
-    // Ignore drains and node failures for a singleton. No other pod takes over, so a hook cannot prevent the loss.
+    // Ignore drains and node failures for a workload that must run as a single pod. No other pod takes over, so a hook
+    // cannot prevent the loss.
     checks.retain(|check| case.is_server() || !matches!(check, Check::Drain | Check::NodeDies));
     (!checks.is_empty()).then_some(checks)
 }
@@ -122,7 +123,8 @@ pub fn has_strict_users(case: &Case<'_>) -> bool {
     case.is_server() && !case.workload.is_back_end
 }
 
-/// Returns the edge if it lost requests because it drops a pod later than the nodes do.
+/// Returns the edge (the ingress controller or load balancer) if it lost requests by dropping a deleted pod later than
+/// the nodes do.
 pub fn slow_edge<'a>(case: &Case<'a>, times: &StopTimes) -> Option<&'a Edge> {
     let has_lost = case.checks_showing(EARLY_END_AT_EDGE, &CHECKS).is_some();
     case.workload.edge.as_ref().filter(|_| has_lost && times.needed > ENDPOINT_PROPAGATION_SECONDS)

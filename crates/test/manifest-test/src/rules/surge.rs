@@ -59,7 +59,7 @@ impl Conflict {
             }
         };
         let finding = case.finding(self.rule, &self.pointer, message, checks).advice_if(!is_certain);
-        // A data store may need all of its pods for a quorum, so it gets a decision instead of a fix.
+        // A data store may need all of its pods for a quorum, so leave the choice to the user.
         if may_allow_unavailable_pod(workload) && !workload.is_back_end {
             return Some(finding.with_fix(vec![case.set(MAX_UNAVAILABLE, 1)], Symptom::Stall, Some(ONE_POD_FEWER)));
         }

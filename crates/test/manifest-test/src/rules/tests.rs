@@ -1,5 +1,5 @@
-//! Tests the variants of mistakes that no case covers. The observations are invented, so prefer a case in the `cases`
-//! directory of the rule.
+//! Tests variants of mistakes that the `cases` directories of the rules do not cover. The check results here are
+//! invented, so prefer adding a case there.
 
 use serde_json::Value;
 use squall_manifest_model::Context;

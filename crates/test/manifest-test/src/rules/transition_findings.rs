@@ -1,4 +1,4 @@
-//! Builds the findings about an upgrade that several rules share. Each rule selects the objects that it reports.
+//! Shared code that builds findings for several rules about upgrades. Each rule selects the objects that it reports.
 
 use squall_manifest_model::Workload;
 
@@ -33,7 +33,7 @@ pub fn needed_hooks(
     findings.collect()
 }
 
-/// Whether a hook is a claim that the tool deletes and creates in each upgrade.
+/// Whether a hook is a PersistentVolumeClaim that the deploy tool deletes and recreates in each upgrade.
 pub fn is_recreated_claim(case: &UpgradeCase<'_>, hook: &Item<'_>) -> bool {
     hook.key.is("PersistentVolumeClaim") && case.transition.tool.always_recreates(hook)
 }
@@ -62,8 +62,8 @@ pub fn moved(case: &UpgradeCase<'_>, rule: Rule, harm: impl Fn(&Workload) -> Opt
     findings.collect()
 }
 
-/// Returns a finding about a failure of the simulated upgrade or rollback of a new workload. It lists the changes of
-/// the workload, because the cause is unknown.
+/// Returns a finding for a workload whose simulated upgrade or rollback failed. The cause is unknown, so the finding
+/// lists the changes to the workload.
 pub fn failure(case: &UpgradeCase<'_>, rule: Rule, index: usize, old: &Workload, message: String) -> Finding {
     let transition = case.transition;
     let (before, after) = (transition.old.of(old), transition.new.of(&transition.new.model.workloads[index]));

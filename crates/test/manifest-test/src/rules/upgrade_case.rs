@@ -1,4 +1,4 @@
-//! The input of the rules about an upgrade, and the parts that their findings share.
+//! The input of the upgrade rules, and helpers that build their findings.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -22,7 +22,7 @@ const MAX_VALUE_LEN: usize = 80;
 /// Everything that is known about an upgrade.
 pub struct UpgradeCase<'a> {
     pub transition: &'a Transition<'a>,
-    /// The behavior of each new workload.
+    /// The check results of each *new workload*, which is a workload of the new version.
     pub behaviors: &'a [Behavior],
     /// The check that the findings are about.
     pub check: Check,
@@ -57,7 +57,7 @@ impl UpgradeCase<'_> {
         self.behaviors.get(workload)?.observations.get(&self.check)
     }
 
-    /// Describes the outage of a new workload as the end of a message; empty if none was measured.
+    /// Returns a message suffix such as ` (3 s outage)` for a new workload; empty if no outage was measured.
     pub fn outage(&self, workload: Option<usize>) -> String {
         let Some(observation) = workload.and_then(|index| self.observation(index)) else { return String::new() };
         match observation.outage {
@@ -71,8 +71,8 @@ impl UpgradeCase<'_> {
         }
     }
 
-    /// Marks a finding that holds only if an earlier upgrade has left a hook behind. The manifests do not show whether
-    /// the release was ever upgraded.
+    /// Adds a caveat to a finding that holds only if an earlier upgrade has left a hook behind. The manifests do not
+    /// show whether the release was ever upgraded.
     pub fn if_upgraded_before(&self, mut finding: Finding) -> Finding {
         finding.details.push("the first upgrade after an installation is not affected".to_owned());
         finding.advice_if(!self.transition.is_version_bump)
@@ -93,7 +93,7 @@ impl UpgradeCase<'_> {
         }
     }
 
-    /// Lowers a finding about the deletion of `old` to advice, if the tool leaves that object in the cluster.
+    /// Lowers a finding about the deletion of `old` to advice, if the deploy tool leaves that object in the cluster.
     pub fn if_deleted(&self, old: &Item<'_>, mut finding: Finding) -> Finding {
         let is_abandoned = self.transition.fate(old) == Fate::Abandoned;
         let tool = self.transition.tool_of(old).title();

@@ -1,4 +1,4 @@
-//! Simulates whole applications, in parallel with the checks of single workloads.
+//! Simulates whole applications (all workloads together), in parallel with the checks of single workloads.
 
 use std::path::Path;
 use std::rc::Rc;

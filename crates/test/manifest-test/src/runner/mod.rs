@@ -1,4 +1,6 @@
-//! Runs plans on several clusters in parallel. This is the only module that starts clusters.
+//! Runs [`Job`]s on several clusters in parallel. This is the only module that starts clusters.
+//!
+//! Each job becomes a [`Plan`], which has the steps of its check. A *run* executes one plan with one seed.
 //!
 //! The module `run` executes one run, and `files` manages its directory. `results` keeps a simulation from running
 //! twice, and `sharing` lets workloads of the same shape (see `plan::shape`) share one simulation. `progress` defines
@@ -40,8 +42,8 @@ use crate::schedule::Job;
 /// The default number of clusters of real processes for each CPU. They mostly wait, so several fit on one CPU.
 const PROCESS_CLUSTERS_PER_CPU: usize = 4;
 const MAX_PROCESS_CLUSTERS: usize = 16;
-/// How many more simulations are started than can run in parallel. While some wait for a checkpoint (the saved cluster
-/// state that they start from), others can use the CPUs.
+/// How many simulations are started beyond the number that can run in parallel. While some wait for a checkpoint (the
+/// saved cluster state that they start from), others can use the CPUs.
 const WAITING_SIMULATIONS: usize = 8;
 
 /// What the results of jobs are needed for.
@@ -122,8 +124,8 @@ impl<'a> Runner<'a> {
         let (runner, options) = (&*self, self.options);
         let mut finished: BTreeMap<usize, FinishedRun> = BTreeMap::new();
         let mut reported = BTreeMap::new();
-        // The workloads that failed to start on real processes, as (subject, workload). Later jobs leave them out
-        // instead of waiting for them again.
+        // The workloads that failed to start on real processes, as (`job.subject`, workload index). Later jobs leave
+        // them out instead of waiting for them again.
         let broken = &RefCell::new(BTreeSet::new());
         // The backends take turns, because simulations use all CPUs and would disturb the timing of real processes.
         for backend in [Backend::Simulation, Backend::Processes] {
@@ -205,13 +207,13 @@ impl<'a> Runner<'a> {
         FinishedRun { timeline: finished.timeline.filter(|_| needs_timeline), ..finished }
     }
 
-    /// Returns a runner that can work at the same time as this one, and shares its results.
+    /// Returns a runner for whole applications. It can work at the same time as `self`, and both share their results.
     pub fn for_applications(&self) -> ApplicationRunner<'a> {
         let slots = Semaphore::new(parallelism(self.options, Backend::Simulation));
         ApplicationRunner { options: self.options, results: self.results.clone(), slots }
     }
 
-    /// Measures real containers. Returns a result for each subject of the plan.
+    /// Measures real containers. Returns a result for each entry of `measured.subjects`.
     pub async fn measure(&mut self, measured: &MeasurementPlan) -> anyhow::Result<Measurements> {
         ensure_space(&self.options.directory, SPACE_TO_START)?;
         self.runs += 1;

@@ -23,16 +23,17 @@ pub enum Progress<'a> {
         /// What is wrong.
         message: &'a str,
     },
-    /// Some targets of a large test are finished.
+    /// Some targets (charts, overlays or groups of manifests) of a large test are finished.
     Advanced {
         /// The number of finished targets.
         done: usize,
         /// The number of all targets.
         total: usize,
-        /// An estimate of the time that the others take.
+        /// An estimate of the time that the remaining targets take.
         left: Duration,
     },
-    /// The number of runs missing from the shards' results. They were simulated here or read from the cache.
+    /// This many runs were missing from the shards (the parts of a split test). They were simulated here or read from
+    /// the cache.
     NotFromShards(usize),
     /// The Service of a workload responds.
     Serving {
@@ -73,7 +74,7 @@ pub enum Progress<'a> {
 /// Called with each [`Progress`].
 pub type ProgressCallback = fn(Progress<'_>);
 
-/// Awaits work that takes real time, and shows meanwhile that the test is alive.
+/// Awaits slow work, and meanwhile sends [`Progress::Waiting`] to show that the test is alive.
 pub async fn with_heartbeat<T>(progress: ProgressCallback, work: impl Future<Output = T>) -> T {
     let mut work = Box::pin(work);
     let mut waited = Duration::ZERO;

@@ -1,4 +1,5 @@
-//! The results of the simulations so far, in this test, in its shards and in the cache.
+//! Remembers the results of simulations, so that none runs twice. A result may come from this test, from the cache, or
+//! from a shard (one part of a split test).
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -13,7 +14,7 @@ use crate::cache::{Cache, Key};
 use crate::observation::RunResult;
 use crate::options::{Options, Sharding};
 
-/// What remains of a run after its record has been read.
+/// What is kept of a finished run.
 #[derive(Debug, Clone, Default)]
 pub struct FinishedRun {
     pub result: RunResult,
@@ -29,7 +30,7 @@ wire_struct!(FinishedRun { result, timeline, application });
 pub struct Results<'a> {
     cache: Option<&'a Cache>,
     sharding: &'a Sharding,
-    /// The number of runs that the merged shards lack.
+    /// The number of runs for which no shard had a result.
     missing: Cell<usize>,
     progress: ProgressCallback,
     /// The result for each key. A run holds its key's lock, so an identical run waits for the result instead of
@@ -58,7 +59,7 @@ impl<'a> Results<'a> {
         }
     }
 
-    /// Returns an earlier result that `is_enough`, or else awaits `run` and remembers its result.
+    /// Returns an earlier result if `is_enough` accepts it, or else awaits `run` and remembers its result.
     pub async fn get_or_run(
         &self,
         key: Key,
@@ -95,7 +96,7 @@ impl<'a> Results<'a> {
         Ok(finished)
     }
 
-    /// Reports what the shards lacked, and brings the cache back within its limit.
+    /// Reports how many runs were missing from the shards, and trims the cache to its size limit.
     pub fn finish(&self) {
         if self.missing.get() > 0 {
             (self.progress)(Progress::NotFromShards(self.missing.get()));

@@ -1,4 +1,4 @@
-//! One run: a plan with its seed, which runs on a cluster of its own.
+//! A *run* executes one [`Plan`] (the steps of a check) with one seed, on a cluster of its own.
 
 use std::path::Path;
 
@@ -18,7 +18,7 @@ pub struct Run {
     /// The number of the run within its test, from 1.
     pub number: usize,
     seed: u64,
-    /// The hash of everything that decides the run; `None` unless it is simulated.
+    /// The hash of everything that determines the run's result; `None` unless the run is simulated.
     pub key: Option<Key>,
 }
 
@@ -30,7 +30,7 @@ impl Run {
         Self { plan, number, seed, key }
     }
 
-    /// Runs the plan on a cluster of its own. A simulated cluster starts as a copy of a checkpoint.
+    /// Runs the plan on a cluster of its own. A simulated cluster starts from a saved cluster state.
     pub async fn record(&self, options: &Options, checkpoints: &Checkpoints) -> anyhow::Result<Record> {
         ensure_space(&options.directory, SPACE_TO_START)?;
         let run_options = RunOptions { seed: self.seed, ..run_options(options, &self.plan) };
@@ -47,8 +47,8 @@ impl Run {
         Ok(Record { journal: Some(self.plan.scenario.dir.join(JOURNAL)), ..record? })
     }
 
-    /// Makes sure that the journal of the run is at `path`. For a cached result, the journal is taken from the cache.
-    /// If it is not there, the run is repeated.
+    /// Makes sure that the run's [journal](JOURNAL) is at `path`. For a cached result, the journal is taken from the
+    /// cache. If the cache lacks the journal, the run is repeated.
     pub async fn provide_journal(&self, path: &Path, options: &Options) -> anyhow::Result<()> {
         let entry = options.cache.as_ref().zip(self.key.map(|key| key.of_part("journal")));
         let cached = entry.and_then(|(cache, key)| cache.get(key));
@@ -62,8 +62,8 @@ impl Run {
             }
         }
         if let Some((cache, key)) = entry.filter(|_| cached.is_none()) {
-            // Ignore a failed write, because storing the results has already reported it. The next test repeats this
-            // run.
+            // Ignore a failed write. An unwritable cache was already reported when the results were stored, and the
+            // next test simply repeats this run.
             files::pack(path).and_then(|packed| cache.put(key, &packed)).ok();
         }
         Ok(())

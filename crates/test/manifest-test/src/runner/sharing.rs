@@ -1,8 +1,11 @@
-//! Simulates only one workload of each [shape](ShapeFinder), and gives its result to the others.
+//! Simulates only one workload of each [shape](ShapeFinder), and copies its result to the others. Workloads have the
+//! same shape if a simulation cannot tell them apart.
 //!
-//! A job is skipped if all of its shapes have been simulated. Otherwise it runs one workload of each shape, even of the
-//! shapes that have been simulated. This keeps a job's plan independent of other targets. A shard and the merge of all
-//! shards then make the same plan, so the merge can reuse the shard's run.
+//! A [`Job`] is skipped if all of its shapes have been simulated. Otherwise it runs one workload of each shape, even of
+//! the shapes that have been simulated. What a job runs thus does not depend on which other manifests are tested.
+//!
+//! This matters when a test is split into shards. The final merge plans the same run as the shard did, and so can reuse
+//! the shard's result.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,28 +27,28 @@ pub struct Shapes(BTreeMap<Key, Rc<Original>>);
 /// A workload that is simulated.
 struct Original {
     names: Names,
-    /// Set when its run has finished: its result, and the warnings of the run.
+    /// The workload's result and the warnings of its run. This is empty until the run has finished.
     outcome: OnceCell<(Option<WorkloadResult>, Vec<String>)>,
 }
 
 /// Which workloads a job simulates, and which get a copy of another workload's result.
 pub struct Assignment {
-    /// If no workload is observed, the job does not run.
+    /// The workloads to simulate. If `batch.observed` is empty, the job does not run.
     pub batch: Batch,
     originals: Vec<(usize, Rc<Original>)>,
     copies: Vec<(usize, Rc<Original>)>,
 }
 
 impl Shapes {
-    /// Returns the assignment of each job. If `is_reported` holds for a job, it copies results only from other reported
-    /// jobs, because only their runs are kept.
+    /// Returns the assignment of each job. A job that appears in the report (`is_reported`) copies results only from
+    /// other such jobs, because the files of all other runs are removed.
     pub fn assign(&mut self, jobs: &[Job<'_>], is_reported: impl Fn(&Job<'_>) -> bool + Sync) -> Vec<Assignment> {
         let finders: BTreeMap<_, _> = jobs.iter().map(|job| (job.subject, ShapeFinder::new(job.model))).collect();
         let keys = parallel::map(jobs, |job| shape_keys(job, &finders[&job.subject], is_reported(job)));
         let mut assignments: Vec<Assignment> =
             jobs.iter().zip(keys).map(|(job, keys)| self.assign_one(job, keys)).collect();
-        // Jobs that had the same batch must still deploy the same workloads, so that they can start from the same
-        // checkpoint.
+        // Jobs that had the same batch must still deploy the same workloads, so that they can start from the same saved
+        // cluster state.
         let mut needed: BTreeMap<_, BTreeSet<usize>> = BTreeMap::new();
         for (job, assignment) in jobs.iter().zip(&assignments).filter(|(job, _)| has_shapes(job.check, job.setup)) {
             needed.entry((job.subject, &job.batch.deployed)).or_default().extend(&assignment.batch.deployed);
@@ -56,7 +59,7 @@ impl Shapes {
         assignments
     }
 
-    /// Forgets the workloads whose results refer to a run that `is_removed`. The next workload with the same shape is
+    /// Forgets each workload whose run was removed, according to `is_removed`. The next workload with the same shape is
     /// then simulated again.
     pub fn forget(&mut self, is_removed: impl Fn(usize) -> bool) {
         self.0.retain(|_, original| {

@@ -15,9 +15,9 @@ use super::release::Item;
 
 /// Stands for the address that a cluster has assigned to a Service. It is from a range for documentation.
 const ASSIGNED_ADDRESS: &str = "192.0.2.1";
-/// The fields that only a manifest sets, and that an update replaces as a whole.
+/// The `spec` fields that an update replaces as a whole instead of merging. Only the manifest sets them.
 const ATOMIC_SPEC_FIELDS: [&str; 2] = ["selector", "volumeClaimTemplates"];
-/// The immutable fields of a claim or a StatefulSet for which the apiserver's error names only `spec`.
+/// Immutable fields of a PVC or a StatefulSet. If one changes, the apiserver's error names only `spec`.
 const FROZEN_SPEC_FIELDS: [&str; 10] = [
     "selector",
     "serviceName",
@@ -120,7 +120,8 @@ fn as_stored(old: &Item<'_>, new: &Item<'_>) -> (Value, Value) {
     }
     match new.key.kind.as_str() {
         // A Service with an address cannot become headless. Give the old Service an address, as a cluster would, so
-        // that validation fails. Any other new cluster IP is assumed to be the current one.
+        // that validation fails. If the new manifest sets any other `clusterIP`, assume that the Service already has
+        // that address.
         "Service" if text(&stored, "/spec/clusterIP").is_empty() && updated["spec"]["clusterIP"] == "None" => {
             stored["spec"]["clusterIP"] = ASSIGNED_ADDRESS.into();
         }
@@ -188,8 +189,8 @@ fn fields_of(error: &FieldError) -> Vec<String> {
     }
 }
 
-/// Returns the fields of a CRD that the update changes although they may not change. Which fields are immutable depends
-/// on the status, which manifests lack. Assume an established CRD with stored objects.
+/// Returns the immutable fields of a CRD that the update changes. Immutability depends on the CRD's status, which
+/// manifests lack, so this assumes an established CRD with stored objects.
 fn frozen_definition_fields(stored: &Value, updated: &Value) -> Vec<String> {
     let is_changed = |field: &&str| stored.pointer(field).is_some_and(|old| Some(old) != updated.pointer(field));
     let is_dropped = |old: &Value| items(updated, "/spec/versions").all(|new| new["name"] != old["name"]);

@@ -13,8 +13,8 @@ use super::admission::{self, Rejection};
 use super::needs::Need;
 use super::release::{Item, Release};
 
-/// The result of one run of a deploy tool. The real tool stops at its first failure, but this also lists the later
-/// failures.
+/// The result of one run of a deploy tool. The real tool stops at its first failure, but this result also lists the
+/// later failures.
 #[derive(Debug, Default)]
 pub struct Deploy {
     /// The updates that the cluster rejects.
@@ -72,8 +72,8 @@ impl<'r, 'a> Cluster<'r, 'a> {
     pub fn with(tool: DeployTool, release: &'r Release<'a>) -> Self {
         let mut cluster = Self { tool, objects: BTreeMap::new(), current: None };
         cluster.deploy(Operation::Install, release);
-        // Objects that were read from a live cluster exist whatever the installation did. Unless the tool is Helm, so
-        // do all objects that are not hooks.
+        // Objects that were read from a live cluster exist, whatever the simulated installation did. For tools other
+        // than Helm, assume the same of every object that is not a hook.
         let is_given = |item: &&Item<'_>| item.is_from_cluster() || (!tool.is_hook(item) && !tool.is_helm());
         cluster.objects.extend(release.items().filter(is_given).map(|item| (item.key.clone(), item)));
         cluster
@@ -109,8 +109,8 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
         let operation = self.operation;
         self.stages.remove(&Stage::FIRST).into_iter().flatten().for_each(|item| self.apply(item));
         let mut objects = self.stages.remove(&Stage::MAIN).unwrap_or_default();
-        // Restore Helm's order by kind. A document that only the upgrade renders is at the end of the list, so move it
-        // to the position of its object's first definition.
+        // Helm sorts objects by kind, but documents that are rendered only in an upgrade are at the end of the list.
+        // Move each of them to where its object is first defined.
         objects.sort_by_cached_key(|item| {
             let definitions = self.release.definitions(&item.key);
             definitions.iter().find(|it| self.tool.stage(it) == Some(Stage::MAIN)).map(|it| it.index)
@@ -154,7 +154,7 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
         self.helm_hooks(Phase::After);
     }
 
-    /// Runs the hooks of one event. Helm waits for each, and orders those of one weight by name.
+    /// Runs the hooks of one event. Helm waits for each hook, and sorts hooks of equal weight by name.
     fn helm_hooks(&mut self, phase: Phase) {
         let stages = self.stages.iter().filter(|(stage, _)| stage.phase == phase);
         let mut hooks = Vec::from_iter(stages.flat_map(|(stage, items)| items.iter().map(|item| (stage.wave, *item))));
@@ -217,7 +217,8 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
             return self.record(item, Obstacle::Invalid);
         }
         let updated = live.filter(|_| item.lender.is_none() && !item.name().is_empty());
-        // A Service stays headless if an upgrade only drops `clusterIP`, so its rollback changes nothing.
+        // If an upgrade only drops `clusterIP: None`, the Service stays headless. A rollback that restores the field
+        // then changes nothing, and is not rejected.
         let is_real = |it: &Rejection| {
             self.operation != Operation::Rollback || it.field != "/spec/clusterIP" || self.tool.forces(item)
         };

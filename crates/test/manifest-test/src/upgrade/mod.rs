@@ -1,4 +1,4 @@
-//! Compares two versions of a target. Everything here is pure.
+//! Compares two versions of a target (a chart, an overlay or a group of manifests). Nothing here has side effects.
 //!
 //! - `release` indexes the objects of one version, and `needs` lists what their pods refer to.
 //! - `transition` is the step from one version to the other, and `difference` finds the changed fields.

@@ -1,4 +1,4 @@
-//! The objects of one version of a target, by their identity in a cluster.
+//! Indexes the objects of one version of the manifests by their identity in a cluster.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Deref;
@@ -23,8 +23,7 @@ pub struct Item<'a> {
     pub content: &'a Content,
     /// The validated object, if the kind is built in and a cluster accepts it.
     pub object: Option<&'a Object>,
-    /// The number of replicas that an autoscaler sets even without load; `None` if that does not differ from the
-    /// manifest.
+    /// The replica count that an autoscaler sets even without load; `None` if it equals the count in the manifest.
     pub scaled_to: Option<i32>,
 }
 
@@ -59,7 +58,7 @@ impl<'a> Item<'a> {
         Some(&self.pods()?.template.metadata.labels)
     }
 
-    /// Whether the object runs a pod once.
+    /// Whether the object is a Job or a bare Pod.
     pub fn is_task(&self) -> bool {
         self.key.is("Job") || self.key.is("Pod")
     }
@@ -138,7 +137,7 @@ impl<'a> Release<'a> {
         commands.chain(files.map(|(_, text)| text.into_owned())).map(|text| text + "\n").collect()
     }
 
-    /// Returns the scripts of an object and the values of its variables.
+    /// Returns the [scripts](Self::scripts) of an object and the values of its environment variables.
     pub fn instructions(&self, item: &Item<'_>) -> String {
         let variables = item.containers().flat_map(|it| &it.env).map(|it| it.value.as_str());
         self.scripts(item) + &Vec::from_iter(variables).join("\n")

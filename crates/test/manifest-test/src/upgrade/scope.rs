@@ -26,7 +26,7 @@ const LOCAL_KINDS: [&str; 10] = [
     "StatefulSet",
 ];
 
-/// Adds the upgrade to the model of a target that has another version.
+/// Sets `model.upgrade`, if the manifests have another version to compare with.
 pub fn attach(model: &mut Model, context: &Context) {
     model.upgrade = paired(model, context);
     model.confirm_with_old_version();
@@ -45,8 +45,8 @@ pub fn attach(model: &mut Model, context: &Context) {
     model.upgrade = model.upgrade.take().map(|upgrade| Upgrade { unaffected, upgraded, can_roll_back, ..upgrade });
 }
 
-/// Adds the upgrade to a model with fixes. It gets the same checks as the `original`, so that the results are
-/// comparable.
+/// Like [`attach`], but for a model with fixes applied. That model gets the same checks as `original`, so that the
+/// results are comparable.
 pub fn attach_like(fixed: &mut Model, original: &Model, context: &Context) {
     fixed.upgrade = original.upgrade.clone().and_then(|upgrade| match &fixed.target.other_version {
         Some(OtherVersion::Next(_)) if upgrade.upgraded.is_empty() => None,
@@ -131,7 +131,7 @@ fn affected_workloads(transition: &Transition<'_>) -> BTreeSet<usize> {
     let is_changed = |key: &&ObjectId| !is_unchanged(old.get(key), new.get(key));
     let changed: BTreeSet<&ObjectId> =
         old.items().chain(new.items()).map(|item| &item.key).filter(is_changed).collect();
-    // If no object has changed, the target's settings must have changed, so test every workload.
+    // If no object has changed, the change must be in the settings, so test every workload.
     if transition.is_version_bump || changed.is_empty() {
         return all.collect();
     }
@@ -177,7 +177,7 @@ fn related_objects(release: &Release<'_>, workload: &Workload) -> BTreeSet<Objec
     documents.map(|document| release.item(document).key.clone()).chain(needed).collect()
 }
 
-/// Whether a workload is renamed or rejected, or one of its Services changes.
+/// Whether a workload is renamed or recreated, its update is rejected, or one of its Services changes.
 fn changes_structure(transition: &Transition<'_>, old: &Workload, new: &Workload) -> bool {
     let before = old.services.iter().map(|index| &transition.old.model.services[*index].object);
     let after = new.services.iter().map(|index| &transition.new.model.services[*index].object);

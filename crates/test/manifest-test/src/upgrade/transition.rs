@@ -1,4 +1,4 @@
-//! The step from one version of a target to another: what a deploy tool updates, fails to update, and deletes.
+//! The step from one version of the manifests to another: what a deploy tool updates, fails to update, and deletes.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -47,7 +47,7 @@ pub enum Fate {
 }
 
 impl<'a> Transition<'a> {
-    /// Returns the upgrade of a target; `None` if the target has only one version.
+    /// Returns the upgrade that `model` describes; `None` if there is only one version.
     pub fn of(model: &'a Model) -> Option<Self> {
         let upgrade = model.upgrade.as_ref()?;
         let is_version_bump = matches!(model.target.other_version, Some(OtherVersion::Next(_)));
@@ -72,8 +72,8 @@ impl<'a> Transition<'a> {
         Self { old, new, tool: self.tool, is_version_bump: self.is_version_bump, predecessors, deploy }
     }
 
-    /// Returns the result of the upgrade, assuming that the old version was itself deployed by an upgrade. That leaves
-    /// different hooks in the cluster than an installation does.
+    /// Returns the result of the upgrade, assuming that the old version was itself deployed by an upgrade. An earlier
+    /// upgrade leaves different hooks in the cluster than an installation does.
     pub fn after_earlier_upgrade(&self) -> Deploy {
         self.after_upgrade_to(&self.old).deploy(Operation::Upgrade, &self.new)
     }
@@ -89,8 +89,7 @@ impl<'a> Transition<'a> {
         self.tool.program == Program::Flux && !self.rejections.is_empty()
     }
 
-    /// Returns the replica count to which the tool resets a workload, if the workload's autoscaler keeps more replicas
-    /// than that.
+    /// Returns the manifest's replica count if applying it scales the workload down from the autoscaler's higher count.
     pub fn resets_replicas(&self, old: &Workload, new: &Workload) -> Option<i32> {
         let (before, after) = (self.old.of(old), self.new.of(new));
         let is_applied = !self.tool.has(Settings::KEEP_REPLICAS) && !self.rejections.contains_key(&after.key);
@@ -141,8 +140,8 @@ impl<'a> Transition<'a> {
         self.new.items().filter(move |item| is_upgrade && item.lender.is_none() && self.tool.stage(item).is_some())
     }
 
-    /// Returns the tool that deploys an object. For an object that is borrowed from another target, that is the other
-    /// target's tool.
+    /// Returns the tool that deploys an object. If the object is borrowed from another target, such as a chart, this is
+    /// that target's tool.
     pub fn tool_of(&self, item: &Item<'_>) -> DeployTool {
         item.document.lender.unwrap_or(self.tool)
     }

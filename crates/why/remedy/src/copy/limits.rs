@@ -1,5 +1,5 @@
 //! Finds the components that act on the real cluster but are missing from its copy, such as operators and autoscalers.
-//! If one of them affects a fix, a successful trial does not verify that fix.
+//! If one of them affects a fix, success in the simulation does not verify that fix.
 
 use serde_json::Value;
 use squall_api::core::v1::{Pod, PodSpec};
@@ -17,13 +17,13 @@ impl ClusterCopy {
         key.namespace != AGGREGATE_NAMESPACE && self.objects.contains_key(key)
     }
 
-    /// Returns why a successful trial may not carry over to the real cluster. `changed` is the final state of one of
-    /// `subjects`, or of an object that the fix's commands named.
+    /// Returns why a fix that worked in the simulation may not work in the real cluster. `changed` is the final state
+    /// of an object that is in `self.subjects` or is named by the fix's commands.
     pub fn doubt_about(&self, changed: &Object) -> Option<String> {
         let key = Target::from(changed);
         let original = self.objects.get(&key)?;
         let differs = |pointer| field::<Value>(original, pointer) != field::<Value>(changed, pointer);
-        // A CronJob never changes a Job that it has created.
+        // A CronJob does not count as an operator, because it never changes a Job that it has created.
         let operator =
             controller_of(original.meta()).filter(|owner| owner.api_version == ABSENT_OWNER && owner.kind != "CronJob");
         if let Some(owner) = operator.filter(|_| is_workload(changed.kind()) && differs("/spec")) {

@@ -1,5 +1,5 @@
-//! Shrinks the pods of other workloads. Most of them only take up room, so all those with the same node and priority
-//! become one *aggregate* pod, which requests as much as they do together.
+//! Shrinks the pods of other workloads. Most such pods matter only because they take up room. Those with the same node
+//! and priority are merged into one *aggregate* pod, which has the sum of their resource requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,8 +41,8 @@ pub fn reduce(pods: Vec<Pod>, involved: &[Object], environment: &mut [Object]) -
     let mut tolerations = BTreeMap::new();
     for object in environment {
         let Object::Node(node) = object else { continue };
-        // Tolerate exactly the present taints. The real pods have survived those, but a fix that adds a taint may evict
-        // them.
+        // An aggregate pod tolerates exactly its node's current taints, because the real pods have survived those. A
+        // taint that a fix adds can still evict it.
         let tolerate = |taint: &Taint| Toleration {
             key: taint.key.clone(),
             operator: "Exists".to_owned(),
@@ -87,7 +87,8 @@ fn aggregate(index: usize, node: String, priority: i32, requests: BTreeMap<Strin
     pod
 }
 
-/// The properties, other than resource requests, through which another pod can affect the involved pods.
+/// The ways in which another pod can affect the *involved* pods, which are those copied in full. Resource requests are
+/// not included.
 #[derive(Default)]
 struct Interests {
     /// The selectors of required affinity terms and of topology spread constraints, by their [`scope`] and text.

@@ -1,4 +1,5 @@
-//! Reads the objects for a copy. It sends only get and list requests, and never asks for the data of a Secret.
+//! Reads the objects for the simulated copy of a cluster. It sends only get and list requests, and never asks for the
+//! data of a Secret.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,8 +28,8 @@ pub struct Originals {
     pub operation: Operation,
     /// The objects whose rollout must complete.
     ///
-    /// For a rollout, that is the top owner of the diagnosed object, and the other controller of a `rolling-update`.
-    /// For a release or a drain, it is the affected workloads.
+    /// For a rollout, this is the top owner of the diagnosed object, such as a pod's Deployment. A `rolling-update`
+    /// adds its second ReplicationController. For a Helm release or a drain, these are the affected workloads.
     pub subjects: Vec<Target>,
     /// The objects in `subjects` and the objects that the proposed fixes change, with their owners and revisions.
     pub involved: Vec<Object>,
@@ -64,8 +65,8 @@ pub async fn read(source: Clients<'_>, diagnosis: &Diagnosis, targets: BTreeSet<
     Ok(originals)
 }
 
-/// Lists all pods, preferably from the apiserver's cache, which is faster than etcd. The cache sends everything in one
-/// response, so a large cluster is read in pages instead.
+/// Lists all pods, preferably from the apiserver's cache, which is faster than etcd. A large cluster is read from etcd
+/// in pages instead, because the cache sends everything in one response.
 async fn all_pods(client: &Client, nodes: usize) -> anyhow::Result<Vec<Object>> {
     if nodes <= MAX_NODES_FOR_ONE_RESPONSE
         && let Ok((_, pods)) = client.list(&ResourceRef::collection(Kind::Pod, ""), "", "", "0").await

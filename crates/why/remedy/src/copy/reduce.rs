@@ -19,12 +19,12 @@ use crate::objects::{field, is_node_ready, is_workload};
 use crate::operation::Operation;
 
 pub const NODE_LEASE_NAMESPACE: &str = "kube-node-lease";
-/// The API version of references to owners that were not copied. The garbage collector does not know this version, and
-/// so does not delete the dependents of those owners.
+/// A made-up API version that marks each owner reference whose owner was not copied. The garbage collector does not
+/// know this version, and so does not delete the dependents of those owners.
 pub const ABSENT_OWNER: &str = "absent.squall.dev/v1";
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
-/// The initial state of every trial.
+/// The reduced copy of a cluster, from which every simulation starts.
 #[derive(Debug, Default)]
 pub struct ClusterCopy {
     pub operation: Operation,
@@ -42,7 +42,8 @@ pub struct ClusterCopy {
 }
 
 impl ClusterCopy {
-    /// Reduces the originals. Of the `events`, it keeps those that a kubelet may have recorded for a copied pod.
+    /// Builds the copy from the real cluster's objects. It keeps only the `events` that a kubelet may have recorded for
+    /// a copied pod.
     pub fn new<'a>(originals: Originals, events: impl Iterator<Item = &'a Event>) -> Self {
         let Originals { operation, subjects, mut involved, pods, mut environment, knows_secrets } = originals;
         let owners: BTreeSet<String> = involved.iter().map(|object| object.meta().uid.clone()).collect();
@@ -141,9 +142,9 @@ fn prepare(mut object: Object, uids: &BTreeSet<String>) -> Object {
 
 fn prepare_node(node: &mut Node) {
     node.status.images.clear();
-    // The simulation always has the timing of Kubernetes.
+    // Drop the speed-up factor, because the simulation always uses Kubernetes' timings.
     node.metadata.annotations.remove(timing::DIVISOR);
-    // A working kubelet unmounts a volume when its last pod is gone. A dead one never does.
+    // Clear the list only for a ready node. Its kubelet unmounts unused volumes, but a dead kubelet never does.
     if is_node_ready(node) {
         node.status.volumes_in_use.clear();
     }

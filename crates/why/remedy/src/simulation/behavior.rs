@@ -1,4 +1,4 @@
-//! Predicts whether the containers of a new pod work, from the pods of the real cluster.
+//! Predicts whether the containers of a new pod work, by comparing it with the pods of the real cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,8 +37,8 @@ impl Behavior {
         self.broken_images.extend(suspects.map(|container| (short_image(container).to_owned(), name.clone())));
     }
 
-    /// Returns the name of a broken real pod, if this pod is expected to fail in the same way. New settings for a
-    /// broken image count as a repair only if a real pod works with them.
+    /// Returns the name of a broken real pod, if this pod is expected to fail in the same way. A pod with a broken
+    /// image is expected to fail even with different settings, unless a real pod works with those settings.
     pub fn fails_like(&self, pod: &Pod) -> Option<&String> {
         let configuration = configuration(pod);
         let by_image = containers(&pod.spec).find_map(|container| self.broken_images.get(short_image(container)));
@@ -46,7 +46,7 @@ impl Behavior {
         self.broken_configurations.get(&configuration).or(by_image)
     }
 
-    /// Returns the assumption under which the pod works.
+    /// Returns what must be assumed for the pod to work; `None` if a real pod works with the same configuration.
     pub fn assumption(&self, pod: &Pod) -> Option<String> {
         if self.working_configurations.contains(&configuration(pod)) {
             return None;

@@ -1,4 +1,5 @@
-//! Counts the pods of a trial, from every change to a pod.
+//! Follows every pod change in a simulation, and counts the ready and started pods of the *subjects*. The subjects are
+//! the objects whose rollout must complete.
 
 use squall_api::Object;
 use squall_api::core::v1::Pod;

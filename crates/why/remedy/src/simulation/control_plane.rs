@@ -63,7 +63,7 @@ impl ControlPlane {
         wait_until_ready(&mut self.cluster, &self.client, WAIT_TIMEOUT).await
     }
 
-    /// Fails if a component has exited, because any rollout is stuck then.
+    /// Fails if a component has exited. Every rollout would then be stuck, whatever the fix.
     pub fn check_running(&mut self) -> anyhow::Result<()> {
         self.cluster.first_failure().map_or(Ok(()), |failure| Err(anyhow::Error::msg(failure)))
     }

@@ -56,7 +56,8 @@ enum Obstacle {
 }
 
 impl Kubelets {
-    /// Records which of the involved pods work and which are broken. Call this before any controller changes them.
+    /// Records which pods work and which are broken, among those for which `is_involved` holds. Call this before any
+    /// controller changes the pods.
     pub async fn new(
         client: Client,
         pods: Cache<Pod>,
@@ -95,7 +96,8 @@ impl Kubelets {
     /// volumes.
     async fn is_broken(&self, pod: &Pod) -> anyhow::Result<bool> {
         Ok(match pod.status.phase.as_str() {
-            // A pod that restarts its containers fails only if its node evicts or rejects it.
+            // With `restartPolicy: Always`, a pod fails only if its node evicts or rejects it. Its containers are then
+            // not to blame.
             "Failed" => pod.spec.restart_policy != "Always",
             "Pending" => self.has_kubelet(pod) && self.obstacle(pod).await?.is_none(),
             _ => self.has_kubelet(pod),

@@ -1,4 +1,6 @@
-//! Decides how far the rollout in a trial has got, and how long to wait for more.
+//! Decides how far a simulated rollout has progressed, and how long to wait for further progress.
+//!
+//! The *subjects* are the objects whose rollout must complete.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,7 +37,9 @@ pub fn quiet_period(subjects: &[Object], pods: &[Arc<Pod>], nodes: &[Arc<Node>])
     waits.max().unwrap_or(RETRY_WAIT).saturating_add(Duration::from_secs(min_ready.unwrap_or(0)))
 }
 
-/// Diagnoses the subjects, which are given in their original state. Returns `None` if all are complete.
+/// Returns what still blocks one of the subjects, or `None` if all are complete.
+///
+/// `subjects` holds the objects as they were copied from the real cluster. This function reads their current state.
 pub async fn remaining_blocker(client: &Client, subjects: &[Object]) -> anyhow::Result<Option<Finding>> {
     let mut current = Vec::new();
     for subject in subjects {
@@ -55,7 +59,8 @@ pub async fn remaining_blocker(client: &Client, subjects: &[Object]) -> anyhow::
     Ok(None)
 }
 
-/// Returns the progress of a subject that is not complete. A DaemonSet cannot complete while a node is dead.
+/// Returns the progress of a subject that is not complete. It counts as stuck, unless it is a DaemonSet that only waits
+/// for dead nodes.
 pub async fn partial_progress(
     client: &Client,
     subject: &Target,

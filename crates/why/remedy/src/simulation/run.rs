@@ -1,4 +1,5 @@
-//! Drives one trial: starts the copy, runs the commands, and waits until the rollout is complete or stuck.
+//! Drives one trial: starts the simulated copy of the cluster, runs the commands of a fix, and waits until the rollout
+//! is complete or stuck.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -98,7 +99,7 @@ async fn run(request: Request) -> anyhow::Result<Outcome> {
 struct Trial {
     request: Request,
     client: Client,
-    /// The subjects as they were copied.
+    /// The objects whose rollout must complete, as they were copied from the real cluster.
     subjects: Vec<Object>,
     pods: Cache<Pod>,
     nodes: Cache<Node>,

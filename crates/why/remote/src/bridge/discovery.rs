@@ -25,7 +25,7 @@ const GROUP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The resources of a group version. The error says which group version is unavailable.
 type Resources = Result<APIResourceList, String>;
 
-/// Returns the definitions in the server's order of preference. An unavailable group is skipped with a warning.
+/// Returns the made-up definitions in the server's order of preference. An unavailable group is skipped with a warning.
 pub async fn definitions(transport: &Transport, warnings: Warnings) -> Result<Vec<CustomResourceDefinition>, Error> {
     let document = transport.read("/apis", ACCEPT_AGGREGATED_DISCOVERY_V2).await?;
     let groups = match document["kind"].as_str() {

@@ -1,4 +1,5 @@
-//! Serves Squall's gRPC API inside the process, by sending REST requests to another cluster.
+//! Lets Squall's gRPC client read any Kubernetes cluster. The bridge serves the gRPC API inside this process, and turns
+//! each read into a REST request.
 
 mod discovery;
 mod objects;

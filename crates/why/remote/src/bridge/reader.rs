@@ -141,8 +141,8 @@ impl Reader {
         Ok(proto::MetricsReply { items: items.iter().map(|item| item.to_string().into()).collect() })
     }
 
-    /// Returns the definition called `name`, or all definitions if `name` is empty. The schema and printer columns are
-    /// included only for a named definition that the user may read.
+    /// Returns the `CustomResourceDefinition` called `name`, or all of them if `name` is empty. The schema and printer
+    /// columns are included only if `name` is given and the user may read that definition.
     pub async fn definitions(&self, name: &str) -> Result<Vec<CustomResourceDefinition>, Error> {
         if name.is_empty() {
             return Ok(self.discovered().await?.to_vec());

@@ -18,7 +18,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(2);
 /// One task, which is aborted when it is dropped.
 type Task<T> = JoinSet<Result<T, Error>>;
 
-/// The requests whose calls were abandoned, by their encoded message.
+/// The running requests whose gRPC calls were abandoned. The key is the encoded request message.
 pub struct Resumable<T>(Mutex<HashMap<Vec<u8>, Abandoned<T>>>);
 
 struct Abandoned<T> {

@@ -1,8 +1,8 @@
 //! Watches with back-off (client-go: `tools/cache/reflector.go`).
 //!
 //! [`squall_client::Watch`] reopens a stream as soon as it ends, and reports only an error that occurs while opening.
-//! To delay the reopening, a failed attempt keeps its stream open during the back-off. To report its error, it stores
-//! the error for the next attempt to return.
+//! So a failed attempt keeps its stream open during the back-off, which delays the reopening. It also stores its error,
+//! which the next attempt returns while opening.
 
 use std::collections::HashMap;
 use std::io;
@@ -190,7 +190,8 @@ impl Attempt {
                 Some(Err(LinesCodecError::MaxLineLengthExceeded)) => {
                     return Err(Error::internal("a watch event is too large"));
                 }
-                // Load balancers cut idle streams. If the server is gone, the next attempt reports it.
+                // A cut stream is not an error, because load balancers cut idle streams. If the server is gone, the
+                // next attempt reports it.
                 Some(Err(LinesCodecError::Io(_))) | None => return Ok(()),
             }
         }

@@ -30,7 +30,7 @@ struct Entry {
     file: PathBuf,
 }
 
-/// A context. Unlike in `kube`, its cluster is optional, because a flag can supply it.
+/// A kubeconfig context. Unlike in the `kube` crate, its cluster is optional, because a flag can supply it.
 #[derive(Default, Deserialize)]
 struct Context {
     cluster: Option<String>,

@@ -23,8 +23,8 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(network_policy)];
 
-/// Reports NetworkPolicies that block the edge's connections to the pods. Relaxing a policy is always the user's
-/// decision.
+/// Reports NetworkPolicies that keep the edge (the ingress controller or load balancer) from reaching the pods. Only
+/// the user may decide to relax a policy.
 fn network_policy(case: &Case<'_>) -> Option<Finding> {
     let (entry, edge) = (case.workload.entry.as_ref()?, case.workload.edge.as_ref()?);
     let (block, port) = (edge.block.as_ref()?, entry.container_port?);

@@ -26,8 +26,8 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Rollback(obstacles)];
 
-/// Reports what makes the rollback fail. An object that is the subject of one of the upgrade's `findings` is left out,
-/// because its rollback has the same problem.
+/// Reports what makes the rollback fail. Skips the objects that the upgrade's `findings` already report, because their
+/// rollback has the same problem.
 fn obstacles(case: &UpgradeCase<'_>, findings: &[Finding]) -> Vec<Finding> {
     let transition = case.transition;
     let rollback = transition.reversed();

@@ -21,7 +21,7 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(no_users)];
 
-/// Notes what the replacement of a pod means for a workload that receives no requests.
+/// For a workload without user traffic, notes what happens when a pod is replaced.
 fn no_users(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let note = |advice: &str| {

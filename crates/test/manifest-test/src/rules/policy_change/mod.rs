@@ -63,7 +63,7 @@ fn blocked_connections(case: &UpgradeCase<'_>) -> Vec<Finding> {
         let blocks = clients.filter_map(|client| policies.block(transition.new.model, client, Versions { old, new }));
         let block = blocks.min_by_key(|block| block.is_permanent);
         let is_blocked = block.is_some();
-        // Name the policy that changed, and not the default-deny policy that then applies.
+        // If a policy stops selecting the old pods, blame it, and not the default-deny policy that then blocks them.
         let block = match (block, policies.deselection(transition.new.model, Versions { old, new })) {
             (Some(block), Some(Block { policy, .. })) => Block { policy, ..block },
             (block, deselection) => block.or(deselection)?,
@@ -95,15 +95,16 @@ impl Policies {
         Some(Block { policy, description, is_permanent: false })
     }
 
-    /// Returns how the new policies block a connection that the old ones allow. A `client` of `None` is an unknown pod
-    /// in another namespace.
+    /// Finds a connection from `client` to `server` that the old policies allow and the new ones block. A `client` of
+    /// `None` stands for an unknown pod in another namespace.
     fn block(&self, model: &Model, client: Option<Versions<'_>>, server: Versions<'_>) -> Option<Block<'_>> {
         let (old_client, new_client) = (client.map(|client| client.old), client.map(|client| client.new));
         let is_peer = old_client.is_some_and(|client| client.title == server.old.title);
         let entry_port = |workload: &Workload| workload.entry.as_ref()?.container_port;
         let declared = server.old.running_containers().flat_map(|container| &container.ports);
         let peer_ports = declared.filter(|port| is_peer && server.new.owner_of_port(port.container_port).is_some());
-        // If both the Service port and the container port change, these are different connections. Do not compare them.
+        // If both the Service port and the container port change, the old and the new port carry different connections,
+        // so do not compare them.
         let [old_front, new_front] = [server.old, server.new].map(|it| it.entry.as_ref().map(|entry| entry.port.port));
         let ports = entry_port(server.old).zip(entry_port(server.new)).into_iter();
         let ports = ports.filter(|(old, new)| old == new || old_front == new_front);

@@ -46,8 +46,8 @@ const SLEEP_ACTION_SINCE: u32 = 30;
 /// The minor version of Kubernetes from which a node without a ready pod sends requests to a terminating one.
 const TERMINATING_ENDPOINTS_SINCE: u32 = 26;
 
-/// Reports pods that exit too soon after their deletion, and so lose the requests that nodes or the edge still send
-/// them.
+/// Reports pods that exit too soon after their deletion. They lose the requests that still arrive from nodes or from
+/// the edge (the ingress controller or load balancer).
 fn pre_stop(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let times = StopTimes::of(case);
@@ -98,7 +98,7 @@ fn pre_stop(case: &Case<'_>) -> Option<Finding> {
     Some(finding.with_fix(changes, Symptom::Misrouted, Some(&trade_off)))
 }
 
-/// Explains that the edge's retries hid the loss from its clients; `None` if the loss was not hidden.
+/// Returns a remark that the edge's retries hid the failed requests from its clients; `None` if they did not.
 fn hidden_by_edge(case: &Case<'_>) -> Option<Vec<String>> {
     let edge = case.workload.edge.as_ref().filter(|edge| edge.profile.tries > 1)?;
     let rollout = case.behavior.observations.get(&Check::Rollout).filter(|rollout| EARLY_END.measure(rollout) > 0)?;
@@ -110,8 +110,10 @@ fn hidden_by_edge(case: &Case<'_>) -> Option<Vec<String>> {
     is_hidden.then(|| vec![format!("{} {effect}", edge.title())])
 }
 
-/// Returns the grace period that goes with a hook of `hook` seconds; `None` if the default is enough. The hook counts
-/// against the grace period, so the period grows by as much, and the app keeps its full shutdown time.
+/// Returns the grace period that goes with a hook of `hook` seconds; `None` if the default is enough.
+///
+/// The hook uses up part of the grace period. The period therefore grows by as much as the hook does, so that the app
+/// keeps its full shutdown time.
 fn grace_with_hook(case: &Case<'_>, times: &StopTimes, hook: u64) -> Option<u64> {
     let workload = case.workload;
     let open = workload.longest_request().max(workload.facts.traffic.stream).map_or(0, whole_seconds);
@@ -159,7 +161,8 @@ fn longer_hook(case: &Case<'_>, hook: &PreStop, pointer: &str, seconds: u64) -> 
     }
 }
 
-/// Notes a hook that Squall cannot run, so that a rollout without failures is not taken for a test of the hook.
+/// Notes a hook that Squall cannot run. Otherwise the user might take a rollout without failures as proof that the hook
+/// works.
 fn untested_hook(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
     let is_opaque = matches!(PreStop::of(case.workload.container()), PreStop::Opaque { .. });
     let is_simulated = !case.runs_real_program() && case.workload.measurement.is_none();

@@ -28,8 +28,8 @@ fn full_quota(case: &Case<'_>) -> Option<Finding> {
     case.shows(Symptom::Stall, Check::Quota).then(|| case.note(RULE, message))
 }
 
-/// Reports a quota that has no room for a surge pod beside the declared pods. The test cluster runs fewer pods, and so
-/// may not reach the limit.
+/// Reports a quota that has no room for a surge pod beside the declared pods. This is computed from the manifests,
+/// because the test cluster runs fewer pods and may never reach the limit.
 fn small_quota(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     workload.limits().filter(|limits| limits.max_surge > 0 && !case.shows(Symptom::Stall, Check::Rollout))?;

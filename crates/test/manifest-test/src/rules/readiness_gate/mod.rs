@@ -37,7 +37,7 @@ fn readiness_gate(case: &Case<'_>) -> Option<Finding> {
         return None;
     }
     let symptom = Symptom::ClientLost(ClientKind::Edge, CauseKind::Unregistered);
-    // A drain of the only pod is an outage with or without a gate.
+    // Ignore drains if the workload has only one pod. Evicting it causes an outage even with a readiness gate.
     let candidates: &[Check] = if workload.has_one_pod() { &[Check::Rollout] } else { &[Check::Rollout, Check::Drain] };
     let checks = case.checks_showing(symptom, candidates)?;
     if let Some(rollout) = workload.rollout().filter(|rollout| rollout.switches_service()) {
@@ -47,7 +47,7 @@ fn readiness_gate(case: &Case<'_>) -> Option<Finding> {
         let finding = case.finding(RULE, rollout.pointer(), message, checks);
         return Some(finding.caused_by("switch").advice_if(true).with_decision(text, Vec::new()));
     }
-    // `minReadySeconds` and long pauses pace a rollout, but not a drain.
+    // `minReadySeconds` and long pauses can slow a rollout enough for the load balancer, but do not slow a drain.
     let is_drain_only = !checks.contains(&Check::Rollout) || workload.rollout().is_some_and(shortens_pauses);
     let message = format!("old pods are removed before {} uses the new ones", edge.title());
     let label = gate_label(case);
@@ -75,7 +75,7 @@ fn readiness_gate(case: &Case<'_>) -> Option<Finding> {
     Some(Finding { assumption, ..finding }.advice_if(is_drain_only || !is_stated_off).with_decision(text, Vec::new()))
 }
 
-/// Returns the namespace label that adds readiness gates. EKS Auto Mode has its own.
+/// Returns the namespace label that adds readiness gates. EKS Auto Mode uses a different label.
 fn gate_label(case: &Case<'_>) -> &'static str {
     let is_auto_mode = case.model.objects.iter().any(|object| match &object.content.details {
         Details::IngressClass { controller } => controller == "eks.amazonaws.com/alb",

@@ -10,7 +10,8 @@ use crate::rules::upgrade_case::UpgradeCase;
 use crate::upgrade::Transition;
 use crate::upgrade::release::{Item, Key, Release};
 
-/// Reports each Secret that no longer agrees with a `caBundle`. That is advice, because an app may inject its own CA.
+/// Reports each Secret whose certificate does not match a `caBundle` after the upgrade. The finding is only advice,
+/// because an app may inject its own CA.
 pub fn mismatches(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let mut seen = BTreeSet::new();
@@ -57,7 +58,7 @@ fn disagreement(
     }
 }
 
-/// Returns the Secret with a certificate that the pods behind a Service read.
+/// Returns a Secret that holds a certificate and is read by the pods behind `service`.
 fn served_secret<'r>(release: &'r Release<'_>, service: &Key) -> Option<&'r Item<'r>> {
     let selector = &release.get(service)?.content.service()?.selector;
     let is_selected = |item: &&Item<'_>| {

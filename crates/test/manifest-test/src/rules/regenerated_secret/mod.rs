@@ -21,7 +21,7 @@ pub const DETECTORS: &[Detector] =
 /// The number of keys that a finding describes besides the first.
 const MAX_FURTHER_KEYS: usize = 4;
 
-/// Reports the most harmful key of each Secret or ConfigMap whose values the upgrade generates anew.
+/// Reports each Secret or ConfigMap whose values the upgrade regenerates. The finding names the most harmful key.
 fn regenerated(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let is_replaced =
@@ -42,7 +42,7 @@ fn regenerated(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.map(qualify).collect()
 }
 
-/// Reports a generated credential outside a Secret, such as the value of a variable.
+/// Reports a generated credential outside a Secret, such as the value of an environment variable.
 fn inline(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let findings = case.transition.applied().filter(|new| !new.regenerated_texts.is_empty()).filter_map(|new| {
         let (before, after) = (config::texts(case.transition.old.get(&new.key)?), config::texts(new));

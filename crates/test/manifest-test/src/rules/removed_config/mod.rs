@@ -73,8 +73,8 @@ fn removal(case: &UpgradeCase<'_>, need: &Need, workload: Option<usize>, consequ
         case.if_deleted(old, case.finding(RULE, old, "/metadata/name", workload, message))
     } else {
         let (new, key) = (transition.new.get(&need.object)?, need.key.as_deref()?);
-        // The keys of a Secret from a cluster are unknown. Assume that it had the key, because its pods could not run
-        // otherwise.
+        // If the old Secret was read from a cluster, its keys are unknown. Assume that it had the key, because the old
+        // pods could not run otherwise.
         let had_key = old.data().contains_key(key) || (old.data().is_empty() && !new.data().is_empty());
         if !had_key || new.data().contains_key(key) {
             return None;
@@ -97,11 +97,11 @@ fn has_hash_suffix(key: &Key) -> bool {
         && (suffix.chars().all(|c| c.is_ascii_hexdigit()) || !suffix.contains(['a', 'e', 'i', 'o', 'u']))
 }
 
-/// Reports an object or a key that new pods need, and that only an installation would add.
+/// Reports an object or a key that the new pods need, if an installation adds it but an upgrade does not.
 fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let mut seen = BTreeSet::new();
-    // `blocked-upgrade` reports a hook that cannot start.
+    // Skip Jobs and Pods that are hooks. If they cannot start, the rule `blocked-upgrade` reports them.
     let users = transition.applied().filter(|item| !(item.is_task() && transition.tool.is_hook(item)));
     let findings = users.filter_map(|user| {
         user.needs().iter().filter(|need| !need.is_optional).find_map(|need| {
@@ -125,7 +125,8 @@ fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports a ServiceAccount that is a hook. Recreating it in an upgrade invalidates the tokens of the running pods.
+/// Reports a ServiceAccount that is deployed as a hook, such as a Helm hook. Recreating it in an upgrade invalidates
+/// the tokens of the running pods.
 fn recreated_accounts(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let tool = case.transition.tool;
     let findings = transition_findings::needed_hooks(case, RULE, |hook, name| {
@@ -137,7 +138,7 @@ fn recreated_accounts(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.into_iter().map(|finding| finding.recurring().advice_if(true)).collect()
 }
 
-/// Reports a hook that a workload needs, and that the tool deletes after the hook has run.
+/// Reports an object that a workload needs, if the object is a hook that the deploy tool deletes after running it.
 fn deleted_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let tool = case.transition.tool;
     transition_findings::needed_hooks(case, RULE, |hook, name| {

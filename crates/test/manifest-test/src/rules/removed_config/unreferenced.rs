@@ -23,7 +23,7 @@ pub fn deleted(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let deleted = transition.old.items().filter(|old| transition.fate(old) == Fate::Deleted).filter(is_unreferenced);
     let findings = deleted.filter_map(|old| {
         let (reason, text) = match transition.new.get(&old.key) {
-            // The accounts and roles of an installation's Job are deleted on purpose.
+            // A Job that runs only at installation may have its own accounts and roles. They are deleted on purpose.
             Some(new) if new.is_install_only && new.data().is_empty() => return None,
             Some(new) if !transition.tool.leaves_in_place(new) => return None,
             Some(new) if new.is_install_only => (
@@ -62,8 +62,8 @@ fn naming_field(transition: &Transition<'_>, old: &Item<'_>) -> Option<String> {
                     && format!("{path}{name}").to_lowercase().replace(['-', '_'], "").contains(&kind)
             })
         })?;
-        // The caller has ruled out required references. Any reference in the pod spec therefore marks the object as
-        // optional, so report nothing.
+        // If the pod spec refers to the object, the reference is optional, because the caller has ruled out required
+        // ones. The pod can then do without the object, so report nothing.
         let is_optional = user.needs().iter().any(|need| need.object == old.key && need.reaches_containers());
         (!is_optional).then(|| format!("`{path}` of {}", user.key))
     })

@@ -4,10 +4,10 @@ use super::declaration::RULE;
 use crate::finding::{Finding, Guess};
 use squall_manifest_model::{DanglingBackend, Model};
 
-/// Reports a missing backend that is probably meant to be another Service.
+/// Reports a route whose backend does not exist, if the route probably means a Service with a similar name.
 ///
-/// That Service has no route, and its name is the backend's name plus a prefix or a suffix. Charts prefix a Service's
-/// name with the release name, and may forget that prefix in the route.
+/// The similar Service must have no route, and its name must be the backend's name plus a prefix or a suffix. Charts
+/// prefix a Service's name with the release name, and may forget that prefix in the route.
 pub fn backends(model: &Model) -> Vec<Finding> {
     let findings = model.dangling_backends.iter().filter_map(|DanglingBackend { document, backend, similar }| {
         let (written, meant) = (&backend.service, &model.services[(*similar)?].object);

@@ -22,7 +22,7 @@ pub const DETECTORS: &[Detector] =
 /// Reports a route that cannot deliver its requests to one of the workload's Services.
 fn route(case: &Case<'_>) -> Option<Finding> {
     let faults = &case.workload.edge.as_ref()?.faults;
-    // If a Service selects several workloads, report its routes only for the first one that has them.
+    // If a Service selects several workloads, report each faulty route only for the first workload that it affects.
     let is_own = |fault: &&RouteFault| {
         let has_it = |index: &&usize| case.model.workloads[**index].edge.iter().any(|edge| edge.faults.contains(fault));
         case.model.services[fault.service].workloads.iter().find(has_it) == Some(&case.index)

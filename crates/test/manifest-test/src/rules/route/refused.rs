@@ -8,8 +8,8 @@ use crate::rules::case::Case;
 use squall_manifest_files::change::Change;
 use squall_manifest_model::RouteFault;
 
-/// Reports an Ingress that its controller does not serve. Each remedy is a decision, because it changes what is exposed
-/// or how requests are matched.
+/// Reports an Ingress that its controller does not serve. Squall leaves the remedy to the user, because each remedy
+/// changes what is exposed or how requests are matched.
 pub fn finding(case: &Case<'_>, fault: &RouteFault, refusal: &Refusal) -> Finding {
     let name = &case.model.services[fault.service].object.name;
     let finding = |pointer: &str, cause: &str, message: String| {

@@ -1,4 +1,4 @@
-//! The routes in which an Argo Rollout sets its weights.
+//! Checks the routes through which an Argo Rollout splits traffic.
 
 use super::declaration::RULE;
 use crate::finding::Finding;
@@ -6,7 +6,7 @@ use crate::rules::case::Case;
 use squall_manifest_files::change::escape;
 use squall_manifest_model::GATEWAY_PLUGIN;
 
-/// Reports an HTTPRoute in which the Gateway API plugin cannot set the weights.
+/// Reports an HTTPRoute in which the Gateway API plugin of Argo Rollouts cannot set the traffic weights.
 pub fn http_route(case: &Case<'_>) -> Option<Finding> {
     let rollout = case.workload.rollout()?;
     let pointer = format!("/trafficRouting/plugins/{}", escape(GATEWAY_PLUGIN));

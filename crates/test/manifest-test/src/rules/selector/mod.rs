@@ -29,8 +29,8 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(selector)];
 /// Service.
 fn selector(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
-    // Skip an app that may change objects, because it may add the label to its pods at run time. Some databases label
-    // their leader that way.
+    // Skip an app with write access to the Kubernetes API, because it may add the label to its pods at run time. Some
+    // databases label their leader that way.
     if !workload.services.is_empty() || workload.permissions.writes {
         return None;
     }

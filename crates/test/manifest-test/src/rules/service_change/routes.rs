@@ -1,4 +1,4 @@
-//! Changes that cut users outside the cluster off from a Service.
+//! Finds changes that make a Service unreachable from outside the cluster.
 
 use std::collections::BTreeSet;
 
@@ -47,7 +47,7 @@ fn backends(route: &Item<'_>) -> Vec<(String, Key)> {
     route.content.route().into_iter().flat_map(|route| &route.services).map(backend).collect()
 }
 
-/// Reports a host name that no route serves anymore, although its Service stays or a new Service may replace it.
+/// Reports a host name that loses its last route, if its Service stays or a new Service may replace that Service.
 pub fn lost_hosts(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let served: BTreeSet<&str> = transition.new.items().flat_map(hosts).collect();

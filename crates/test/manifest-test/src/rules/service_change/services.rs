@@ -24,7 +24,7 @@ pub struct Cutoff<'a> {
     pub port: Option<usize>,
 }
 
-/// Returns the Services with users that a transition cuts off from the running pods.
+/// Returns the Services that carry user traffic, and that an upgrade or a rollback cuts off from the running pods.
 pub fn cutoffs<'a>(transition: &Transition<'a>) -> Vec<Cutoff<'a>> {
     let workloads = &transition.old.model.workloads;
     let found = transition.old.model.services.iter().filter_map(|old| {
@@ -57,7 +57,7 @@ fn user_ports(service: &Service) -> impl Iterator<Item = (usize, &ServicePort)> 
     service.spec.ports.iter().enumerate().filter(move |(_, port)| is_for_users && !is_operational_port(&port.name))
 }
 
-/// Returns the port of the old Service whose clients use `port` of the new Service.
+/// Returns the port of the old Service that corresponds to `port` of the new Service.
 fn former_port<'a>(old: &'a Service, new: &Service, port: &ServicePort) -> Option<&'a ServicePort> {
     let ports = || old.spec.ports.iter().filter(|former| former.protocol == port.protocol);
     let is_only = old.spec.ports.len() == 1 && new.spec.ports.len() == 1;
@@ -66,7 +66,7 @@ fn former_port<'a>(old: &'a Service, new: &Service, port: &ServicePort) -> Optio
         .or_else(|| ports().find(|former| is_only || former.name == port.name))
 }
 
-/// Whether the pods of an old workload listen where a port of the new Service points.
+/// Whether the pods of the workload `old` listen on the `targetPort` of `port`, which is a port of the new Service.
 fn serves(transition: &Transition<'_>, old: usize, port: &ServicePort) -> bool {
     let model = transition.old.model;
     let workload = &model.workloads[old];
@@ -79,7 +79,8 @@ fn serves(transition: &Transition<'_>, old: usize, port: &ServicePort) -> bool {
         || successor.is_some_and(|new| !transition.replaces_pods(workload, new))
 }
 
-/// Whether a Service is updated in a later sync wave than its new pods, and keeps serving its users until that wave.
+/// Whether a Service is updated in a later Argo CD sync wave than its new pods, and keeps serving its users until that
+/// wave.
 fn follows_its_pods(transition: &Transition<'_>, cutoff: &Cutoff<'_>) -> bool {
     let stage = |document: usize| transition.tool.stage(transition.new.item(document));
     let fits_old_service = |new: &Workload| {

@@ -25,7 +25,7 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(shared_selector)];
 
-/// Reports a Service that also selects the pods of a workload or a Job that does not listen on its port.
+/// Reports a Service that also selects pods of another workload or a Job, although they do not listen on its port.
 fn shared_selector(case: &Case<'_>) -> Option<Finding> {
     let model = case.model;
     let entry = case.workload.entry.as_ref().filter(|entry| is_first_server(case, entry))?;
@@ -35,7 +35,7 @@ fn shared_selector(case: &Case<'_>) -> Option<Finding> {
         selected.partition(|workload| model.is_intruder(service, &entry.port, workload));
     let jobs: Vec<_> = model.intruding_jobs(entry).collect();
     let first = intruders.first().map(|workload| &workload.object).or(jobs.first().map(|job| job.object))?;
-    // If a pod refuses a connection long after it became ready, the cause is recorded as `Unknown`.
+    // Look for `Unknown` too, which is recorded when a pod refuses a connection long after it became ready.
     let shown = [CauseKind::Unknown, CauseKind::EarlyStart].into_iter().find_map(|cause_kind| {
         let symptom = Symptom::Lost(cause_kind);
         Some((symptom, case.checks_showing(symptom, &[Check::Rollout, Check::Drain, Check::Scale, Check::Undo])?))
@@ -81,7 +81,7 @@ fn shared_selector(case: &Case<'_>) -> Option<Finding> {
     })
 }
 
-/// Whether a workload may listen on a port that it does not declare, because it declares none at all.
+/// Whether a workload declares no ports at all. Such a workload may listen on any port.
 fn may_listen(workload: &Workload) -> bool {
     workload.running_containers().all(|container| container.ports.is_empty())
 }
@@ -138,7 +138,7 @@ mod tests {
     const COMPONENT: [&str; 2] = ["version: v1", "version: v1, component: web"];
     const UNREADY: [&str; 2] = ["spec: {selector: {app", "spec: {publishNotReadyAddresses: true, selector: {app"];
 
-    /// Describes the findings of a rule by their severity, their kind of remedy and the field that it changes.
+    /// Describes each finding of a rule by its severity, its kind of remedy and the field that the remedy changes.
     fn summary(rule: Rule, edits: &[[&str; 2]]) -> String {
         let model = model(&edited(edits));
         let findings = rules::find(&model, &worst_behaviors(&model)).into_iter().filter(|one| one.rule == rule);

@@ -64,7 +64,8 @@ fn shell_signal(case: &Case<'_>, member: &Member) -> Option<Finding> {
     Some(finding.with_decision(text, Vec::from_iter(change)))
 }
 
-/// Reports a launcher whose shell exits on the stop signal, and so ends the container.
+/// Reports a launcher, such as npm, that runs the program in a shell. That shell exits on the stop signal, which ends
+/// the container.
 fn launcher(case: &Case<'_>, member: &Member) -> Option<Finding> {
     let FirstProcess::Launcher { name, is_package_script, last_command } = open_requests::launcher(case, member)?
     else {

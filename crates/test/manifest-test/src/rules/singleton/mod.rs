@@ -19,7 +19,7 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(singleton)];
 
-/// Notes why a workload is not offered a second pod.
+/// Notes why Squall does not propose a second replica.
 fn singleton(case: &Case<'_>) -> Option<Finding> {
     let Role::Singleton(reason) = case.workload.role else { return None };
     let fact = &case.workload.profile.allows_second_pod;

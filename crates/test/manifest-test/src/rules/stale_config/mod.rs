@@ -63,7 +63,8 @@ fn stale(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports each hook that runs before its configuration changes. `blocked-upgrade` reports one that cannot start.
+/// Reports each hook, such as a migration Job, that runs before the upgrade updates its configuration.
+/// `blocked-upgrade` reports hooks that cannot start.
 fn early_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let (transition, tool) = (case.transition, case.transition.tool);
     let is_tested = !transition.is_version_bump && !transition.fails;
@@ -82,7 +83,7 @@ fn early_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports a changed ConfigMap or Secret that pods read, if it is a hook that upgrades do not apply.
+/// Reports a changed ConfigMap or Secret that pods read, if it is a hook that only an installation applies.
 fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let is_skipped = |it: &&Item<'_>| {
@@ -114,7 +115,7 @@ fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports a changed hook, such as a Deployment or a Role, that stays in the cluster but that upgrades do not apply.
+/// Reports a changed hook, such as a Deployment or a Role, that upgrades skip. The cluster keeps its old version.
 fn frozen_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let (transition, tool) = (case.transition, case.transition.tool);
     let is_frozen = |it: &Item<'_>| {
@@ -141,8 +142,8 @@ fn frozen_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
 struct ChangedEntry<'a> {
     item: &'a Item<'a>,
     key: &'a str,
-    /// Whether both versions have the key. A key is often added one release before it is used, or removed one release
-    /// after.
+    /// Whether both versions have the key. An added or removed key is often harmless: it may be added one release
+    /// before its first use, or removed one release after its last.
     is_in_both: bool,
 }
 
@@ -168,7 +169,8 @@ fn changed_entry<'a>(transition: &'a Transition<'_>, need: &Need) -> Option<Chan
     entries.filter(is_comparable).min_by_key(|entry| !entry.is_in_both)
 }
 
-/// Whether a controller restarts the pods, or their template has a value that differs in each deployment.
+/// Whether the pods restart anyway, because of a controller such as Reloader, or because their template contains the
+/// release's revision.
 fn is_restarted_otherwise(item: &Item<'_>, workload: &Workload) -> bool {
     let mut annotations = item.content.metadata.annotations.iter().chain(&workload.template.metadata.annotations);
     let asks_for_restart = |(name, value): (&String, &String)| {

@@ -66,7 +66,7 @@ fn measured_start(case: &Case<'_>, member: &Member) -> Option<Finding> {
 fn startup(case: &Case<'_>) -> Option<Finding> {
     let container = case.workload.container();
     let liveness = container.liveness_probe.as_deref().filter(|_| container.startup_probe.is_none())?;
-    // The slow start is only Squall's assumption, so report it only for a workload that has users.
+    // Squall merely assumes that the app may start slowly, so report this only for a workload with user traffic.
     let checks =
         case.checks_showing(Symptom::Restarts, &[Check::SlowStart]).filter(|_| case.workload.entry.is_some())?;
     let mut probe = case.declared_field(&case.in_container("/livenessProbe"))?.as_object()?.clone();

@@ -28,7 +28,7 @@ fn strategy(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let limits = workload.limits();
     let is_recreate = workload.strategy == Strategy::Recreate;
-    // The strategy may be deliberate if it is the only sign that two pods must not run together.
+    // If only the strategy suggests that two pods must not run together, the user may have chosen it for that reason.
     let may_be_deliberate = workload.role == Role::Singleton(Singleton::NoOverlap);
     if !(case.overlaps_during_rollout() || may_be_deliberate)
         || !(is_recreate || limits.is_some_and(|limits| limits.max_unavailable >= workload.replicas))
@@ -56,7 +56,8 @@ fn strategy(case: &Case<'_>) -> Option<Finding> {
     let value = match is_recreate {
         _ if case.has_exclusive_volume() => None,
         true => may_surge.then(|| "RollingUpdate".into()),
-        // With several pods, one of them can make room for its replacement.
+        // Prefer `maxUnavailable: 0`. If several pods request resources, use 1, so that an old pod makes room for its
+        // replacement.
         false if may_surge && (workload.replicas == 1 || workload.placement.requests == Amounts::default()) => {
             Some(serde_json::Value::from(0))
         }

@@ -26,8 +26,8 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(target_port), Detector::
 
 const CORRECT_OR_REMOVE: &str = "Correct the name, or remove the port if nothing uses it.";
 
-/// Reports a Service whose target port is not mentioned anywhere in the pod. If the target port is a number, it is
-/// reported only if the pod declares another port that no Service uses.
+/// Reports a Service whose target port is not mentioned anywhere in the pod. A numeric target port is reported only if
+/// the pod declares another port that no Service uses.
 fn target_port(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let entry = workload.entry.as_ref()?;
@@ -104,7 +104,7 @@ fn undeclared_port_name(case: &Case<'_>) -> Option<Finding> {
             message,
             Vec::new(),
         );
-        // Charts often keep the port of a feature that is switched off.
+        // Give only advice if the port may be unused. Charts often keep the port of a feature that is switched off.
         let may_be_unused = entry.is_some() || is_operational_port(&port.name) || service.is_headless();
         let finding = finding.caused_by(format!("{}:{}", service.object.name, port.port)).advice_if(may_be_unused);
         Some(finding.with_decision(CORRECT_OR_REMOVE, Vec::new()))

@@ -30,7 +30,7 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Target(failed_hook), Detector::Containers(killed_workers)];
 
-/// Reports a hook whose real image fails.
+/// Reports a deploy hook, such as a migration Job, that fails when its real image runs.
 fn failed_hook(model: &Model) -> Vec<Finding> {
     let Some(FailedHook { task, failure, excuse: None }) = blame::failed_hook(model) else { return Vec::new() };
     let title = task.document.title();
