@@ -207,7 +207,8 @@ fn subject<'a>(model: &'a Model, workloads: BTreeSet<usize>, checks: &'a [Check]
     }
 }
 
-/// Runs the checks of subjects without fixes. Returns the behavior of each workload of each subject, and the warnings.
+/// Runs the checks without any fixes. A [`Subject`] is a set of workloads in one version of the manifests. Returns the
+/// behavior of each subject's workloads, and the warnings.
 async fn run_subjects(
     subjects: &[Subject<'_>],
     purpose: Purpose,
@@ -218,7 +219,8 @@ async fn run_subjects(
         jobs.iter().filter_map(with_retries).chain(jobs.iter().flat_map(with_other_shutdowns)).collect();
     jobs.extend(repeated);
     let results = runner.run(&jobs, purpose).await;
-    // The runs with other shutdown behaviors only add detail to findings, so their warnings do not affect the verdict.
+    // Drop the warnings of the runs that try other reactions to SIGTERM. Those runs only add detail to findings, and
+    // must not affect the verdict.
     let decisive = jobs.iter().zip(&results).filter(|(job, _)| !matches!(job.setup.variant, Variant::Shutdown(_)));
     let warnings = decisive.flat_map(|(_, result)| result.warnings.clone()).collect();
     (merge(subjects, &jobs, results), warnings)
@@ -292,8 +294,8 @@ fn with_retries<'a>(job: &Job<'a>) -> Option<Job<'a>> {
     })
 }
 
-/// Returns jobs that repeat a simulated rollout with each alternative shutdown behavior. They cover only the servers
-/// whose real behavior is unknown.
+/// Returns jobs that repeat a simulated rollout with other reactions to SIGTERM, such as exiting at once. The jobs
+/// cover only the servers whose real reaction is unknown.
 fn with_other_shutdowns<'a>(job: &Job<'a>) -> Vec<Job<'a>> {
     let is_unknown = |index: &usize| {
         let workload = &job.model.workloads[*index];

@@ -30,8 +30,8 @@ pub fn needed_runs(transition: &Transition<'_>, findings: &[Finding]) -> (BTreeS
     (workloads, checks)
 }
 
-/// Marks the findings that the old version has too. Such a finding is dropped if it is a note, or is about an untested
-/// workload. `before` and `after` have the behavior of the old and the new workloads.
+/// Marks the findings that the old version has too. Drops such a finding if it is only a note, or if the change does
+/// not affect its workload. `before` and `after` have the behavior of the old and the new workloads.
 pub fn mark(transition: &Transition<'_>, before: &[Behavior], after: &[Behavior], findings: &mut Vec<Finding>) {
     let known = old_findings(transition, before, after);
     for finding in findings.iter_mut().filter(|finding| finding.status == Status::New && !finding.is_recurring) {
@@ -61,12 +61,13 @@ pub fn mark(transition: &Transition<'_>, before: &[Behavior], after: &[Behavior]
 fn old_findings(transition: &Transition<'_>, before: &[Behavior], after: &[Behavior]) -> Vec<Finding> {
     let old: &Model = transition.old.model;
     let mut findings = rules::find(old, before);
-    // A hook that hangs in every upgrade also hangs if the old version is deployed again.
+    // Also apply the upgrade rules to a redeploy of the old version. This finds problems of every upgrade, such as a
+    // hook that always hangs.
     let same = (0..old.workloads.len()).map(|index| (index, index)).collect();
     findings.extend(rules::of_transition(&Transition::new(old, old, transition.tool, same), before));
     // The placement of pods depends on their names, which every change alters. So by chance, pods may share a node in
-    // one version but not in the other. To cancel that out, also apply the rules to the old manifests with the runs of
-    // the new version, and keep the resulting notes and placement findings.
+    // one version but not in the other. Such a difference must not count as a new finding. Therefore also judge the old
+    // manifests by the runs of the new version, and keep the resulting notes and placement findings.
     let mut borrowed = before.to_vec();
     for (new, old_workload, new_workload) in transition.pairs() {
         let [old_pod, new_pod] = [old_workload, new_workload].map(|workload| workload.pod());

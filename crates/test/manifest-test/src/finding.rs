@@ -35,11 +35,11 @@ pub struct Finding {
     pub cause: String,
     /// The checks that exposed the problem; empty if the manifests alone show it.
     pub checks: Vec<Check>,
-    /// The effect by which those checks measure the problem.
+    /// The effect of the problem that `checks` measure, such as failed requests.
     pub symptom: Option<Symptom>,
     /// The assumption about the app that the finding depends on.
     pub assumption: Option<&'static str>,
-    /// What the finding is based on, in full. It takes the place of `assumption` in reports.
+    /// The full text that reports show after `basis:`. If it is set, reports do not show `assumption`.
     pub basis: Option<String>,
     /// The guesses that the finding depends on. A finding with any guess cannot be an error.
     pub guesses: Vec<Guess>,
@@ -49,8 +49,8 @@ pub struct Finding {
     pub is_recurring: bool,
     /// Whether the harm ends by itself, although the rule normally reports lasting harm.
     pub is_temporary: bool,
-    /// The rules and causes under which an earlier release of Squall reported the problem. Entries in a baseline or
-    /// under `ignore` that use these names still match.
+    /// The names (rule and `cause`) that the finding had in earlier releases of Squall. Entries in a baseline or under
+    /// `ignore` that use these names still match.
     pub aliases: Vec<(Rule, String)>,
     /// The timeline of the application check that showed the problem.
     pub timeline: Timeline,
@@ -135,11 +135,12 @@ pub enum Symptom {
     ClientLost(ClientKind, CauseKind),
     /// Requests of the main stream and of all additional clients that failed because of the given kind of cause.
     LostByAny(CauseKind),
-    /// Requests that a node or the edge sent to a terminating pod that no longer accepted them.
+    /// Requests that reached a terminating pod after it stopped accepting them. They came from a node or from the
+    /// *edge*, which is the ingress controller or load balancer.
     Misrouted,
     /// Requests of the main stream that failed for any cause.
     AnyLost,
-    /// A moment without a ready pod, in which terminating pods may still have served every request.
+    /// A moment without a ready pod. It counts even if terminating pods still served every request.
     NoReadyPod,
     /// A step that did not finish.
     Stall,
@@ -328,7 +329,7 @@ impl Finding {
         Self { cause: cause.into(), ..self }
     }
 
-    /// Sets the symptom. If the symptom causes failed requests only under an assumption, also records that assumption.
+    /// Sets the symptom. For [`Symptom::NoReadyPod`], also records the assumption under which requests would fail.
     #[must_use]
     pub fn shown_by(self, symptom: Symptom) -> Self {
         let assumption = "the app starts more slowly than its old pods exit; otherwise set `startsIn` in squall.yaml";
@@ -359,7 +360,7 @@ impl Finding {
         Self { remedy: Remedy::Decision { text: text.into(), changes }, ..self }
     }
 
-    /// Returns the proposed fix, unless the finding is ignored or is not part of the tested change.
+    /// Returns the proposed fix, unless the finding is ignored or the old version has it too.
     #[must_use]
     pub fn fix(&self) -> Option<&Fix> {
         match &self.remedy {

@@ -38,7 +38,8 @@ pub fn is_brief(finding: &Finding, behavior: Option<&Behavior>) -> bool {
         && (has_losses || finding.rule.has(Property::NeedsUsers))
 }
 
-/// Returns why the project file accepts a finding, if it does. `stated` is the entry for the finding's workload.
+/// Returns why the `availability` setting in `squall.yaml` accepts a finding, if it does. `stated` is that setting for
+/// the finding's workload.
 pub fn acceptance(finding: &Finding, behavior: &Behavior, stated: &Availability) -> Option<&'static str> {
     let exceeds_limit = observations(finding, Some(behavior))
         .any(|(check, observation)| check.occasion().limit(stated).is_some_and(|limit| observation.downtime() > limit));
@@ -46,8 +47,8 @@ pub fn acceptance(finding: &Finding, behavior: &Behavior, stated: &Availability)
         return None;
     }
     match occasion(finding)?.limit(stated) {
-        // A limit of zero accepts nothing. The downtime leaves out some requests, such as long ones, so requests may
-        // have failed even if it is zero.
+        // A limit of zero accepts nothing. A measured downtime of zero does not prove that no request failed, because
+        // it leaves out some requests, such as long ones.
         Some(limit) => (!limit.is_zero()).then_some("its downtime is within `maxDowntime`"),
         None => stated.may_be_down.then_some("it may be down briefly"),
     }
@@ -85,7 +86,7 @@ pub fn is_own(finding: &Finding, siblings: &[&Finding], kind: CauseKind) -> bool
     }
 }
 
-/// Returns the symptom of `finding`, if it counts the requests that fail for a specific cause.
+/// Returns the [`Symptom`] of `finding`, but only if that symptom counts failed requests with a specific cause.
 fn counted(finding: &Finding) -> Option<Symptom> {
     finding.symptom.filter(|it| it.counts_requests() && *it != Symptom::AnyLost)
 }

@@ -1,8 +1,9 @@
-//! Finds the harm that a fix would do if a guess were wrong.
+//! Finds the harm that a fix would do if Squall had guessed wrong about the app or the cluster.
 //!
 //! A simulation cannot show that harm, because its apps and its nodes are built from the same guesses. So this module
 //! compares a workload before and after each fix, and looks for new requirements, such as a port that the app must
-//! listen on. If Squall has only guessed that a requirement is met, the fix becomes a decision for the user.
+//! listen on. If Squall has only guessed that a requirement is met, the fix becomes a *decision*: a proposal that
+//! Squall leaves to the user.
 
 use std::collections::BTreeMap;
 
@@ -95,7 +96,7 @@ fn more_pods_at_once(before: &Workload, after: &Workload) -> Option<Hazard> {
     let waits_for_new_pod = |workload: &Workload| workload.limits().is_some_and(|limits| limits.max_unavailable == 0);
     let is_known = fact.value && !fact.is_guessed();
     let condition = if before.strategy == Strategy::Recreate && after.strategy != Strategy::Recreate {
-        // Several replicas show only that pods of the same version can run together.
+        // Several declared replicas show that pods of one version can run together, but not that two versions can.
         let is_known = is_known && fact.evidence != Evidence::Declared;
         (!is_known).then_some("an old and a new version can run at once, which `Recreate` may prevent on purpose")?
     } else {
@@ -110,8 +111,8 @@ fn more_pods_at_once(before: &Workload, after: &Workload) -> Option<Hazard> {
 /// Detects a fix that needs room which the cluster may not have.
 ///
 /// A rollout that waits for an additional pod never starts in a full cluster, and a strict spread constraint needs room
-/// on particular nodes. A cluster that can drain a node has CPU and memory for one more replica, but it may have no
-/// spare device, such as a GPU.
+/// on particular nodes. An additional replica is a hazard only if it needs a device, such as a GPU. Any cluster that
+/// can drain a node has the CPU and memory for one more replica.
 fn more_room(model: &Model, before: &Workload, after: &Workload) -> Option<Hazard> {
     let starts_to_surge = after.needs_surge() && !before.needs_surge();
     let strict_constraints = |workload: &Workload| {
@@ -140,8 +141,8 @@ fn device(container: &Container) -> Option<&str> {
     container.resources.limits.keys().map(String::as_str).find(|name| name.contains('/'))
 }
 
-/// Detects a fix that makes a Service select fewer pods. If the dropped pods did serve its requests, the remaining pods
-/// are overloaded.
+/// Detects a fix that makes a Service select fewer pods. If the deselected pods really served requests, the fix
+/// overloads the remaining pods.
 fn lost_traffic(finding: &Finding, original: &Model, fixed: &Model) -> Option<Hazard> {
     let own = &original.workloads[finding.workload?].services;
     let selects_fewer = |index: &usize| {

@@ -11,8 +11,8 @@
 //!    (`squall_lab`). `runner` runs the scenario, and `observation` reads the record of the run. The [`Cache`] keeps
 //!    that result for later tests.
 //! 4. `rules` derives findings and proposes fixes, and `hazard` withholds a fix that would do harm if a guess were
-//!    wrong. `verification` repeats all checks with the fixes applied, and `comparison` compares the results.
-//!    `upgrade` compares the target with another of its versions.
+//!    wrong. `verification` repeats all checks with the fixes applied, and `comparison` compares the results. `upgrade`
+//!    compares the old and the new version of the target.
 //! 5. [`Baseline`] marks the known findings, and [`report`] writes the result in every format.
 //! 6. [`Edits`] expresses the verified fixes in the user's files.
 //!

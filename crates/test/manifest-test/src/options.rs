@@ -17,7 +17,8 @@ use crate::project::Ignore;
 pub struct Options {
     /// The selected checks. Each runs only on the workloads that it applies to.
     pub checks: Vec<Check>,
-    /// The backend of targets without real programs. Real programs always run on real processes.
+    /// Whether the test clusters are simulated or run as real processes. A target (such as a chart) with real programs
+    /// always uses real processes.
     pub backend: Backend,
     /// The first seed of each simulated check.
     pub seed: u64,
@@ -29,11 +30,13 @@ pub struct Options {
     pub cache: Option<Cache>,
     /// The role of this process, if the test is split over several machines.
     pub sharding: Sharding,
-    /// Whether the errors that need no run are announced before the first run.
+    /// Whether to announce errors before the first run, if the manifests alone show them.
     pub announces_errors: bool,
-    /// Whether to turn off the shortcuts that skip redundant runs. The test then simulates workloads that share a shape
-    /// (see `plan::shape`) separately, uses several seeds even for pods that are always spread evenly, and runs every
-    /// check for each single fix.
+    /// Whether to turn off the shortcuts that skip redundant runs. The test then:
+    ///
+    /// - simulates each workload, even if it behaves like another one (see `plan::shape`);
+    /// - uses several seeds, even for pods that are always spread evenly;
+    /// - runs every check for each single fix.
     pub is_exhaustive: bool,
     /// Whether to keep the timeline of each run for an HTML report.
     pub keeps_timelines: bool,
@@ -49,8 +52,10 @@ pub struct Options {
     pub base: Option<Base>,
 }
 
-/// How the machines of a split test exchange their results. The merge is an ordinary test that reuses the shards' runs,
-/// so its report is the same as without shards.
+/// How the machines of a split test exchange their results.
+///
+/// Each machine runs one *shard*. A final *merge* runs the whole test, but reuses the results of the shards. Its report
+/// is therefore the same as without shards.
 #[derive(Debug, Clone)]
 pub enum Sharding {
     /// The test is not split.

@@ -134,8 +134,8 @@ impl FixEdits {
     }
 }
 
-/// Returns the changes of all targets. If an edit of a shared base cannot be confirmed for one target, every target
-/// gets its own edit instead.
+/// Returns the file changes of all charts, overlays and manifests. If an edit of a shared base cannot be confirmed for
+/// one of them, each gets a separate edit instead.
 async fn confirm_all(selections: &mut [Selection<'_>], root: &Path, files: &mut Files) -> Vec<FileChanges> {
     let mut shared = shared_fixes(selections, root, files);
     let mut confirmed = BTreeMap::new();
@@ -159,8 +159,8 @@ async fn confirm_all(selections: &mut [Selection<'_>], root: &Path, files: &mut 
     }
 }
 
-/// Returns a diff for a report. If the file may hold passwords, the lines with old values show only their keys, because
-/// reports get published.
+/// Returns a diff for a report. Reports get published, so the diff hides existing values if the file may hold
+/// passwords. A line with such a value shows only its key.
 pub(super) fn printable_diff(rewrite: &Rewrite) -> String {
     let objects = &rewrite.file.content.objects;
     let is_public = !objects.is_empty()
@@ -169,10 +169,11 @@ pub(super) fn printable_diff(rewrite: &Rewrite) -> String {
                 && object["kind"].as_str().is_some_and(|kind| !KINDS_WITH_PASSWORDS.contains(&kind))
         });
     let diff = rewrite.file_names() + &rewrite.hunks();
-    // An edit inside a flow mapping repeats the other entries on its line.
+    // If an edit changes a flow mapping such as `{a: 1, b: 2}`, the diff also shows the unchanged entries on that line.
     let has_entries = |line: &str| line.replace("{}", "").contains('{');
     let edits_flow = diff.lines().any(|line| line.starts_with('-') && has_entries(line));
-    // An addition after the last line of a file, or after the last item of a JSON list, repeats that line.
+    // An addition at the end of a file or a JSON list can change how the previous line ends. The diff then shows that
+    // line as both removed and added.
     let content = |line: &str| line.get(1..).unwrap_or_default().trim().trim_end_matches(',').to_owned();
     let [removed, added] =
         ['-', '+'].map(|sign| diff.lines().filter(|line| line.starts_with(sign)).map(content).collect::<BTreeSet<_>>());

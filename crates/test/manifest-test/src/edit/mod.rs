@@ -2,8 +2,8 @@
 //!
 //! `plain` edits manifests in place, `overlay` adds patches to a kustomization, and `chart` looks for Helm values. Each
 //! of them is a `Translator`. `rendering` checks that the edited input renders the verified objects. `selection`
-//! decides which fixes are safe to apply together, and `sharing` which are made once for several targets.
-//! `patch` prints the change for `git apply`.
+//! decides which fixes are safe to apply together. `sharing` finds the fixes that can be made in a common base, such as
+//! the base of several overlays. `patch` prints the change for `git apply`.
 
 mod selection;
 mod sharing;

@@ -1,5 +1,5 @@
-//! Makes fixes in a kustomization: a patch for each changed object, and a file for each new one.
-//! A fix that all overlays of a base need is made in the base instead.
+//! Makes fixes in a kustomization: a patch for each changed object, and a file for each new one. If all overlays of a
+//! base need the same fix, the base is edited instead.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -32,7 +32,7 @@ pub struct Overlay<'a> {
     plain: Plain<'a>,
     /// The fixes that are made in a base.
     shared: Vec<usize>,
-    /// Whether strategic merge patches are used where they are expected to work. JSON patches are harder to read.
+    /// Whether to prefer strategic merge patches, which are easier to read than JSON patches.
     merges: bool,
     /// Why a build with a fix did not have the expected result, by the index of the fix.
     failures: BTreeMap<usize, String>,
@@ -89,7 +89,8 @@ impl<'a> Overlay<'a> {
         additions
     }
 
-    /// Returns a change of the kustomization's `replicas` field, if that field would override a patch.
+    /// Turns a change of `spec.replicas` into a change of the kustomization's `replicas` field, if that field would
+    /// override a patch.
     fn replicas_entry(&self, change: &Change) -> Option<Change> {
         let Change::Set { document, pointer, value } = change else { return None };
         let document = &self.target.documents[*document];
@@ -146,7 +147,7 @@ impl<'a> Overlay<'a> {
         let rendering = original.pair(self.sources.build_with(&texts).await?);
         let changes = self.object_changes(fixes);
         if original.side_effect(&changes, &changes, &rendering).is_some() {
-            // The target may have objects that do not come from kustomize, or may lack some that do.
+            // The tested objects may differ from kustomize's output even without a fix. Ignore those differences.
             original.ignore_noise(&original.pair(self.sources.build_with(&BTreeMap::new()).await?));
         }
         original.confirm(&changes, &rendering)
@@ -239,7 +240,8 @@ impl Translator for Overlay<'_> {
         })
     }
 
-    /// An overlay that includes this one always conflicts. Even if it needs the same fix, it would get that fix twice.
+    /// An edit of this overlay always conflicts with another overlay that includes it. Even if the other overlay needs
+    /// the same fix, it would get that fix twice.
     fn conflicts(&self, _: &FileChanges, other: &Target, _: &[&FileChanges]) -> bool {
         let Input::Overlay(directory) = &other.input else { return false };
         if other.customization.is_some() && matches!(&self.target.input, Input::Overlay(own) if own == directory) {
@@ -252,8 +254,8 @@ impl Translator for Overlay<'_> {
     }
 }
 
-/// Adapts a new object for the base by removing what the overlay adds, such as a name prefix. Those additions are the
-/// difference between the `built` workload and its `source`.
+/// Adapts a new object for the base by removing what the overlay adds, such as a name prefix. To find those additions,
+/// it compares the workload as `built` by the overlay with its `source` in the base.
 fn for_base(object: &Value, built: &Value, source: &Value) -> Value {
     let copied = ["/metadata/name", "/metadata/namespace", "/metadata/labels", "/spec/selector"].into_iter();
     let copied = copied.filter(|field| object.pointer(field) == built.pointer(field));
@@ -271,8 +273,8 @@ fn written(document: &Document) -> &Value {
 
 /// Whether a strategic merge patch can express `changes`.
 ///
-/// For a custom kind, kustomize replaces lists instead of merging them. It also moves a patched item to the front,
-/// which would change the default container.
+/// For a custom kind, kustomize replaces lists instead of merging them. kustomize also moves a patched list item to the
+/// front, so a patch of the second container would make it the pod's default container.
 fn can_merge(document: &Document, changes: &[Change]) -> bool {
     let is_built_in = Kind::of_manifest(document.text("/apiVersion"), document.kind()).is_some();
     changes.iter().all(|change| match change {

@@ -21,7 +21,7 @@ const BASE85: &[u8; 85] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnop
 /// The number of bytes on a line of a binary patch. The letters of [`LINE_LENGTHS`] stand for 1 to this number.
 const BYTES_PER_LINE: usize = 52;
 const LINE_LENGTHS: &[u8; BYTES_PER_LINE] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-/// The maximum number of bytes that one delta instruction inserts, followed by the maximum that it copies.
+/// One delta instruction inserts at most `MAX_INSERT` bytes, or copies at most `MAX_COPY` bytes.
 const MAX_INSERT: usize = 0x7f;
 const MAX_COPY: usize = 0xffff;
 /// The instruction that copies bytes of the old file. Four bytes of offset and two bytes of length follow.
@@ -60,8 +60,8 @@ fn is_printable(line: &str) -> bool {
 
 /// Returns hunks whose only context is the line after each change.
 ///
-/// Without that line, git would expect the end of the file. Returns `None` for an addition to a file of one line,
-/// because git would expect an empty file for that hunk.
+/// git needs that line, because it applies a hunk without trailing context only at the end of a file. Returns `None` if
+/// the edit appends to a file of one line, because git would apply that hunk only to an empty file.
 fn minimal_hunks(old: &str, new: &str) -> Option<String> {
     let [old, new] = [old, new].map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
     let operations = capture_diff_slices(Algorithm::Myers, &old, &new);

@@ -18,7 +18,7 @@ use crate::report::patch;
 pub struct Plain<'a> {
     pub model: &'a Model,
     pub fixes: &'a [VerifiedFix<'a>],
-    /// A cache of the resolved path of each file of other targets, because each is compared with the file of every fix.
+    /// A cache of resolved file paths. `conflicts` needs the same paths again for every fix.
     real_paths: RefCell<BTreeMap<String, PathBuf>>,
 }
 

@@ -12,7 +12,7 @@ use squall_objects::pointer::{is_within, segments};
 /// The labels that change with each release, and that a budget therefore must not select.
 const VERSION_LABELS: [&str; 4] = ["app.kubernetes.io/version", "chart", "helm.sh/chart", "version"];
 
-/// The objects of a target without any fix.
+/// The objects of a chart or an overlay before any fix is applied.
 pub struct Original<'a> {
     objects: Vec<&'a Value>,
     /// What differs between two renderings of the same input, such as a random password.
@@ -40,7 +40,8 @@ impl<'a> Original<'a> {
         Self { objects: objects.into_iter().collect(), noise: BTreeSet::new() }
     }
 
-    /// Ignores from now on whatever differs in a second rendering of the unchanged input.
+    /// Learns which fields are random, and ignores them in later comparisons. `unchanged` is a second rendering of the
+    /// same input.
     pub fn ignore_noise(&mut self, unchanged: &Rendering) {
         self.noise = self.deviations(&[], unchanged).into_iter().collect();
     }
@@ -85,7 +86,7 @@ impl<'a> Original<'a> {
         })
     }
 
-    /// Describes the first thing in a rendering that neither `changes` nor `tolerated` explain.
+    /// Describes the first difference from the original objects that is in neither `changes` nor `tolerated`.
     pub fn side_effect(&self, changes: &[Change], tolerated: &[Change], rendering: &Rendering) -> Option<String> {
         let others = self.deviations(tolerated, rendering);
         let is_unexplained = |own: &Deviation| others.iter().any(|other| own.overlaps(other));

@@ -13,7 +13,7 @@ use super::plain::Plain;
 use super::translator::{Translator, VerifiedFix};
 use crate::rule::Property;
 
-/// The number of fixes that are confirmed one by one after they failed together. Each takes a run of Helm or kustomize.
+/// If the fixes cannot be confirmed together, up to this many are tried one by one. Each try runs Helm or kustomize.
 const MAX_RETRIES: usize = 40;
 
 /// The fixes of one target, and which of them cannot be applied.
@@ -71,7 +71,8 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// Returns each fix that would also change a target which does not need it, with the reason.
+    /// Returns the fixes that would also affect another target, for which they are not verified. Each comes with a
+    /// reason.
     pub fn conflicts(&self, all: &[Self]) -> BTreeMap<usize, String> {
         let conflict = |own: &FileChanges| {
             let other = all.iter().filter(|other| !std::ptr::eq(*other, self)).find(|other| {
@@ -87,7 +88,8 @@ impl<'a> Selection<'a> {
         own.filter_map(|(fix, changes)| Some((*fix, changes.iter().find_map(conflict)?))).collect()
     }
 
-    /// Returns the changes of as many fixes as can be confirmed together. Every other fix gets an obstacle.
+    /// Returns the changes of as many fixes as can be confirmed together. Records in `obstacles` why each remaining fix
+    /// is left out.
     pub async fn confirm(&mut self, files: &mut Files) -> Vec<FileChanges> {
         let fixes = self.remaining();
         let error = match self.confirmed_changes(&fixes, files).await {

@@ -1,4 +1,6 @@
-//! Finds the fixes that are made once for several targets: in the base of overlays, or in the defaults of a chart.
+//! Finds the fixes that can be made once in a *base*: the common base of several overlays, or a chart's default values.
+//!
+//! Each overlay or chart release that is tested is a *target*.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -13,13 +15,14 @@ use super::selection::Selection;
 /// One edit of a base. It maps the index of each target that uses the base to the index of that target's fix.
 pub type SharedFix = BTreeMap<usize, usize>;
 
-/// Returns the edits of a base that every target built on that base needs. `root` is the directory of the project.
+/// Returns the edits to make in bases. A base is edited only if all targets that use it need the edit. `root` is the
+/// directory of the project.
 pub fn shared_fixes(selections: &[Selection<'_>], root: &Path, files: &mut Files) -> Vec<SharedFix> {
     let mut groups: Vec<(Vec<FileChanges>, SharedFix)> = Vec::new();
     for (target, selection) in selections.iter().enumerate() {
         for fix in 0..selection.fixes.len() {
             let Some(changes) = selection.translator.changes_in_base(fix, files) else { continue };
-            // In a chart, one value may be the fix of several workloads.
+            // One chart value may fix several workloads of a target. Each of those fixes joins a different group.
             match groups.iter_mut().find(|(known, group)| is_same(known, &changes) && !group.contains_key(&target)) {
                 Some((_, group)) => drop(group.insert(target, fix)),
                 None => groups.push((changes, [(target, fix)].into())),

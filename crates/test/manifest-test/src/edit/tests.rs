@@ -45,7 +45,8 @@ impl Project {
         Files::new(&self.root, SystemTime::now())
     }
 
-    /// Returns the edits and the obstacles of a fix for the replicas, and of a budget that was verified with it.
+    /// Plans two fixes: one adds a replica, and the other adds a budget that depends on that replica. Returns the
+    /// edits, and the reason for each fix that is left out.
     async fn plan(&self) -> (Vec<Rewrite>, Vec<String>) {
         let (replicas, budget) = (finding(Rule::named("replicas")), finding(Rule::named("budget")));
         let changes = [set("/spec/replicas", 4), Change::Add(json!({"kind": "New"}))];

@@ -1,4 +1,5 @@
-//! The interface between the kinds of input (manifests, overlays and charts) and the selection of fixes.
+//! The interface that turns fixes into file edits. It has one implementation for each kind of *target*: plain
+//! manifests, an overlay or a chart.
 
 use anyhow::Result;
 use futures_util::future::LocalBoxFuture;

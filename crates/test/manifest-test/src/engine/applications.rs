@@ -1,4 +1,7 @@
-//! Simulates each target as one application, and searches its change for the cause of each failure.
+//! Simulates all workloads of a target (such as a chart) together, and finds the edit that causes each failure.
+//!
+//! The change from the old version to the new one is split into *parts*. The search applies only some of the parts to
+//! the old version, and checks whether the failure still occurs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -28,8 +31,8 @@ pub async fn test(
 ) -> anyhow::Result<ApplicationResult> {
     let events = application::events(&options.checks);
     let untested = |reason: String| Ok(ApplicationResult { untested: Some(reason), ..ApplicationResult::default() });
-    // Skip real programs, which already run together in every check. Also skip a release that a cluster would reject,
-    // because the rejection is already reported as an error.
+    // Skip a target with real containers, because its workloads already run together in every check. Also skip a
+    // release that a cluster would reject, because the rejection is already reported as an error.
     let is_rejected = Transition::of(model).is_some_and(|it| !it.is_version_bump && !it.rejections.is_empty());
     if events.is_empty() || model.has_real_containers() || is_rejected {
         return Ok(ApplicationResult::default());
@@ -77,8 +80,8 @@ pub async fn test(
     Ok(result)
 }
 
-/// Finds the changed line that causes each new static error. Adds that line to the error's details, unless the error
-/// already points to it.
+/// Finds the changed line that causes each new error, if the manifests alone show the error. Adds that line to the
+/// error's details, unless the error already points to it.
 pub async fn trace_other_errors(model: &Model, options: &Options, findings: &mut [Finding]) {
     let Some(old) = application::old_version(model).filter(|_| options.checks.contains(&Check::Application)) else {
         return;
@@ -149,7 +152,7 @@ impl Search<'_> {
         let found = cause::minimize(suspects.len(), shows).await?;
         Ok(match found {
             Some(needed) if needed.is_empty() => Origin::OldVersion,
-            // The old version says nothing about a workload that the change adds.
+            // The change adds this workload, so there is no old version of it to compare with.
             Some(_) | None
                 if failure.outcome == Outcome::AutoscalerWorks
                     && !self.old.target.ids().any(|id| id == failure.subject) =>
@@ -171,8 +174,8 @@ impl Search<'_> {
     /// Returns whether `failure` occurs with only the `applied` parts of the change; `None` if the limit of trials has
     /// been reached.
     async fn shows(&mut self, failure: &Failure, applied: &BTreeSet<usize>) -> anyhow::Result<Option<bool>> {
-        // Simulate at least until the restart. A partial change may replace no pod, so its deploy may not show the
-        // failure.
+        // Simulate at least until `Event::Restart`, which replaces all pods. Deploying a partial change may replace no
+        // pod, and so may not show the failure.
         let last = (!has(self.evident, failure)).then_some(failure.event.max(Event::Restart));
         let events = Vec::from_iter(self.surroundings.events.iter().copied().filter(|event| Some(*event) <= last));
         let key = (last, applied.clone());

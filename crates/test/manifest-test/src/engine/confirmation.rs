@@ -20,13 +20,14 @@ use crate::runner::{Progress, Purpose, Runner, with_heartbeat};
 use crate::schedule::Job;
 use crate::{rules, verification};
 
-/// A rollout whose settings alone make it take longer than this is not repeated in real time.
+/// A rollout is not repeated with real containers if its configured delays add up to more than this.
 const MAX_WAITING: Duration = Duration::from_secs(5 * 60);
 
 /// What happened to each workload in a real run, or why the run shows nothing about it.
 type Observations = BTreeMap<usize, Result<Observation, String>>;
 
-/// Repeats the checks of a target's measured workloads, and corrects its findings. Returns the warnings.
+/// Repeats checks with real containers, for the workloads whose images were measured. Corrects the findings where the
+/// simulation was wrong. Returns the warnings.
 pub async fn confirm_checks(target: &mut TargetOutcome, options: &Options, runner: &mut Runner<'_>) -> Vec<String> {
     let mut warnings = Vec::new();
     for check in [Check::Rollout, Check::Upgrade] {
@@ -60,8 +61,8 @@ pub async fn confirm_checks(target: &mut TargetOutcome, options: &Options, runne
     warnings
 }
 
-/// Returns the workloads for which `check` is repeated with real containers. Records why any other measured workload
-/// with users is left out.
+/// Returns the workloads for which `check` is repeated with real containers. If a measured workload that gets requests
+/// is left out, records the reason in `unconfirmed`.
 fn choose_workloads(target: &mut TargetOutcome, check: Check) -> BTreeSet<usize> {
     let model = &target.model;
     let is_measured = |workload: &Workload| matches!(workload.measurement, Some(Ok(_))) && !workload.runs_images;
@@ -124,7 +125,7 @@ fn compare(
     options: &Options,
 ) -> RealRun {
     let mut behaviors = target.behaviors.clone();
-    // Include the earlier real runs, because the rules about upgrades skip a problem that the rollout shows too.
+    // Include the earlier real runs. The upgrade rules need them in order to skip a problem that the rollout shows too.
     for earlier in &target.real_runs {
         behaviors[earlier.workload].observations.insert(earlier.check, earlier.real.clone());
     }
@@ -140,7 +141,7 @@ fn repeated(first: Result<RealRun, String>, second: RealRun) -> Result<RealRun, 
         return Ok(second);
     }
     let first = first?;
-    // If the requests that an upgrade loses produce no error, it does not matter whether overload caused them.
+    // For an upgrade, overload matters only if the run has a finding that fails the test.
     let matters = second.check != Check::Upgrade || second.findings.iter().any(Finding::fails);
     let overload = explaining_overload(&first.real).and(explaining_overload(&second.real));
     if first.agreement != second.agreement {
@@ -207,8 +208,8 @@ pub async fn confirm_fixes(target: &mut TargetOutcome, options: &Options, runner
     }
 }
 
-/// Returns the symptom to measure in a real run. A real proxy does not say which container it could not reach, so a
-/// symptom about one container becomes any failed request.
+/// Returns the [`Symptom`] (measurable effect) to count in a real run. A real proxy does not say which container it
+/// could not reach, so all failed requests count, not only those of one container.
 const fn real_symptom(symptom: Symptom) -> Symptom {
     match symptom {
         Symptom::Lost(CauseKind::ContainerEnded | CauseKind::ContainerLate)

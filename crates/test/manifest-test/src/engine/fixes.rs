@@ -13,7 +13,7 @@ use crate::schedule::{self, Subject, merge};
 use crate::verification::{self, Cleared, Experiment, Results, Stage};
 use crate::{hazard, parallel, upgrade};
 
-/// Verifies the fixes of all targets, and records the results in them. Returns the warnings of the runs.
+/// Verifies the fixes of all targets, and records the result in each fix. Returns the warnings of the runs.
 pub async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &mut Runner<'_>) -> BTreeSet<String> {
     let fixes = targets.iter().flat_map(|target| &target.findings).filter_map(Finding::fix).count();
     if fixes > 0 {
@@ -31,7 +31,8 @@ pub async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &m
     warnings
 }
 
-/// Turns each fix that would do harm if a guess were wrong into a decision.
+/// Withholds each fix that would do harm if Squall had guessed wrong about the app or the cluster. The fix becomes a
+/// *decision*: a proposal that Squall leaves to the user.
 pub fn withhold_hazardous_fixes(targets: &mut [TargetOutcome], options: &Options) {
     let nothing_cleared: Vec<Cleared> = targets.iter().map(|_| Cleared::default()).collect();
     let experiments = experiments(Stage::Alone, targets, &nothing_cleared);
@@ -97,7 +98,7 @@ async fn run_stage(
     warnings
 }
 
-/// Returns the experiments of a stage, each with the index of its target.
+/// Returns the sets of fixes to try in a stage, each with the index of its target.
 fn experiments(stage: Stage, targets: &[TargetOutcome], cleared: &[Cleared]) -> Vec<(usize, Experiment)> {
     let of_target = |(index, target): (usize, &TargetOutcome)| {
         let own = verification::experiments(stage, &target.model, &target.findings, &cleared[index]);

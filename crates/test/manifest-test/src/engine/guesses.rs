@@ -1,4 +1,5 @@
-//! A wrong guess about a workload can hide a failure. This module reverses such guesses, and runs the checks again.
+//! Squall guesses facts about a workload, such as whether it has users, and a wrong guess can hide a failure. This
+//! module reverses such guesses, and runs the checks again.
 
 use squall_manifest_model::Model;
 

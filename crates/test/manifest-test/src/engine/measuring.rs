@@ -1,4 +1,4 @@
-//! Runs the real images of a target, and records in its model how their containers start and stop.
+//! Runs the real images of a target (such as a chart), and records in its [`Model`] how the containers start and stop.
 
 use squall_lab::runner::Backend;
 use squall_lab::runner::measurement::{FailedJob, PodTrace};
@@ -99,7 +99,8 @@ async fn measure_version(model: &mut Model, version: &str, runner: &mut Runner<'
     model.set_measurements(measurements);
     model.failed_jobs = results.failed_jobs;
     let failed = model.workloads.iter().filter(|workload| matches!(workload.measurement, Some(Err(_))));
-    // Findings cover only the new version, so a failed hook of the old version needs a warning.
+    // Warn about each workload that did not start, unless a finding explains why. Findings cover only the new version,
+    // so they do not explain a failed hook of the old version.
     let is_reported = |workload| {
         explains_failed_start(model, workload) && (version.is_empty() || blame::failed_hook(model).is_none())
     };

@@ -1,4 +1,7 @@
-//! Divides the targets of a test into shards and into waves. Both depend only on the manifests, never on the machine.
+//! Divides the targets of a test (its charts, overlays and groups of manifests) into shards and into waves.
+//!
+//! *Shards* run on different machines, and *waves* run one after another on the same machine. The division depends only
+//! on the manifests, never on the machine.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -47,8 +50,8 @@ fn shards(sizes: &[usize], total: u64) -> Vec<u64> {
     shards
 }
 
-/// Returns the targets of shard `index` (zero-based) out of `total` shards. A target with real programs or images is in
-/// no shard, because its runs do not repeat exactly.
+/// Returns the targets of shard `index` (zero-based) out of `total` shards. Leaves out each target with real programs
+/// or images, because its runs are not reproducible.
 #[must_use]
 pub fn select_shard(mut models: Vec<Model>, index: u64, total: u64) -> Vec<Model> {
     let is_simulated = |model: &Model| model.programs.is_empty() && !model.workloads.iter().any(|one| one.is_real());

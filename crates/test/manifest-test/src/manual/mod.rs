@@ -84,7 +84,7 @@ fn rules_of(check: Check) -> impl Iterator<Item = Rule> {
     Rule::ALL.iter().copied().filter(move |rule| rule.checks.contains(&check))
 }
 
-/// Returns the rule whose failing example the page of a check shows.
+/// Returns the rule that supplies the failing example on a check's page.
 fn example_rule(check: Check) -> Option<Rule> {
     Rule::ALL.iter().copied().find(|rule| rule.example_of.contains(&check))
 }

@@ -64,7 +64,8 @@ fn failing_example_of_each_rule_triggers_the_rule() {
     }
 }
 
-/// These examples fail only in a simulation. The rule's `cases` are simulated, so each example must be one of them.
+/// The examples of these rules fail only in a simulation, which this test does not run. Instead, it checks that each
+/// example is a failing case in the rule's `cases` directory, because those cases are simulated.
 #[test]
 fn failing_example_of_each_rule_about_applications_is_a_failing_case() {
     for &rule in Rule::ALL.iter().filter(|rule| rule.checks.contains(&Check::Application)) {
@@ -173,7 +174,7 @@ fn example_model(rule: Rule) -> Model {
         let [old, new] = ['-', '+']
             .map(|sign| diff.lines().filter_map(|line| line.strip_prefix([' ', sign])).collect::<Vec<_>>().join("\n"));
         let mut model = upgraded(&old, &new, DeployTool::HELM);
-        // Only Helm shows which values are generated.
+        // Helm does not run here, so mark `password` by hand as a value that each rendering generates again.
         model.target.documents.iter_mut().for_each(|document| document.regenerated = vec!["password".to_owned()]);
         return model;
     }
@@ -191,7 +192,8 @@ fn example_model(rule: Rule) -> Model {
     }
 }
 
-/// Returns behaviors with the symptom that a rule looks for. For most rules, [`worst_behaviors`] has that symptom.
+/// Returns made-up check results that show the problem that `rule` looks for. For most rules, [`worst_behaviors`] is
+/// enough.
 fn symptoms(rule: Rule, model: &Model) -> Vec<Behavior> {
     let obstacle = |blocker| Obstacle { blocker, ..Obstacle::default() };
     let stalled = |blocker| Observation { stall: Some(obstacle(blocker)), ..Observation::default() };

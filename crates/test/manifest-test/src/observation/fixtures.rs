@@ -21,7 +21,7 @@ pub fn losing(breaker: CauseKind, lost: usize) -> Observation {
     }
 }
 
-/// Returns an observation in which the main stream loses nothing, and a client loses `lost` of 1,000 requests.
+/// Returns an observation in which only the additional client `kind` loses requests: `lost` of 1,000.
 pub fn client_losing(kind: ClientKind, breaker: CauseKind, lost: usize) -> Observation {
     let Observation { requests, causes, .. } = losing(breaker, lost);
     let client = ClientObservation { requests, causes, ..ClientObservation::default() };

@@ -27,7 +27,7 @@ use crate::plan::has_impossible_request;
 pub struct Behavior {
     /// Why the workload never reached its first check.
     pub start_failure: Option<StartFailure>,
-    /// What happened in each check, with the seed that did the most harm.
+    /// What happened in each check. If a check ran with several random seeds, this is its worst run.
     pub observations: BTreeMap<Check, Observation>,
     /// What happened with each seed, for the checks that ran with several.
     pub by_seed: BTreeMap<Check, Vec<Observation>>,
@@ -35,8 +35,8 @@ pub struct Behavior {
     pub with_retries: BTreeMap<Check, Observation>,
     /// What happened in the `rollout` check with each of [`Shutdown::ALTERNATIVES`], if the app's shutdown is unknown.
     pub by_shutdown: BTreeMap<Shutdown, Observation>,
-    /// The errors that appear if the guesses in the workload's favor are reversed, as one message for each rule. See
-    /// `engine::guesses`.
+    /// The errors that the workload would have if Squall's lenient guesses about it were wrong, as one message for each
+    /// rule. See `engine::guesses`.
     pub errors_without_guesses: BTreeMap<&'static str, String>,
 }
 
@@ -278,8 +278,8 @@ impl ClientObservation {
         self.causes.iter().find(|cause| cause.breaker == cause_kind).map_or(0, |cause| cause.lost)
     }
 
-    /// Returns the number of failed requests except those sent on an idle connection just as it was closed. No server
-    /// can prevent that race, and HTTP clients retry after it.
+    /// Returns the number of avoidable failures. A request on an idle connection that is just being closed does not
+    /// count. No server can prevent that race, and HTTP clients retry after it.
     #[must_use]
     pub fn avoidable(&self) -> usize {
         self.lost() - self.lost_to(CauseKind::IdleClosed)

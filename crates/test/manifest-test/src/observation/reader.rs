@@ -20,7 +20,7 @@ use crate::check::Check;
 use crate::plan::{ClientArm, Plan, Task, Window, WorkloadArm, skipped_toleration};
 use crate::timeline::{PodState, Timeline};
 
-/// The minimum duration of consecutive failures that counts as an outage while the Service has ready pods. A shorter
+/// While the Service has ready pods, consecutive failures count as an outage only if they last this long. A shorter
 /// series can happen by chance if only some pods are broken.
 const MIN_OUTAGE: Duration = Duration::from_secs(5);
 /// A series of failures that lasts `MIN_OUTAGE` also needs this many requests to count as an outage.
@@ -32,8 +32,10 @@ const LOG_DELAY: Duration = Duration::from_secs(1);
 /// The number of log lines that are kept for a failed request.
 const LOG_LINES: usize = 8;
 
-/// Extracts the result from the record of run number `run`. The cache is keyed by the plan, so the result of a
-/// simulation may depend only on the parts of the model that are also in the plan.
+/// Extracts the result from the record of run number `run`.
+///
+/// Simulation results are cached with `plan` as the key. For a simulation, this function must therefore use only the
+/// parts of `model` that are also in `plan`.
 #[must_use]
 pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResult {
     let inconclusive = record.verdict.reasons.iter().filter(|reason| reason.outcome == Outcome::Inconclusive);
@@ -57,7 +59,8 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
         if must_lose_pod && observation.as_ref().is_some_and(|observation| observation.surviving_pods > 0) {
             result.warnings.push(format!("node-lost missed {}: its pod ran on another node", workload.title));
         }
-        // Subtract the time at each barrier after the first, because the arm only waits for other workloads there.
+        // Compute how long the Service took to respond. Leave out the time at each barrier after the first, where the
+        // arm only waits for other workloads.
         let setup = plan.scenario.arms[workload_arm.arm].steps.iter().zip(&arm.steps).take(workload_arm.setup_steps);
         let barriers = setup.filter(|(step, _)| matches!(step, Step::Barrier(_))).skip(1);
         let waited: Duration = barriers.map(|(_, step)| step.to.saturating_sub(step.from)).sum();
@@ -68,7 +71,8 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
             if own.start_failure.is_none() {
                 result.warnings.push(format!("some checks did not run for {}: {problem}", workload.title));
             }
-            // An old version that does not start is not the new version's failure. The report lists the missing check.
+            // An upgrade or a rollback starts from the old version. If that version does not start, do not blame the
+            // new one. The report then lists the check as missing.
             own.start_failure.take_if(|_| plan.check.has_two_versions());
         }
         result.workloads.insert(workload_arm.workload, own);
@@ -291,8 +295,8 @@ impl Reader<'_> {
         pods.len() > 1 && share_a_fate
     }
 
-    /// Returns the length of the longest outage, including any part of a dead node's toleration period that the test
-    /// cluster skipped.
+    /// Returns the length of the longest outage. If the test shortened the pod's toleration of a dead node, adds the
+    /// skipped time back.
     fn outage(&self, failures: Vec<&FailedRequest>) -> Duration {
         let has_waited =
             self.plan.check == Check::NodeLost && failures.iter().any(|one| one.cause_kind == CauseKind::Gap);
@@ -301,8 +305,8 @@ impl Reader<'_> {
         longest_outage(failures, self.rate()) + skipped
     }
 
-    /// Whether a drain timed out while a pod on the drained node had not even started to terminate. A pod that only
-    /// shuts down slowly does not count.
+    /// Whether a drain timed out because it could not evict one of the workload's pods. A pod that was evicted, but
+    /// shuts down slowly, does not count.
     fn is_eviction_rejected(&self, span: &Range<Duration>) -> bool {
         let arms = self.plan.scenario.arms.iter().zip(&self.record.arms).take(self.plan.namespace_arms);
         let namespace_arms = arms.filter(|(_, arm)| arm.namespace() == self.arm.namespace());

@@ -22,7 +22,8 @@ pub struct Trace {
     pub service: String,
     /// The pods that existed during the check, oldest first.
     pub pods: Vec<PodTrace>,
-    /// The main stream, and then each additional client that lost requests.
+    /// The requests that every check sends to the Service (the *main stream*), and then those of each additional client
+    /// that lost requests.
     pub streams: Vec<Stream>,
 }
 

@@ -1,6 +1,6 @@
 //! Runs an Argo Rollout on the test cluster.
 //!
-//! The strategy is rebuilt from the model, so it names nothing that the test cluster lacks. An analysis becomes a
+//! The Rollout's strategy is rebuilt, so that it refers to nothing that the test cluster lacks. An analysis becomes a
 //! pause. Every traffic router becomes an HTTPRoute, whose weights split the workload's requests.
 
 use std::time::Duration;
@@ -21,7 +21,7 @@ use super::timing::{self, MAX_STEPS, scale_down_delay};
 /// The request header that selects the HTTPRoute of a workload.
 const ROUTE_HEADER: &str = "x-squall-workload";
 
-/// Returns the step that defines the custom kinds of a batch, if it has any.
+/// Returns the step that installs the CRDs for the Rollouts in `batch`; `None` if there are no Rollouts.
 pub fn definitions(model: &Model, batch: &Batch) -> Option<Step> {
     let mut rollouts = batch.workloads(model).filter_map(|workload| workload.rollout()).peekable();
     rollouts.peek()?;
@@ -29,8 +29,8 @@ pub fn definitions(model: &Model, batch: &Batch) -> Option<Step> {
     Some(apply_objects([argo::rollout_definition()].into_iter().chain(routes)))
 }
 
-/// Turns `object`, the adapted Deployment that stands for a Rollout, back into a Rollout. Returns any other workload
-/// unchanged.
+/// Turns `object` back into a Rollout. Up to this point, Squall treats a Rollout as a Deployment. If `workload` is not
+/// a Rollout, returns `object` unchanged.
 pub fn convert(model: &Model, workload: &Workload, mut object: Value) -> Value {
     let Some(rollout) = workload.rollout() else { return object };
     let scaled = |pods: i32| size::scale(pods, workload.replicas, tested_replicas(workload));
@@ -85,7 +85,7 @@ pub fn convert(model: &Model, workload: &Workload, mut object: Value) -> Value {
     object
 }
 
-/// Returns the Services and the HTTPRoute that the converted strategy names in addition to the user's Services.
+/// Returns the additional Services and the HTTPRoute that the rebuilt strategy needs.
 pub fn generated_objects(model: &Model, workload: &Workload) -> Vec<Value> {
     let Some(rollout) = workload.rollout().filter(|rollout| rollout.switches_service()) else { return Vec::new() };
     let metadata = |role| json!({"name": generated_name(workload, role), "namespace": workload.object.namespace});
@@ -131,8 +131,8 @@ fn generated_name(workload: &Workload, role: &str) -> String {
     format!("{role}-{stem}-{checksum:x}")
 }
 
-/// Sends the requests of a load through the HTTPRoute of a Rollout with a traffic router. The proxy opens a connection
-/// for each request and never retries, so it hides no failure.
+/// If a Rollout has a traffic router, sends the requests of `load` through its HTTPRoute. The route's proxy opens a
+/// connection for each request and never retries, so it hides no failure.
 pub fn through_router(workload: &Workload, mut load: Load) -> Load {
     if has_router(workload) && load.protocol != Protocol::Tcp {
         load.headers.insert(ROUTE_HEADER.to_owned(), workload.title.clone());
@@ -154,7 +154,7 @@ pub fn starts_paused(workload: &Workload) -> bool {
     matches!(first, Some(CanaryStep::Wait(_)))
 }
 
-/// Returns the condition that a Rollout waits at a pause.
+/// Returns a condition that holds while a Rollout is paused.
 pub fn paused(workload: &Workload) -> Condition {
     let name = workload.object.name.clone();
     Condition::ArgoRollout(ArgoRolloutCondition { name, image: None, is: ArgoState::Paused, promote: false })

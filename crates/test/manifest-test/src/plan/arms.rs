@@ -1,4 +1,6 @@
-//! The arms of a scenario, and what their steps mean.
+//! Records which steps of a scenario belong to which workload and check.
+//!
+//! A scenario consists of *arms*: lists of steps that run in parallel.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +9,7 @@ use squall_lab::scenario::Arm;
 
 use super::clients::ClientArm;
 
-/// The parts of a plan that depend on whether it deploys one version or two.
+/// The parts of a plan that are built differently for checks with two versions, such as `upgrade`.
 pub struct Parts {
     pub arms: Vec<Arm>,
     pub namespace_arms: usize,

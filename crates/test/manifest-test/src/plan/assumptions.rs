@@ -1,4 +1,4 @@
-//! Lists the assumptions that a plan makes about a target.
+//! Lists what the test assumes about a target (such as a chart), so that the report can show it.
 
 use std::collections::BTreeSet;
 
@@ -43,7 +43,8 @@ pub fn assumptions(model: &Model) -> Vec<String> {
         .collect()
 }
 
-/// Returns the differences from the user's cluster that may keep a workload's real containers from working, as clauses.
+/// Returns the reasons why a workload's real containers might fail only in the test cluster, such as "its volumes are
+/// empty".
 #[must_use]
 pub fn limits_for_real_containers(model: &Model, workload: &Workload) -> Vec<String> {
     let missing = missing_objects(model, std::slice::from_ref(workload));
@@ -63,7 +64,7 @@ pub fn limits_for_real_containers(model: &Model, workload: &Workload) -> Vec<Str
         .collect()
 }
 
-/// Returns a clause for each value that the pods of an object need, and that Squall has to invent.
+/// Describes each object or key that the pods of `object` need, but that the manifests lack.
 #[must_use]
 pub fn placeholders(model: &Model, object: &Object) -> Vec<String> {
     let mut references = References::new();
@@ -199,7 +200,8 @@ fn container_assumptions(workload: &Workload, member: &Member) -> Vec<String> {
             "{subject} finishes open requests; to measure that, set `traffic.path` to a request that takes over 3 s"
         ));
     }
-    // These behaviors make a hook unnecessary, so a test may pass only because of them.
+    // An app that keeps serving after SIGTERM needs no preStop hook. If Squall has only inferred that behavior, list
+    // it, because the test might fail without it.
     let inferred = member.shutdown.as_ref().filter(|known| !known.is_certain() && member.hook == PreStop::None);
     if let Some(known) = inferred.filter(|known| KEEPS_SERVING.contains(&known.behavior)) {
         assumptions.push(format!("{subject} keeps serving after SIGTERM, since {}", known.basis));

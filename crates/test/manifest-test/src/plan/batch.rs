@@ -1,4 +1,4 @@
-//! Divides the workloads of a target among clusters.
+//! Divides the workloads of a target (such as a chart) into *batches*, each of which runs on its own test cluster.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ pub const BATCH_SIZE: usize = 12;
 /// Workloads of one target that share a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Batch {
-    /// The indexes of the workloads that are observed.
+    /// The indexes of the workloads under test.
     pub observed: BTreeSet<usize>,
     /// The indexes of all deployed workloads. These are the observed workloads and the workloads that affect them.
     pub deployed: BTreeSet<usize>,
@@ -44,8 +44,8 @@ impl Batch {
         Self::with_dependencies_of(model, observed, |_| true)
     }
 
-    /// Like [`Self::of`], but without the dependencies that no simulated container calls. If the user has described the
-    /// nodes, all dependencies stay, because they take up room.
+    /// Like [`Self::of`], but leaves out the dependencies of a workload that never calls them in a simulation. If the
+    /// user has described the nodes, all dependencies stay, because they take up room.
     #[must_use]
     pub fn without_idle_dependencies(model: &Model, observed: BTreeSet<usize>) -> Self {
         Self::with_dependencies_of(model, observed, |workload| {

@@ -1,7 +1,9 @@
 //! The requests that a check sends to each workload.
 //!
 //! Every check has the *main stream*: evenly spaced requests to the Service, each on a new connection. The `rollout`
-//! check adds the clients of [`ClientKind`], each in an arm of its own. The `drain` check adds only the edge.
+//! check adds the clients of [`ClientKind`], each in its own *arm* (a list of steps that runs in parallel with the
+//! others). The `drain` check adds only the client that goes through the *edge*, which is the ingress controller or
+//! load balancer.
 
 use std::time::Duration;
 
@@ -23,8 +25,8 @@ use crate::check::Check;
 const LOAD_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a response may take beyond the time that the app is known to need.
 const RESPONSE_MARGIN: Duration = Duration::from_secs(5);
-/// The number of keep-alive clients for each pod of a simulated app, followed by the maximum in total. Each client sees
-/// about one pod exit, so fewer clients would often miss a loss by chance.
+/// The number of keep-alive clients for each pod of a simulated app, up to `MAX_KEPT_CLIENTS` in total. Each client is
+/// affected by only about one exiting pod, so with fewer clients, a problem would often go unnoticed.
 const KEPT_CLIENTS_PER_POD: usize = 4;
 const MAX_KEPT_CLIENTS: usize = 12;
 /// The number of keep-alive clients for a real program, where each client sends up to 200 requests per second.
@@ -34,8 +36,8 @@ const KEPT_PROGRAM_CLIENTS: usize = 4;
 const KEPT_HOLD: Duration = Duration::from_millis(700);
 /// The pause between two requests on a kept connection to a real program, which cannot be told to delay its response.
 const KEPT_PAUSE: Duration = Duration::from_millis(5);
-/// The pause between two requests on a kept connection to a real image. It is longer because the image's shutdown has
-/// already been measured, and a whole stack must not overload the machine.
+/// The pause between two requests on a kept connection to a real image. It is longer than [`KEPT_PAUSE`] to avoid
+/// overloading the machine. Fewer requests are enough, because the image's shutdown has already been measured.
 const KEPT_IMAGE_PAUSE: Duration = Duration::from_millis(250);
 /// Long requests of up to this duration are sent at [`REDUCED_RATE`], and longer ones once per second.
 const FREQUENT_LONG_REQUEST: Duration = Duration::from_secs(60);
@@ -115,7 +117,8 @@ pub fn arms(model: &Model, batch: &Batch, check: Check, position: usize) -> Vec<
         let workload = &model.workloads[*index];
         let is_observed = batch.observed.contains(index) && check.applies(model, workload);
         for kind in ClientKind::ALL {
-            // Pods with a readiness gate become ready only while their edge runs.
+            // Pods with a readiness gate become ready only while their edge runs, so run it even if they are not under
+            // test.
             let sets_gates =
                 kind == ClientKind::Edge && workload.edge.as_ref().is_some_and(|edge| edge.has_readiness_gates);
             let wanted = (is_observed || sets_gates).then(|| client_load(model, workload, check, kind));
@@ -244,7 +247,8 @@ fn kept_load(workload: &Workload, protocol: Protocol, base: Load) -> Load {
 
 fn edge_load(model: &Model, workload: &Workload, edge: &Edge, check: Check, base: Load) -> Load {
     let rate = if check == Check::Rollout { RATE } else { REDUCED_RATE };
-    // Only the route's own path is certain to match the route, but a real program may need the user's `traffic.path`.
+    // Request the route's path, which is certain to match. For a real program, use the user's `traffic.path` instead if
+    // it starts with the route's path.
     let stated = workload.facts.traffic.path.as_ref().filter(|_| workload.is_real());
     let path = stated.filter(|path| path.starts_with(&edge.path)).unwrap_or(&edge.path);
     let status = match workload.is_real() {
@@ -267,8 +271,9 @@ fn edge_load(model: &Model, workload: &Workload, edge: &Edge, check: Check, base
         Protocol::Grpc => with_protocol(load, Protocol::Grpc),
         _ => load,
     };
-    // Turn off keep-alive for an app that closes only its listener. A real edge would hit the closed listener, because
-    // it opens new connections whenever its load rises. With keep-alive, the test's steady load would never open one.
+    // Some apps close their listener on SIGTERM, but keep serving open connections. A real edge then fails requests,
+    // because it opens new connections whenever its load rises. The test's load is steady, so turn off keep-alive to
+    // force new connections.
     let lingers = workload.shutdown().is_some_and(|known| known.behavior == Shutdown::Linger);
     let load = match lingers && edge.profile.targets == Targets::Pods {
         true => Load { edge: Some(Settings { keep_alive: Some(false), ..edge.settings.clone() }), ..load },
@@ -293,8 +298,8 @@ fn held(load: Load, hold: Duration) -> Load {
 
 /// Returns the simulated duration of a request that really takes `time`.
 ///
-/// The simulation caps the grace period at [`MAX_DELAY`], so the request is shortened by as much as the grace period
-/// is. The result is at most slightly longer than [`MAX_DELAY`].
+/// The simulation shortens a long grace period to [`MAX_DELAY`]. The request is shortened by the same amount. The
+/// result is at most slightly longer than [`MAX_DELAY`].
 fn simulated_hold(workload: &Workload, time: Duration) -> Duration {
     let skipped = grace_period(workload).saturating_sub(MAX_DELAY);
     time.saturating_sub(skipped).clamp(KEPT_HOLD, MAX_DELAY + FREQUENT_LONG_REQUEST)

@@ -38,14 +38,14 @@ const PULL_SECONDS: u64 = 3;
 /// The port on which the first container of a path receives forwarded requests. Later containers use the next port
 /// numbers.
 const FIRST_HOP_PORT: u16 = 28_900;
-/// An app without a probe is assumed to take longer to start than its proxy's probe period. A longer probe period
-/// counts as this many seconds.
+/// If an app without a probe is behind a proxy, the proxy's probe period is added to the app's assumed startup time. At
+/// most this many seconds are added.
 const MAX_OUTLASTED_PERIOD_SECONDS: i32 = 10;
-/// How much later each container of a path stops than the previous container, if their hooks are equally long.
+/// The delay between the stops of two consecutive containers of a path, if their preStop hooks are equally long.
 ///
-/// Without this margin, they would race, and a request would fail with some seeds but not with others.
+/// Without this margin, the containers would race, and a request would fail with some seeds but not with others.
 const HOP_MARGIN: Duration = Duration::from_millis(200);
-/// The minimum time for which a simulated mesh proxy drains. It serves as usual before that.
+/// The minimum time that a simulated mesh proxy spends draining its connections before it exits.
 const MESH_DRAIN: Duration = Duration::from_secs(2);
 
 /// Returns the name of the workload's main image, with the tag `tag`.
@@ -53,7 +53,7 @@ pub fn name(workload: &Workload, tag: &str) -> String {
     format!("squall.test/{}:{tag}", workload.title)
 }
 
-/// Returns the image that a check rolls out. The tag `not-found` is never in the catalog.
+/// Returns the image that a check rolls out. For the check `no-image`, that image does not exist.
 pub fn for_check(workload: &Workload, check: Check) -> String {
     name(workload, if check == Check::NoImage { "not-found" } else { check.name() })
 }
@@ -63,7 +63,7 @@ pub fn for_hop(workload: &Workload, hop: usize) -> String {
     format!("squall.test/{}/container-{hop}:{CURRENT}", workload.title)
 }
 
-/// Returns the name under which a container other than the main one runs its real image.
+/// Returns the test cluster's name for the real image of `container`. The main container uses `name` instead.
 pub fn for_real(workload: &Workload, container: &str) -> String {
     format!("squall.test/{}/real-{container}:{CURRENT}", workload.title)
 }
@@ -228,7 +228,7 @@ fn main_entry(workload: &Workload, hop: usize, check: Option<Check>, assumed: Sh
     let tag = check.map_or(CURRENT, Check::name);
     let member = &workload.chain.path[hop];
     let is_broken = check.is_some_and(Check::has_broken_version);
-    // The user has no broken build of a real program, so a simulated one stands in for it.
+    // A broken version is always simulated, because the user has no broken build of a real program.
     if let Some(mut program) = workload.program().filter(|_| !is_broken) {
         let of_container = member.stop_signal.clone().filter(|signal| STOP_SIGNALS.contains(&signal.as_str()));
         program.stop_signal = program.stop_signal.or(of_container);

@@ -24,8 +24,8 @@ use crate::upgrade::Transition;
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long to wait for a ready pod's first good response. Used only if the old version started.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
-/// `START_TIMEOUT` and `RESPONSE_TIMEOUT` are extended by at least the old version's start time multiplied by this
-/// factor. A slow machine therefore gets more time.
+/// The new version gets at least this multiple of the old version's start time, in addition to `START_TIMEOUT` or
+/// `RESPONSE_TIMEOUT`. A slow machine therefore gets more time.
 const OLD_START_FACTOR: u32 = 4;
 /// The longest time that the probes add to [`START_TIMEOUT`], in seconds.
 const MAX_PROBE_SECONDS: i32 = 240;
@@ -36,9 +36,9 @@ const PROBE_TIMEOUT_SECONDS: i32 = 5;
 pub struct MeasurementPlan {
     /// The plan that deploys the target.
     pub plan: Plan,
-    /// The workloads, in the order in which they are measured.
+    /// What to measure for each workload, in the order of measurement.
     pub subjects: Vec<Subject>,
-    /// The index of each subject's workload.
+    /// For each item of `subjects`, the index of its workload in the model.
     pub workloads: Vec<usize>,
     /// The values to remove from the logs.
     pub(crate) secrets: SecretValues,
@@ -60,8 +60,8 @@ impl MeasurementPlan {
         real.workloads.iter_mut().map(Workload::spec_mut).for_each(remove_delays);
         let old = real.old_version_mut().into_iter().flat_map(|old| &mut old.workloads);
         old.map(Workload::spec_mut).for_each(remove_delays);
-        // Use the check `undo` for a plain deploy. It changes no object, and adds no steps because no workload is
-        // observed.
+        // A plan needs a check, even if it only deploys. Use `undo`, which changes no object. It adds no steps either,
+        // because this batch has no workload under test.
         let check = if needs_upgrade(&real) { Check::Upgrade } else { Check::Undo };
         let setup = Setup { backend: Backend::Processes, ..Setup::default() };
         let mut plan = Plan::new(&real, &Batch::of(&real, [].into()), check, setup);
@@ -91,7 +91,7 @@ impl MeasurementPlan {
         let subjects = std::mem::take(&mut self.subjects);
         self.workloads.clear();
         for arm in self.plan.scenario.arms.iter_mut().filter(|arm| subjects.iter().any(|it| it.arm == arm.name)) {
-            // Keep only the required wait, in which an upgrade waits for the old version to start.
+            // Remove the optional waits. The wait for the old version to start is required, and stays.
             arm.steps.retain(|step| !matches!(step, Step::Await(wait) if wait.optional));
         }
     }
@@ -164,8 +164,8 @@ fn remove_delays(workload: &mut WorkloadSpec) {
     let pod = &mut workload.template.spec;
     for container in pod.containers.iter_mut().chain(&mut pod.init_containers) {
         container.lifecycle.iter_mut().for_each(|lifecycle| lifecycle.pre_stop = None);
-        // Test the liveness probe by making it the startup probe. The later `rollout` check with real containers tests
-        // the original startup probe, but may end before a liveness probe runs.
+        // Make the liveness probe the startup probe, so that it is certain to run. The later `rollout` check with real
+        // containers covers the original startup probe, but may end before a liveness probe runs.
         if let Some(liveness) = container.liveness_probe.take() {
             let startup = container.startup_probe.replace(liveness);
             let as_readiness = |probe: Box<Probe>| Box::new(Probe { termination_grace_period_seconds: None, ..*probe });

@@ -1,5 +1,7 @@
-//! Turns a model and a check into a `scenario` for the crash lab, which runs one `batch` of workloads on a test
-//! cluster with a `setup`. A scenario consists of `arms`: lists of steps that run in parallel.
+//! Turns the parsed manifests and a check into a *scenario*, which the crash lab (`squall_lab`) runs on a test cluster.
+//!
+//! A scenario consists of *arms*: lists of steps that run in parallel. It deploys one [`Batch`] of workloads, and its
+//! [`Setup`] selects the kind of cluster.
 //!
 //! The user's objects are adapted before they are deployed:
 //!
@@ -16,8 +18,9 @@
 //!
 //! In addition, `images` describes the versions of each app, `timing` derives timeouts, `steps` defines the steps of
 //! each check from the constructors in `step`, and `clients` defines the requests. `upgrade` and `upgrade_objects` plan
-//! the checks that deploy two versions, and `measurement` plans the run that measures real images. `stages`
-//! splits a plan so that simulations share their beginnings, and `shape` tells which workloads can share whole runs.
+//! the checks that deploy two versions, and `measurement` plans the run that measures real images. Two modules save
+//! time: `stages` lets several checks share one simulated deploy, and `shape` finds similar workloads, of which only
+//! one needs to be simulated.
 
 mod argo;
 mod arms;

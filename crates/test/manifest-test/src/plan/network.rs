@@ -1,10 +1,12 @@
 //! The objects through which requests reach the pods of the test cluster.
 //!
-//! Routes are not deployed. Each workload has an edge of its own, which gets the route's settings from the model and
-//! sends every request to the workload's Service. A route's redirects, authentication, TLS and other backends therefore
-//! cannot fail a request, or name a host outside the test. Nor can an edge act on the pods of another workload.
-//! NetworkPolicies are not deployed either: the test's edge has no namespace or address that they could match, so the
-//! model judges them.
+//! Routes (such as Ingresses) are not deployed. Instead, each workload gets its own *edge*: a proxy that imitates the
+//! ingress controller or load balancer. The edge has the route's settings, but sends every request to the workload's
+//! Service. A route's redirects, authentication, TLS and other backends therefore cannot fail a request, or name a host
+//! outside the test. Nor can an edge act on the pods of another workload.
+//!
+//! NetworkPolicies are not deployed either, because the edge has no namespace or address that they could match. Squall
+//! evaluates them from the manifests instead.
 
 use std::collections::BTreeSet;
 
@@ -15,10 +17,10 @@ use super::batch::Batch;
 use super::images;
 use crate::check::Check;
 
-/// The only port on which the stand-in of a Job listens.
+/// The only port on which the simulated pod of a Job listens.
 pub const JOB_PORT: i32 = 28_999;
 
-/// Returns the Services of a batch, and the stand-ins for the Jobs that they select by mistake.
+/// Returns the Services of a batch. If a Service selects the pods of a Job by mistake, also returns a simulated Job.
 pub fn objects(model: &Model, batch: &Batch, check: Check) -> Vec<Value> {
     let services: BTreeSet<usize> = match model.has_real_containers() {
         false => batch.workloads(model).flat_map(|workload| workload.services.iter().copied()).collect(),

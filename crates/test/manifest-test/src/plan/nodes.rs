@@ -17,10 +17,10 @@ use crate::check::Check;
 
 /// The Node annotation from which Squall's scheduler takes the node's allocatable resources.
 const ALLOCATABLE_ANNOTATION: &str = "squall.dev/allocatable";
-/// The Node annotation with the requests of pods that do not run in the test cluster. They count in the node's score.
+/// The Node annotation with the resource requests of the user's other pods, which do not run in the test cluster. The
+/// scheduler counts these requests when it scores the node.
 const BACKGROUND_ANNOTATION: &str = "squall.dev/background-requests";
-/// The capacity of a node that the user describes without amounts: 448 CPUs and 24 TiB, as the largest cloud machines
-/// do.
+/// The capacity of a node if the user does not state one: 448 CPUs and 24 TiB, like the largest cloud machines.
 const UNLIMITED: [Amount; 2] = [Amount(Milli(448_000)), Amount(Milli((24 << 40) * 1_000))];
 
 /// Returns the number of nodes.

@@ -99,8 +99,8 @@ impl ClusterManifests {
     }
 }
 
-/// Maps all checks that deploy the same objects to one representative check. Most checks deploy the same objects, so
-/// they can share a checkpoint.
+/// Maps all checks that deploy the same objects to one representative check. Such checks can continue from one
+/// *checkpoint*, a paused simulation in which the objects are already deployed.
 pub const fn deploys_like(check: Check) -> Check {
     match check {
         Check::Rollout | Check::Drain | Check::NoRoom | Check::NodeLost | Check::Zone => check,
@@ -124,8 +124,8 @@ pub fn all(model: &Model, batch: &Batch, check: Check, backend: Backend) -> Vec<
     let workloads: Vec<Value> = batch.deployed.iter().map(adapted).collect();
     let mut objects = supporting_objects(model, batch, &workloads, placement::storage_objects(model, batch, check));
     objects.extend(network::objects(model, batch, check));
-    // A budget affects only evictions, which only a drain requests. Kubernetes does not evict a pod that has several
-    // budgets, and a rule reports that case. Deploy only the first budget, so that the drain can proceed.
+    // Deploy budgets only for the check `drain`, because no other check evicts pods. If a pod has several budgets,
+    // deploy only the first, or Kubernetes would refuse to evict the pod. A rule reports that mistake separately.
     let budgets: BTreeSet<usize> =
         batch.workloads(model).flat_map(|workload| workload.budgets.iter().copied()).collect();
     let budgets = budgets.iter().filter(|_| check == Check::Drain).map(|index| (index, &model.budgets[*index]));
@@ -180,8 +180,8 @@ pub fn supporting_objects(model: &Model, batch: &Batch, workloads: &[Value], sto
     all
 }
 
-/// Returns an object without the Pod Security labels of a Namespace. Simulated pods lack the user's security contexts,
-/// so a rule judges the original templates instead.
+/// Returns an object without the Pod Security labels of a Namespace. Those labels could reject simulated pods, which
+/// lack the user's security contexts. A rule checks the original pod templates instead.
 fn without_pod_security(object: &Object) -> Value {
     let mut json = object.json.clone();
     let labels = json.pointer_mut("/metadata/labels").and_then(Value::as_object_mut);
@@ -257,8 +257,8 @@ pub fn adapted_workload(model: &Model, workload: &Workload, check: Check) -> Val
     argo::convert(model, workload, object)
 }
 
-/// Steers a workload's only pod to the node that will fail. If the cluster runs in real time, also shortens the pod's
-/// toleration of a dead node.
+/// If a workload has only one pod, gives that pod an affinity for the node that will fail. If the cluster runs in real
+/// time, also shortens the pod's toleration of a dead node.
 fn prepare_for_lost_node(pod: &mut Value, workload: &Workload, backend: Backend) {
     if workload.has_one_pod() {
         prefer_nodes(pod, "In");
@@ -275,7 +275,7 @@ fn prepare_for_lost_node(pod: &mut Value, workload: &Workload, backend: Backend)
     }
 }
 
-/// Whether `workload` could keep the only pod of an observed workload off the node that will fail.
+/// Whether the pods of `workload` could keep a one-replica workload under test off the node that will fail.
 fn is_in_the_way(model: &Model, batch: &Batch, workload: &Workload) -> bool {
     let mut observed = batch.observed.iter().map(|index| &model.workloads[*index]);
     observed.any(|other| other.has_one_pod() && may_avoid_each_other(workload, other))

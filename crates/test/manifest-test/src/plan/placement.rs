@@ -1,11 +1,11 @@
 //! Adapts a pod to the nodes and the storage of the test cluster.
 //!
-//! By default, the test nodes stand in for whichever nodes a pod requires. If the user states the nodes, the pod keeps
-//! its selectors, tolerations and requests.
+//! By default, Squall assumes that the test nodes meet the requirements of every pod. If the user describes the nodes,
+//! the pod keeps its selectors, tolerations and requests.
 //!
-//! A volume is a real claim if that can change where or whether a pod runs, or if a real program keeps data in it. Any
-//! other volume becomes an `emptyDir`, which costs nothing. The user's classes are replaced by three that the test
-//! cluster can always provision.
+//! A volume keeps its PersistentVolumeClaim if the claim can affect where or whether the pod runs, or if a real program
+//! stores data in it. Any other volume becomes an `emptyDir`, which costs nothing. The user's StorageClasses are
+//! replaced by three classes that the test cluster can always provision.
 
 use std::collections::BTreeMap;
 
@@ -52,7 +52,8 @@ pub fn adapt(model: &Model, workload: &Workload, check: Check, pod: &mut PodSpec
         // Keep the CPU limit of a real image, which may derive its number of threads from it.
         let limits: &[&str] = if workload.runs_images { &["cpu", "memory"] } else { &["memory"] };
         reduce_resources(&mut container.resources, keeps_resources, limits);
-        // The test cluster has no block devices. A mount makes the pod wait for its volume just the same.
+        // The test cluster has no block devices. Mount each device's volume instead, so that the pod still waits for
+        // it.
         let devices = std::mem::take(&mut container.volume_devices).into_iter().filter(|_| !workload.is_real());
         let mounts = devices.map(|device| VolumeMount {
             name: device.name,
@@ -131,7 +132,8 @@ fn select_nodes(model: &Model, workload: &Workload, check: Check, pod: &mut PodS
     }
     pod.node_selector = match workload.pin() {
         Some(Pin::Node) => [(HOSTNAME_LABEL.to_owned(), node_name(0))].into(),
-        // The test zone has no spare node for a surge pod. So pin the pods to it only in the check `zone`.
+        // Each of these pods needs its own node, and one test zone has no spare node for a surge pod. So restrict the
+        // pods to that zone only in the check `zone`.
         Some(Pin::Zone) if workload.exclusion() == Some(Exclusion::Node) && check != Check::Zone => [].into(),
         Some(Pin::Zone) => [(ZONE_LABEL.to_owned(), model.cluster.failing_zone().to_owned())].into(),
         None => [].into(),
@@ -156,8 +158,10 @@ fn separate_versions(workload: &Workload, pod: &mut PodSpec) {
     }
 }
 
-/// Whether the pod keeps its CPU and memory requests. They are dropped where a test node could fill up artificially: in
-/// a scaled-down cluster, and on the node to which `node-lost` steers a pod.
+/// Whether the pod keeps its CPU and memory requests.
+///
+/// The requests are dropped if they could fill a node only because of the test. That can happen if the test cluster is
+/// smaller than the user's, or when the check `node-lost` places a pod on a chosen node.
 fn keeps_resources(model: &Model, workload: &Workload, check: Check) -> bool {
     let namespace = &workload.object.namespace;
     let fits_nowhere = workload.placement.nodes.as_ref().is_some_and(Vec::is_empty);
@@ -280,8 +284,8 @@ pub fn storage_objects(model: &Model, batch: &Batch, check: Check) -> Vec<Value>
 /// Returns the class of a disk in the test cluster; `None` if the disk needs no claim of its own.
 fn class(model: &Model, workload: &Workload, check: Check, disk: &Disk) -> Option<Class> {
     let is_real = workload.is_real();
-    // Only the check `rollout` shows pods that compete for one disk. Other checks deploy these pods only as a
-    // dependency of other workloads, so the pods must start.
+    // If several pods compete for one disk, only the check `rollout` reproduces the conflict. Other checks deploy these
+    // pods as dependencies, and need them to start. There, the pods get no claim.
     let must_start = check != Check::Rollout && workload.hang() == Some(Hang::SeveralPodsOnDisk);
     // Real programs that share a claim must see the same data, so they keep the default class and share a node.
     if check == Check::NoRoom || must_start || (is_real && disk.other_user.is_some()) {
@@ -290,7 +294,8 @@ fn class(model: &Model, workload: &Workload, check: Check, disk: &Disk) -> Optio
     let is_contended = !disk.is_template && (disk.is_for_one_pod || !workload.stays_on_one_node());
     match disk.kind {
         VolumeKind::Local => Some(LOCAL),
-        // Use zonal volumes only in an exact copy of the user's cluster. Otherwise a zone may lack its second node.
+        // Use zonal volumes only in an exact copy of the user's cluster. In a smaller cluster, a zone may have only one
+        // node.
         VolumeKind::Zonal if model.cluster.is_copied() && (is_contended || disk.is_template) => Some(ZONAL),
         VolumeKind::Attached | VolumeKind::Zonal => (is_contended || (is_real && disk.is_template)).then_some(ATTACHED),
         VolumeKind::Shared => (is_contended && disk.is_for_one_pod).then_some(ATTACHED),

@@ -20,7 +20,7 @@ use squall_manifest_model::{
 use super::{images, placement, timing};
 use crate::check::Check;
 
-/// The pod annotation that holds the title of the pod's workload.
+/// The pod annotation that names the pod's workload, as reports do.
 pub const WORKLOAD_ANNOTATION: &str = "squall.test/workload";
 /// The first port assigned to containers that have no port.
 const SPARE_PORT: i32 = 29_000;
@@ -31,7 +31,8 @@ const START_ALLOWANCE: Duration = Duration::from_secs(10);
 /// The minimum time between a container's assumed start and the first probe that may kill it.
 const START_MARGIN: Duration = Duration::from_secs(2);
 
-/// Returns the template for the test cluster, with the main container first.
+/// Returns the template for the test cluster. The *main* container, which serves users and gets the new versions, comes
+/// first.
 pub fn template(model: &Model, workload: &Workload, check: Check) -> PodTemplateSpec {
     let mut template = workload.template.clone();
     template.metadata.annotations.insert(WORKLOAD_ANNOTATION.to_owned(), workload.title.clone());
@@ -61,8 +62,8 @@ pub fn template(model: &Model, workload: &Workload, check: Check) -> PodTemplate
             let hop = chain.path.iter().position(|member| member.name == container.name);
             let runs_once = index >= ordinary && !is_sidecar(container);
             if !runs_once {
-                // Only one container of a pod can listen on a port, so another container's declaration of that port is
-                // unused.
+                // Only one container of a pod can listen on a port. If this container also declares a port of the main
+                // container, drop that declaration.
                 let is_taken = |port: &ContainerPort| port.name.is_empty() && workload.container().ports.contains(port);
                 if !is_main && hop.is_none() {
                     container.ports.retain(|port| !is_taken(port));
@@ -128,8 +129,10 @@ fn remove_repeated_entries(pod: &mut PodSpec, workload: &Workload) {
     }
 }
 
-/// Prepares a container behind a proxy or an app. If the proxy's probe reaches this container, the container gets a
-/// probe with the same timing, since simulated probes are not forwarded.
+/// Prepares a container that gets its requests from another container of the pod.
+///
+/// A real proxy may forward its probe to this container, but a simulated proxy does not. The container then gets its
+/// own probe with the same timing.
 fn receive_forwarded_requests(container: &mut Container, workload: &Workload, hop: usize) {
     let port = i32::from(images::hop_port(hop));
     add_ports(container, &[port].into());
@@ -183,8 +186,8 @@ fn inject_proxy(pod: &mut PodSpec, workload: &Workload, mesh: &Mesh) {
     });
 }
 
-/// Returns how long the simulated `preStop` hook of a container sleeps. A hook of unknown duration is assumed to be
-/// long enough for the edge, and for the containers in front.
+/// Returns how long the simulated `preStop` hook of a container sleeps. A hook of unknown duration is assumed to last
+/// until neither the load balancer nor another container sends requests to this one.
 fn hook_time(container: &Container, workload: &Workload, hop: Option<usize>, check: Check) -> Option<Duration> {
     let mut time = timing::hook_time(container)?;
     let Some(hop) = hop else { return Some(time) };
@@ -214,8 +217,8 @@ fn start_allowance(workload: &Workload, hop: Option<usize>) -> Duration {
     }
 }
 
-/// Returns the ports that Services point to and that no container declares or probes. Leaves out the port of a Service
-/// that selects the pod by mistake, because the pod does not listen there.
+/// Returns the target ports of the workload's Services, except those that a container already declares or probes.
+/// Ignores a Service that selects the pod by mistake, because the pod does not listen on its port.
 fn service_ports(model: &Model, workload: &Workload) -> BTreeSet<i32> {
     let services = workload.services.iter().map(|index| &model.services[*index]);
     let ports = services

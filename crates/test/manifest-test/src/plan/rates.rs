@@ -4,12 +4,12 @@ use squall_manifest_model::Model;
 
 use crate::check::Check;
 
-/// The requests per second to each workload. Nodes drop an endpoint one second late, so a pod that exits too early
-/// loses several requests.
+/// The requests per second to each workload. Nodes keep sending requests to a deleted pod for one second. At this rate,
+/// a pod that exits too early therefore loses several requests.
 pub const RATE: u32 = 10;
-/// The rate for non-routine checks, whose failures last many seconds. It also applies to targets with more than
-/// [`FEW_WORKLOADS`] workloads. The `rollout` check always uses the full rate, so that it cannot miss a pod that exits
-/// too early.
+/// The rate for checks whose failures last many seconds, such as a node failure. It also applies if the manifests have
+/// more than [`FEW_WORKLOADS`] workloads. The `rollout` check always uses the full rate, so that it cannot miss a pod
+/// that exits too early.
 pub const REDUCED_RATE: u32 = 4;
 /// The rate in the check `node-lost`, whose failures last minutes.
 const LOWEST_RATE: u32 = 1;

@@ -1,4 +1,4 @@
-//! The ConfigMaps, Secrets, claims and service accounts that pods refer to, and stand-ins for those that are missing.
+//! The ConfigMaps, Secrets, claims and service accounts that pods refer to, and stubs for those that are missing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,7 @@ pub const PLACEHOLDER: &str = "assumed";
 /// The objects that pods refer to, each with the data keys that the pods need from it.
 pub type References = BTreeMap<ObjectId, BTreeSet<String>>;
 
-/// Adds the references without which the pods of a validated object cannot start.
+/// Adds to `references` everything that the pods of `object` need in order to start. `object` must be valid.
 pub fn collect_references(object: &Value, references: &mut References) {
     let pointer = match object["kind"].as_str() {
         Some("Pod") => "/spec",

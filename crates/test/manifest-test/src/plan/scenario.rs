@@ -1,4 +1,6 @@
-//! Assembles the scenario of one check for one batch.
+//! Assembles the scenario that runs one check on one [`Batch`] of workloads.
+//!
+//! A scenario consists of *arms*: lists of steps that run in parallel.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -40,12 +42,12 @@ pub struct Plan {
     pub files: BTreeMap<String, String>,
     /// The Secrets whose real values are in the files, as `NAMESPACE/NAME`. Real containers can read them.
     pub real_secrets: BTreeSet<String>,
-    /// The arms of the observed workloads.
+    /// For each workload under test, the arm that sends it requests and rolls it out.
     pub workloads: Vec<WorkloadArm>,
     /// The arms of the additional clients.
     pub clients: Vec<ClientArm>,
-    /// The number of leading arms in the scenario that belong to namespaces. These arms deploy the objects and inject
-    /// the faults.
+    /// The number of namespace arms, which come first in the scenario. These arms deploy the objects and inject the
+    /// faults.
     pub namespace_arms: usize,
 }
 

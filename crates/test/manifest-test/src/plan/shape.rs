@@ -1,8 +1,8 @@
 //! The *shape* of a workload in a check is what the test cluster would run for it, minus the details that cannot affect
 //! a simulated container. Workloads with the same shape behave alike, so only one of them is simulated.
 //!
-//! A shape starts as the objects, steps and images of a plan. This module removes only the parts that it names. By
-//! default, a new field of an object, a step or an image therefore tells workloads apart.
+//! A shape is built from the objects, steps and images of the workload's scenario. Only the fields that this module
+//! lists are removed. Workloads that differ in any other field get different shapes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
@@ -25,8 +25,8 @@ use super::references::{References, collect_references};
 use super::setup::Setup;
 use crate::check::Check;
 
-/// The longest name that cannot affect a run. A longer one may not fit in the labels that its controller derives from
-/// it.
+/// A workload name of up to this length cannot affect a run. A longer name may not fit in the labels that controllers
+/// derive from it.
 const MAX_NAME_BYTES: usize = 50;
 /// The fields of a pod that a simulated container does not notice.
 const POD_INPUTS: [&str; 8] = [
@@ -126,8 +126,8 @@ fn competes_for_nodes(model: &Model, workload: &Workload) -> bool {
     workload.host_port().is_some() || (model.cluster.is_stated() && workload.placement.requests != Amounts::default())
 }
 
-/// Whether the workload's names or variables may affect its result, or make up much of the result's text. A shape
-/// leaves them out, so such a workload must be simulated itself.
+/// Whether the workload's names or environment variables may affect its result, or appear throughout its messages. A
+/// shape leaves out names and variables, so such a workload must be simulated itself.
 fn depends_on_names(workload: &Workload) -> bool {
     let pod = workload.pod();
     let mut mounts = pod.containers.iter().chain(&pod.init_containers).flat_map(|container| &container.volume_mounts);

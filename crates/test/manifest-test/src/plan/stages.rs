@@ -1,5 +1,7 @@
-//! Splits a plan into the stages of a branched simulation: the empty cluster, the running workloads, and the check. The
-//! first two stages contain nothing specific to a check, so that different checks can share them.
+//! Splits a scenario into three stages: start an empty cluster, start the workloads, and run the check.
+//!
+//! The first two stages contain nothing specific to a check, so checks can share them. Each check continues from a copy
+//! of the paused simulation, called a *checkpoint*.
 
 use serde_json::Value;
 use squall_lab::runner::Stage;
@@ -60,7 +62,8 @@ impl Plan {
     }
 }
 
-/// Returns an arm up to the barrier [`STARTED`], or `None` if it does nothing before that barrier.
+/// Cuts an arm (one of a scenario's parallel lists of steps) off after the barrier [`STARTED`]. Returns `None` if the
+/// arm does nothing before that barrier.
 fn until_started(arm: &Arm) -> Option<Arm> {
     let is_last = |step: &Step| matches!(step, Step::Barrier(barrier) if barrier.name == STARTED);
     let last = arm.steps.iter().position(is_last).filter(|index| *index > 0)?;

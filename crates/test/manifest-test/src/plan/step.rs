@@ -1,4 +1,6 @@
 //! Constructors for the arms and steps of a scenario.
+//!
+//! An *arm* is a list of steps. All arms run in parallel, and wait for each other at named *barriers*.
 
 use std::time::Duration;
 
@@ -22,7 +24,7 @@ const ABORTED_SECONDS: u64 = 10;
 /// The barrier after which all objects have been applied.
 pub const DEPLOYED: &str = "all is deployed";
 /// The barrier after which all workloads run. Keep the steps before it the same for all checks where possible, so that
-/// they can share a checkpoint.
+/// the checks can share one simulation of those steps.
 pub const STARTED: &str = "all has started";
 
 /// Returns an arm whose failed requests do not fail the scenario.
@@ -132,8 +134,8 @@ pub fn started(workload: &Workload) -> Step {
     Step::Await(Await { condition: rolled_out(workload, None), within, optional: false, fail_fast: true })
 }
 
-/// Returns the condition that all pods of a workload are available, and have `image` if it is given. Waiting for it
-/// promotes the pauses of an Argo Rollout.
+/// Returns a condition that holds when all pods of a workload are available, and run `image` if one is given. A step
+/// that waits for this condition promotes an Argo Rollout at each pause.
 pub fn rolled_out(workload: &Workload, image: Option<String>) -> Condition {
     let name = workload.object.name.clone();
     match workload.rollout() {

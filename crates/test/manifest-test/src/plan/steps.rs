@@ -29,7 +29,7 @@ use crate::check::Check;
 
 /// How long a version that never works stays deployed, in seconds.
 pub const BROKEN_VERSION_SECONDS: u64 = 20;
-/// How long to try a drain that a budget is known to block.
+/// The timeout of a drain if Squall already knows that a budget blocks it.
 const BLOCKED_DRAIN_TIMEOUT: Duration = Duration::from_secs(6);
 /// How long requests continue after a workload has recovered. By then, every node has dropped the old endpoints.
 pub const AFTERMATH_SECONDS: u64 = 2;
@@ -197,8 +197,8 @@ impl Script<'_> {
 
 /// Waits for the first version of a workload.
 ///
-/// If its pods compete for one disk, the check `rollout` waits here for only one pod. It waits for the others during
-/// the check, so that it observes what blocks them.
+/// If its pods compete for one disk, the check `rollout` waits here for only one pod. The wait for the other pods is
+/// part of the check itself, so that the check observes what blocks them.
 fn first_version(workload: &Workload, check: Check) -> Step {
     if check != Check::Rollout || workload.hang() != Some(Hang::SeveralPodsOnDisk) {
         return started(workload);
@@ -232,7 +232,7 @@ fn workload_steps(check: Check, workload: &Workload, backend: Backend) -> Vec<St
     let roll = set_image(workload, &image);
 
     let finished = rolled_out(workload, Some(image.clone()));
-    // A Rollout that pauses before it creates a pod gets no further by itself, so wait for the pause instead.
+    // Wait for the first new pod. If an Argo Rollout pauses before it creates that pod, wait for the pause instead.
     let first_pod = if argo::starts_paused(workload) { argo::paused(workload) } else { has_ready_pod(image.clone()) };
     let first_pod_timeout = timing::first_pod_timeout(workload);
     // With `Recreate`, the Deployment records the new revision only after the old pods are gone. An undo before that

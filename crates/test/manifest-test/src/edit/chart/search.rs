@@ -1,4 +1,4 @@
-//! Renders candidate values until they produce a fix.
+//! Searches for the Helm values that make a chart render a fix.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
@@ -19,8 +19,8 @@ use crate::edit::translator::VerifiedFix;
 
 /// The maximum number of Helm runs in the search for the values of one chart.
 const MAX_RUNS: usize = 200;
-/// The limit on the candidates tried for one change, once there is a usable result. Until this limit, the search tries
-/// to improve on a result that has a caveat or lacks the eviction policy.
+/// The maximum number of candidates to try for one change once a usable one is known. The search keeps trying if the
+/// usable candidate needs the user's review, or renders a budget without [`EVICTION_POLICY`].
 const MAX_TRIES_WITH_MATCH: usize = 4;
 /// The number of renderings that are kept.
 const CACHE_SIZE: usize = 8;
@@ -48,7 +48,7 @@ pub struct Search<'a> {
     settings: Vec<Setting<'a>>,
     original: Original<'a>,
     unchanged: Rendering,
-    /// The template of each object, by its title.
+    /// The template file of each object, by the object's kind and name.
     templates: BTreeMap<String, String>,
     /// The changes of all fixes. One value may produce several of them.
     all_changes: Vec<Change>,
@@ -98,7 +98,8 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// Finds the values for a fix of the document `workload`. `given` has the values of a fix that this one builds on.
+    /// Finds the values for a fix. `workload` is the index of its document. `given` has the values of the fixes that
+    /// this fix needs.
     pub async fn solve(&mut self, fix: &VerifiedFix<'_>, workload: usize, given: &[Change]) -> Result<Solution> {
         let mut solution = Solution::default();
         let mut expected = Vec::new();
@@ -187,15 +188,15 @@ impl<'a> Search<'a> {
         candidates: Vec<(Candidate, Option<String>)>,
     ) -> Result<Option<Solution>> {
         // The values so far may be enough: many charts add a budget as soon as there are two replicas. If that budget
-        // lacks the eviction policy, another candidate wins only if it sets the policy.
+        // lacks the eviction policy, try the other candidates, but prefer one only if it sets the policy.
         let nothing = Candidate { pointer: String::new(), changes: Vec::new(), is_preset: false };
         let mut best: Option<Solution> = None;
         let mut tried = vec![json!({})];
         for (candidate, caveat) in [(nothing, None)].into_iter().chain(candidates) {
             let values = [task.values, &candidate.changes].concat();
             let overrides = self.overrides(&values);
-            // Prefer the chart's own switch, even if it needs a review, to a raw object in a list such as
-            // `extraDeploy`.
+            // Once a chart value works, do not try to add a raw object to a list such as `extraDeploy`. The chart value
+            // is better, even if it needs a review.
             if best.is_some() && (tried.len() > MAX_TRIES_WITH_MATCH || candidate.is_object_list()) {
                 break;
             } else if tried.contains(&overrides) {

@@ -1,4 +1,4 @@
-//! The fixes of one chart, as values.
+//! Expresses the fixes of one chart as Helm values.
 
 use std::collections::BTreeMap;
 
@@ -154,7 +154,8 @@ impl Translator for Chart<'_> {
             changes.push(self.defaults.changes(&overrides(&shared)?, files)?);
         }
         if !own.is_empty() {
-            // A list in the user's values replaces the default list, so it has to repeat the items of the shared fixes.
+            // A list in the user's values replaces the chart's default list. The user's list must therefore repeat the
+            // items that the shared fixes add to the default list.
             let own = if overlap(&overrides(&own)?, &overrides(&shared)?) { &fixes } else { &own };
             changes.push(self.destination.changes(&overrides(own)?, files)?);
         }
