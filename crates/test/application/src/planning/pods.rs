@@ -107,7 +107,7 @@ fn controller_spec(app: &App<'_>, kind: &str, component: &Component) -> Value {
     if let Some(workload) = app.workload.filter(|_| component.membership.is_some()) {
         // With a manual strategy, assume that the user or operator waits for each new pod before replacing the next.
         let seconds =
-            if workload.strategy == Strategy::Manual { MAX_DELAY_SECONDS } else { workload.fields.min_ready_seconds };
+            if workload.strategy == Strategy::Manual { MAX_PERIOD_SECONDS } else { workload.fields.min_ready_seconds };
         spec["minReadySeconds"] = seconds.min(MAX_PERIOD_SECONDS).into();
     }
     spec

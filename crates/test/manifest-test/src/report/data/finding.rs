@@ -42,7 +42,7 @@ pub struct FindingReport {
     pub fix: Option<FixReport>,
     /// The choice that the user has to make, or the result of a fix that could not be verified.
     pub decision: Option<DecisionReport>,
-    /// The finding's line in a baseline.
+    /// The text that identifies the finding in a baseline file.
     pub id: String,
     /// Who is affected, when, and for how long.
     #[schemars(with = "Option<String>")]
@@ -138,7 +138,8 @@ pub struct FixSummary {
     pub tried: String,
     /// Whether the fix is verified.
     pub is_proven: bool,
-    /// The total of the symptom over all repeated checks, before and after the fix.
+    /// The effect of the problem, such as the number of failed requests, before and after the fix. Each number is a sum
+    /// over the checks that ran again.
     pub sums: [usize; 2],
 }
 

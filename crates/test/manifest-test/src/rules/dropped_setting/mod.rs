@@ -9,7 +9,7 @@ use crate::rules::detector::Detector;
 pub const RULE: Rule = Rule(&Declaration {
     id: "dropped-setting",
     problem: "A change removes access or a setting, or lowers a timeout or a memory limit.",
-    remedy: "Restore it, unless the app no longer needs it.",
+    remedy: "Restore the access or the value, unless the app no longer needs it.",
     page: include_str!("page.md"),
     checks: &[Check::Application],
     proof: Proof::Manifests,

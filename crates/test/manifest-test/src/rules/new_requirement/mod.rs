@@ -9,7 +9,7 @@ use crate::rules::detector::Detector;
 pub const RULE: Rule = Rule(&Declaration {
     id: "new-requirement",
     problem: "The manifests need something that neither they nor the old version provide.",
-    remedy: "Make sure that the cluster has it before you deploy.",
+    remedy: "Before you deploy, make sure that the cluster meets the requirement.",
     page: include_str!("page.md"),
     checks: &[Check::Application],
     proof: Proof::Manifests,

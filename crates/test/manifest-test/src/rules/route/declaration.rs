@@ -5,7 +5,7 @@ use crate::rule::{Declaration, Harm, Proof, Property, Rule};
 pub const RULE: Rule = Rule(&Declaration {
     id: "route",
     problem: "An Ingress or a route cannot deliver its requests to a Service.",
-    remedy: "Point it to a Service and a port that exist.",
+    remedy: "Point the route to a Service and a port that exist.",
     page: include_str!("page.md"),
     checks: &[],
     proof: Proof::Manifests,
