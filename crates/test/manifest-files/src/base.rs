@@ -1,10 +1,10 @@
-//! The old version of a repository, when a test is about a change.
+//! The old version of a repository. A test of a change starts from this version.
 
 use std::path::PathBuf;
 
 use crate::target::Skipped;
 
-/// The old version that a whole test compares the manifests with.
+/// The old version of all manifests in a test.
 #[derive(Debug, Clone, Default)]
 pub struct Base {
     /// The name by which the user knows the old version, such as `origin/main`.

@@ -60,8 +60,8 @@ pub struct Refusal {
     pub message: String,
     /// The changed lines that lead to the error, as a sentence.
     pub cause: Option<String>,
-    /// Whether the tested change causes the error. This is true if a real upgrade certainly fails, but an upgrade from
-    /// the old version to itself works with the same values.
+    /// Whether the tested change causes the error. If true, a real upgrade certainly fails, but the same values work in
+    /// an upgrade from the old version to itself.
     pub is_caused_by_change: bool,
 }
 

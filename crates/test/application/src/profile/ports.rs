@@ -14,8 +14,8 @@ use crate::plan::Handler;
 
 type Ports = BTreeSet<u16>;
 
-/// Returns the ports that a container listens on. The value is true if the container fails when that port is already in
-/// use.
+/// Returns the ports that a container listens on. A port maps to true if a conflict on that port makes the container
+/// fail.
 pub fn listening(new: View<'_>, old: Option<View<'_>>) -> BTreeMap<u16, bool> {
     if new.member.must_exit {
         return BTreeMap::new();

@@ -57,8 +57,8 @@ pub fn infer(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts) -> Program {
     }
 }
 
-/// Returns whether the simulation has all variables and mounted files of a container. It lacks the files that other
-/// programs write to a volume, and the service account token.
+/// Returns whether the simulation has all variables and mounted files of a container. The simulation lacks the service
+/// account token and any files that other programs write to a volume.
 fn has_known_inputs(view: View<'_>) -> bool {
     let is_alone =
         view.app.members.iter().find(|member| member.is_init).is_some_and(|first| std::ptr::eq(first, view.member));

@@ -46,7 +46,7 @@ pub struct Setting {
     pub words: Vec<String>,
     pub value: String,
     pub site: Site,
-    /// The ConfigMap or Secret that the value or a part of it is from.
+    /// The ConfigMap or Secret that supplies all or part of the value.
     pub source: Option<ObjectId>,
 }
 

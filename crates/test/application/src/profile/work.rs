@@ -97,8 +97,7 @@ pub fn migrates(view: View<'_>) -> bool {
         && (KNOWLEDGE.migrations.occurs_in(&line) || (is_job && KNOWLEDGE.setup_jobs.occurs_in(&view.app.id.name)))
 }
 
-/// Returns how certain it is that a container becomes ready only after its database migration, or `None` if it does not
-/// wait for one.
+/// Returns `Some` if a container becomes ready only after its database migration. The weight gives the certainty.
 ///
 /// If a Job sets up the database at the first installation, the app probably cannot serve until then.
 pub fn awaits_migration(new: View<'_>, old: Option<View<'_>>) -> Option<Weight> {

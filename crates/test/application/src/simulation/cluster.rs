@@ -169,7 +169,7 @@ impl Cluster {
             && (component.membership.is_none() || self.world.members(component.id()).len() == component.pods)
     }
 
-    /// Returns the components of a kind that have settled.
+    /// Returns the settled components of the given kind.
     pub fn working(&self, kind: ComponentKind) -> impl Iterator<Item = &'static Component> {
         self.world.version().of_kind(kind).filter(|component| self.is_settled(component))
     }

@@ -20,7 +20,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(150);
 const REQUEST_INTERVAL: Duration = Duration::from_millis(250);
 
 impl Cluster {
-    /// Restarts each workload that may behave differently in a restart than at its first start.
+    /// Restarts the workloads for which a restart may reveal new failures.
     pub async fn restart_all(&self) -> anyhow::Result<Vec<Failure>> {
         let (world, version) = (self.world, self.world.version());
         let watched = Vec::from_iter(version.entries.iter().filter(|entry| entry.unwatched.is_some()));

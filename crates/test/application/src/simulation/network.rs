@@ -30,7 +30,7 @@ pub struct Caller<'a> {
     pub component: Option<&'a Component>,
     /// The field that contains the address. A short host name is looked up in the namespace of this field's object.
     pub site: &'a Site,
-    /// Whether the caller is known to expect a Service of the application.
+    /// Whether the address is known to refer to a Service of the application.
     pub is_internal: bool,
     /// Whether several workloads get the same setting. If so, this caller might not use the address.
     pub is_shared: bool,

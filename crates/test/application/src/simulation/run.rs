@@ -52,7 +52,7 @@ impl Response {
     }
 }
 
-/// Returns the first process of a simulation, which runs a [`Plan::request`] and prints a [`Response`].
+/// Returns the first process of a simulation. That process runs a [`Plan::request`] and prints a [`Response`].
 ///
 /// # Errors
 /// If the request cannot be decoded.
@@ -155,8 +155,8 @@ async fn perform(cluster: &Cluster, event: Event) -> anyhow::Result<Vec<Failure>
     }
 }
 
-/// Returns whether a failure only follows from another workload or Job being stuck. If several of them wait for each
-/// other in a cycle, only the first one is reported.
+/// Returns whether a failure is just a consequence of another stuck workload or Job. If several workloads or Jobs wait
+/// for each other in a cycle, only the first one is reported.
 fn is_consequence(failure: &Failure, all: &[Failure]) -> bool {
     let stuck = || all.iter().filter(|it| it.is_stuck);
     let awaited_by = |start: &Failure| {

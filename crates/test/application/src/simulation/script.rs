@@ -4,7 +4,7 @@
 //!
 //! - It has a known cause, such as an unreachable Service.
 //! - The shell understands the whole script.
-//! - The old version has the same image and executable.
+//! - The old version has the same image and executable. This proves that the executable exists.
 //!
 //! Any other script is assumed to succeed.
 
@@ -129,8 +129,8 @@ impl PodNetwork for Script {
         self.container.environment.network.destinations(host, port)
     }
 
-    /// The simulation does not know how the real server would respond. So if a connection succeeds, it tells the shell
-    /// that the host is outside the cluster.
+    /// The simulation does not know how the real server would respond. A successful connection therefore returns
+    /// [`Connection::Outside`]. The shell then assumes that the command succeeds.
     fn connect<'a>(&'a self, host: &'a str, port: u16, _: Duration) -> BoxFuture<'a, Connection> {
         Box::pin(async move {
             let (container, address) = (&self.container, Address::new(host, Some(port)));

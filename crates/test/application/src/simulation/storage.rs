@@ -22,7 +22,7 @@ enum Written {
 }
 
 impl Container {
-    /// Fails at the first need that the container does not meet.
+    /// Checks that the container has everything it needs. Fails at the first unmet need.
     pub async fn check_needs(&self) -> Result<(), Obstacle> {
         for need in &self.program.needs {
             let is_met = match &need.resource {

@@ -21,7 +21,8 @@ const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub struct Recording {
     pub timeline: Timeline,
-    /// The calls that failed because of a name, a port or a policy, by caller and key, with how long each failed.
+    /// The calls that failed because of a name, a port or a policy. The map's key is the caller and the failure's key.
+    /// Each value includes how long the call kept failing.
     broken_calls: BTreeMap<(ObjectId, String), (Failure, Duration)>,
 }
 
@@ -84,7 +85,7 @@ impl Cluster {
         states
     }
 
-    /// Lets one serving container of each program and version make its calls.
+    /// Makes the calls of each program, and returns the failures. Uses one serving container per program and version.
     async fn failed_calls(&self) -> BTreeMap<(ObjectId, String), Failure> {
         let world = self.world;
         let mut seen = BTreeSet::new();

@@ -9,7 +9,7 @@ use super::texts::{self, Shape, Text, Texts, code_lines, unquoted};
 
 /// The longest text that is examined.
 const MAX_TEXT_LEN: usize = 256 << 10;
-/// The maximum number of settings in one file to search for a setting that has moved.
+/// The search for a moved setting covers at most this many settings per file.
 const MAX_COMPARED: usize = 500;
 /// The maximum nesting depth of embedded files, such as JSON inside a YAML file inside a ConfigMap.
 const MAX_DEPTH: usize = 3;
