@@ -24,10 +24,10 @@ pub const DEFAULT_RELEASE: &str = "test";
 pub struct Target {
     /// The path by which the user knows the target, such as `charts/web`.
     pub name: String,
-    /// The names that the target would have if no Flux or Argo CD object deployed it with its own settings. A baseline
-    /// file of known errors may refer to the target by these names.
+    /// The names that the target would have without the settings of Flux or Argo CD. A baseline file of known errors
+    /// may refer to the target by these names.
     pub former_names: Vec<String>,
-    /// Maps each name or namespace that depends on Flux variables to its value without those variables.
+    /// The names and namespaces that depend on Flux variables. Each maps to its value without those variables.
     pub names_without_variables: HashMap<String, String>,
     /// How the documents were produced.
     pub kind: TargetKind,
@@ -55,8 +55,8 @@ pub struct Target {
     pub refusal: Option<Refusal>,
     /// The user's values that have an effect in the old version of the chart, but not in this version.
     pub lost_values: Vec<LostValue>,
-    /// Whether both versions get the same Helm values from the user, so that every difference comes from the new chart.
-    /// It is false if the tested commits edit the chart itself.
+    /// Whether the user switches to another version of the chart, but keeps the same Helm values. Every difference then
+    /// comes from the new chart. Editing the chart in the tested commits does not count as such a switch.
     pub keeps_values: bool,
     /// Whether the chart calls `lookup` for something that only the user's cluster knows.
     pub has_unknown_lookups: bool,
@@ -71,7 +71,7 @@ pub struct Target {
 pub enum OtherVersion {
     /// The version that the target replaces, from files or a git revision. It has no documents if the target is new.
     Previous(Arc<Target>),
-    /// The version that the target replaces, as a cluster has it. Its objects have the fields that a server adds, and
+    /// The version that the target replaces, read from a cluster. Its objects have the fields that a server adds, and
     /// its Secrets have no data.
     Running(Arc<Target>),
     /// The same chart, rendered again with its chart version and app version increased. Each document has the same

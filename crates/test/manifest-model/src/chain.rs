@@ -18,8 +18,8 @@ pub struct Chain {
     pub path: Vec<Member>,
     /// The containers that no request passes through.
     pub bystanders: Vec<Member>,
-    /// The names of the `bystanders` that may belong in `path` after all, because the first container of `path` may
-    /// forward requests to them. A bystander is listed only if it stops before that container.
+    /// The names of the `bystanders` that may belong in `path` after all. The first container of `path` may forward
+    /// requests to them. A bystander is listed only if it stops before that container.
     pub doubtful: Vec<String>,
     /// The proxy that a service mesh injects in front of `path`.
     pub mesh: Option<Mesh>,
@@ -101,7 +101,7 @@ impl Chain {
         self.path.len() > 1 || self.simulated_mesh().is_some()
     }
 
-    /// Whether the rule `pre-stop` leaves an early exit of the pod to other rules, such as `container-exits-early` and
+    /// Whether a rule other than `pre-stop` reports an early exit of the pod. Examples are `container-exits-early` and
     /// `hook-program`.
     ///
     /// That is the case if a container other than the main one accepts the connections, or if the main container's hook

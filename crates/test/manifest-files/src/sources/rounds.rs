@@ -75,10 +75,10 @@ struct Candidate {
 ///
 /// - Its Flux or Argo CD object has settings.
 /// - An overlay includes it, so it has no target of its own.
-/// - The change points its Flux or Argo CD object at another path.
+/// - Its Flux or Argo CD object had another path or namespace in the old version.
 ///
-/// A build replaces the target that tests the directory without settings. So once one object needs a build, every other
-/// object that applies the same directory gets a build too.
+/// Once a directory has a build, it is not also tested without settings. Every other object that applies the directory
+/// therefore needs its own build.
 fn queue_builds(versions: &mut [&mut Version], canonical: Canonical<'_>) {
     let mut waiting: Vec<Vec<Synced>> = versions.iter_mut().map(|version| waiting_directories(version)).collect();
     let key = |synced: &Synced| (synced.parent.clone(), synced.object.id(""));
@@ -160,8 +160,10 @@ impl Candidate {
     }
 }
 
-/// Drops the overlays and plain manifests that are built with Flux or Argo CD settings instead. An input that the new
-/// version still tests without settings also stays in the old version. Otherwise the change would seem to add it.
+/// Drops the overlays and plain manifests that are built with Flux or Argo CD settings instead.
+///
+/// The old version keeps an input if the new version still tests it without settings. Otherwise the change would seem
+/// to add that input.
 fn drop_built_inputs(versions: &mut [&mut Version], canonical: Canonical<'_>) {
     let [new, older @ ..] = versions else { return };
     let built = new.built_inputs.clone();
@@ -185,8 +187,8 @@ async fn expand_sets(version: &mut Version, workspace: &Workspace) {
         let indexes = own().map(|(index, _)| index).collect();
         target.delegate(&indexes);
     }
-    // Skip a set that was already expanded. A set may generate the Application that deploys the set itself, which would
-    // loop.
+    // Skip a set that was already expanded. Otherwise a set that deploys itself through a generated Application would
+    // be expanded in every round.
     sets.retain(|(.., set)| !version.sets.values().any(|earlier| *earlier == set.json));
     for (parent, namespace, set) in sets {
         let Some(request) = version.requests.get(&parent).cloned() else { continue };

@@ -15,10 +15,10 @@ use crate::target::{DEFAULT_NAMESPACE, Document, Target, TargetKind};
 
 /// The kinds that apply to all pods of their namespace, or to those that they select.
 const NAMESPACE_WIDE_KINDS: [&str; 3] = ["LimitRange", "NetworkPolicy", "ResourceQuota"];
-/// The kinds that apply to the objects that name them.
+/// The kinds that a workload refers to by name.
 const NAMED_KINDS: [&str; 6] =
     ["ConfigMap", "PersistentVolumeClaim", "PriorityClass", "Secret", "ServiceAccount", "StorageClass"];
-/// The kinds that apply to the workload or the Service that they select or name.
+/// The kinds that attach to a workload or a Service, through a selector or by name.
 const ATTACHED_KINDS: [&str; 7] =
     ["GRPCRoute", "HTTPRoute", "HorizontalPodAutoscaler", "Ingress", "PodDisruptionBudget", "ScaledObject", "Service"];
 /// The kinds that every target offers to the others, even if the target is a chart with workloads.
@@ -116,7 +116,7 @@ impl Offers {
     }
 }
 
-/// Adds to each target the objects from other targets of the same version that apply to it.
+/// Lets the targets of one version borrow the objects that they need from each other.
 pub fn share(targets: &mut [Target]) {
     let offers = Offers::of(&*targets);
     targets.iter_mut().for_each(|target| offers.lend(target, &[]));
@@ -124,9 +124,9 @@ pub fn share(targets: &mut [Target]) {
 
 /// Returns the objects of a target that may apply to other targets.
 ///
-/// A target with workloads is an app, and offers less. It does not offer its policies, ConfigMaps and similar objects
-/// if they are in the default namespace. Unrelated apps often share that namespace only because they specify none. A
-/// chart with workloads offers no such objects in any namespace, because they are meant for the chart's own pods.
+/// A target with workloads is an app, and offers less. It offers its policies, ConfigMaps and similar objects only
+/// outside the default namespace. Unrelated apps often end up in the default namespace, because they specify no
+/// namespace. A chart with workloads never offers such objects, because they are meant for the chart's own pods.
 pub fn offered(target: &Target) -> impl Iterator<Item = &Document> {
     let is_app = target.documents.iter().any(workload::is_workload);
     let is_chart = matches!(target.kind, TargetKind::Chart { .. });

@@ -1,4 +1,5 @@
-//! Finds out which kustomizations use each file. It covers the whole project, including untested kustomizations.
+//! Finds out which kustomizations use each file. The search covers the whole project, including untested
+//! kustomizations.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::{Path, PathBuf};

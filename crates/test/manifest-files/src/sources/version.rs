@@ -37,10 +37,10 @@ pub struct Version {
     pub unrendered: HashMap<String, Skipped>,
     /// What became of each file.
     pub files: FileUses,
-    /// The Flux and Argo CD objects that each deploy a target.
+    /// Which Flux or Argo CD object deploys which target.
     pub origins: Vec<Origin>,
-    /// The directories and files that are built with the settings of a Flux or Argo CD object, as canonical paths of
-    /// the new version.
+    /// The directories and files that are built with the settings of a Flux or Argo CD object. Each path is the
+    /// canonical path in the new version.
     pub built_inputs: HashSet<PathBuf>,
     /// Each `ApplicationSet`, by the name of its target.
     pub sets: HashMap<String, Value>,
@@ -60,8 +60,8 @@ pub struct Version {
     unnamed_charts: HashMap<String, PathBuf>,
     /// The absolute paths of the charts that a release installs.
     installed_charts: HashSet<PathBuf>,
-    /// The objects that install a chart and were queued in earlier rounds, as JSON. They are not queued again, because
-    /// an `Application` may install itself.
+    /// The releases that were queued in earlier rounds, each as the JSON of its Flux or Argo CD object. They are not
+    /// queued again, because an `Application` may install itself.
     earlier_releases: HashSet<String>,
     names: HashSet<String>,
 }
@@ -118,7 +118,7 @@ impl Version {
         Ok(version)
     }
 
-    /// Returns the files that git tracks although they match `.gitignore`, and their parent directories. Looks in the
+    /// Returns the tracked files that match `.gitignore`, together with their parent directories. Looks in the
     /// repository of each directory in `request`.
     async fn tracked_but_ignored(&mut self, request: &Request) -> HashSet<PathBuf> {
         let directories = request.paths.iter().filter(|path| path.is_dir() && !request.is_tracked);
@@ -276,7 +276,7 @@ impl Version {
         untested
     }
 
-    /// Records the use of the files that the targets were read from, and of those that were skipped.
+    /// Records a [`FileUse`] for each source file of a target, and for each skipped file.
     pub fn record_targets(&mut self) {
         for target in &self.targets {
             let documents = target.all_documents().map(|document| &document.file);
@@ -328,8 +328,8 @@ impl Version {
     }
 }
 
-/// Returns the overlay or the plain file that an object comes from, if its target was rendered without Flux or Argo CD
-/// settings.
+/// Returns the overlay or the plain file that `document` comes from. Returns `None` if `target` was rendered with Flux
+/// or Argo CD settings.
 pub fn input_of<'a>(target: &'a Target, document: &'a Document) -> Option<&'a Path> {
     match &target.input {
         _ if target.customization.is_some() => None,

@@ -96,7 +96,7 @@ struct Pending {
     absolute: PathBuf,
     /// `None` if `.gitignore` files are disregarded.
     ignores: Option<Vec<Rc<Gitignore>>>,
-    /// Whether `.gitignore` matches the entry. Such an entry is visited only if git tracks it or files in it.
+    /// Whether `.gitignore` matches the entry. Such an entry is visited only if it is a tracked file or contains one.
     is_ignored: bool,
 }
 

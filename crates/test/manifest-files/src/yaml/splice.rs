@@ -152,7 +152,7 @@ impl Editor<'_> {
         }
     }
 
-    /// Returns the end of the last line of an entry, or of the comments that are indented below it.
+    /// Returns the end of an entry's last line. Indented comments below the entry count as part of it.
     fn end_with_comments(&self, entry: &Entry) -> usize {
         let mut end = line_end(self.text, entry.value.range.end);
         if self.keeps_empty_lines(&entry.value) {

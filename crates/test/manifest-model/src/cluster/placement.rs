@@ -150,7 +150,7 @@ fn disks<'a>(workload: &'a WorkloadSpec, storage: &Storage<'a>, users: &ClaimUse
     disks
 }
 
-/// Returns what a pod requests. A limit without a request is also the request.
+/// Returns what a pod requests. A missing request defaults to the limit.
 fn requests(pod: &PodSpec) -> Amounts {
     let mut pod = pod.clone();
     for container in pod.containers.iter_mut().chain(&mut pod.init_containers) {

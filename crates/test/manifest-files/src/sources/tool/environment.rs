@@ -1,7 +1,7 @@
 //! Builds the environment of a tool from an allowlist of the variables that the tool needs.
 //!
-//! Nothing else is inherited. In a git hook, for example, `GIT_DIR` and `GIT_INDEX_FILE` would make the git commands
-//! that kustomize runs for a remote base change the user's repository.
+//! Nothing else is inherited. For example, kustomize runs git to fetch a remote base. In a git hook, `GIT_DIR` and
+//! `GIT_INDEX_FILE` would make that fetch change the user's repository.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
