@@ -55,8 +55,10 @@ impl Job {
         }
     }
 
-    /// Returns whether the job can be postponed until the Flux settings are known. That holds for an overlay with a
-    /// `HelmRelease`, unless the user named it or it has an object that could supply settings, such as a ConfigMap.
+    /// Returns whether the job can be postponed until the Flux settings are known.
+    ///
+    /// Only an overlay with a `HelmRelease` can wait. It cannot wait if the user named the overlay. It also cannot wait
+    /// if one of its objects, such as a ConfigMap, could supply settings.
     pub fn can_wait(&self) -> bool {
         let Source::Overlay(overlay) = &self.source else { return false };
         let has_settings =

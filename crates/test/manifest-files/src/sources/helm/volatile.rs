@@ -98,8 +98,8 @@ pub fn copy_volatile(target: &Target, repeated: &Target, other: &mut Target) {
     }
 }
 
-/// Returns, for each document of `target`, its index in `other`. Documents whose name does not occur in `other` are
-/// matched in order within their kind, because their names may be random.
+/// Returns, for each document of `target`, its index in `other`. A name that does not occur in `other` may be random.
+/// Documents with such names are matched by kind, in order.
 pub fn counterparts(target: &Target, other: &Target) -> Vec<Option<usize>> {
     let mut by_id: HashMap<ObjectId, VecDeque<usize>> = HashMap::new();
     for (index, id) in other.ids().enumerate() {

@@ -112,8 +112,8 @@ impl Inputs {
             let mut command = Invocation::new(tool, Network::unless_offline(self.boundary.is_offline))
                 .arg(subcommand)
                 .arg(below(&root, &self.directory))
-                // kustomize leaves its clones behind if it is killed, so make it clone into the workspace, which is
-                // removed.
+                // If kustomize is killed, it leaves its clones behind. Clones in the workspace are removed with the
+                // workspace.
                 .env("TMPDIR", workspace.directory()?);
             if !self.remotes.iter().any(|remote| local_repository(remote).is_some()) {
                 command = command.env("GIT_CONFIG_PARAMETERS", NO_LOCAL_REPOSITORIES);
@@ -157,8 +157,8 @@ impl Inputs {
         Ok(())
     }
 
-    /// Returns whether kustomize would read `file` as the kustomization of an included directory, even if Squall saw it
-    /// only as an ordinary input.
+    /// Returns whether kustomize would read `file` as the kustomization of an included directory. Squall may have seen
+    /// the file only as an ordinary input, without checking its entries.
     fn is_unchecked_kustomization(&self, file: &Path) -> bool {
         let is_included = |directory: &Path| self.directories.contains(&boundary::resolve(directory));
         FILE_NAMES.iter().any(|name| file.ends_with(name)) && file.parent().is_some_and(is_included)

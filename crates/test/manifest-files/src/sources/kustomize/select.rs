@@ -34,8 +34,7 @@ pub struct Overlay {
 pub struct Selection {
     /// The kustomizations to test.
     pub overlays: Vec<Overlay>,
-    /// The kustomizations that cannot be tested: unrendered templates, and components that have workloads but that no
-    /// overlay includes.
+    /// The kustomizations that cannot be tested: unrendered templates, and unused components with workloads.
     pub skipped: Vec<Skipped>,
     /// Why the files of each unused kustomization are not tested. A kustomization is unused if it is neither tested nor
     /// included by a tested one.

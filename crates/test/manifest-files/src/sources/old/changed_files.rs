@@ -34,7 +34,7 @@ pub struct Uses<'a> {
 pub struct ChangedFiles {
     /// How the test covers each file.
     pub uses: FileUses,
-    /// The changed files that should have been tested but were not, unless they are reported elsewhere.
+    /// The changed files that should have been tested but were not. Files that are reported elsewhere are left out.
     pub untested: Vec<Skipped>,
 }
 
@@ -108,8 +108,7 @@ impl Uses<'_> {
         }
     }
 
-    /// Returns whether `file` is an unused values file: it is in the chart of each target in `readers`, but none of
-    /// those targets passes it to Helm.
+    /// Returns whether `file` is an extra values file in a chart, and no target in `readers` passes the file to Helm.
     fn has_unused_values(&self, file: &Path, readers: &BTreeSet<String>) -> bool {
         readers.iter().all(|name| {
             let input = self.targets.iter().find(|target| target.name == *name).map(|target| &target.input);

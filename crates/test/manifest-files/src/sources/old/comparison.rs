@@ -107,8 +107,7 @@ impl Comparison {
         self.new.finish(Some(self.base), self.tree.workspace)
     }
 
-    /// Sets the deploy tools, and reports the untested `Application` and Flux `Kustomization` objects that the change
-    /// touches.
+    /// Sets the deploy tools. Reports each changed `Application` or Flux `Kustomization` that is not tested.
     fn assign_tools(&mut self) {
         self.old.assign_tools(&[]);
         let old: HashSet<_> = self.old.targets.iter().flat_map(|it| &it.delegated).map(|it| &it.json).collect();

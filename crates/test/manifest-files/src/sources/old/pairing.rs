@@ -186,7 +186,7 @@ fn find_partners(new: &[Target], old: &[Target]) -> Vec<Option<usize>> {
             *shared.entry((index, *holder)).or_default() += 1;
         }
     }
-    // Shared objects cannot tell environments apart, so rank by the end of the path first: `deploy/prod` replaces
+    // Different environments often have the same objects, so rank by the end of the path first: `deploy/prod` replaces
     // `k8s/prod` rather than `k8s/staging`.
     let mut candidates: Vec<_> = shared.into_iter().collect();
     candidates.sort_by_cached_key(|&((index, holder), count)| {

@@ -42,7 +42,7 @@ async fn render_upgrade(pair: &mut Pair, redeploy: Redeploy, tree: &OldTree) {
         Ok(lost) => pair.new.lost_values = lost,
         Err(error) => pair.new.assumptions.push(format!("the chart still reads all of your values: {error:#}")),
     }
-    // Do not look for surprises in a chart that the tested commits edit. Their author knows what changes in it.
+    // If the tested commits edit the chart itself, their author knows what changed. Do not examine such a chart.
     let is_edited = tree.is_revision() && matches!(&pair.new.input, Input::Chart(chart) if chart.path.is_dir());
     if !is_edited && let Err(error) = helm::examine_new_chart(&mut pair.new, old, workspace).await {
         pair.new.assumptions.push(format!("the new chart keeps your settings: {error:#}"));

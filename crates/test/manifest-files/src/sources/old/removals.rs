@@ -1,5 +1,5 @@
-//! Finds the changes that no remaining [target](crate::target) would report: removed inputs, and changes to what Flux
-//! or Argo CD applies.
+//! Finds the changes that the tests of the remaining [targets](crate::target) would miss. These are removed inputs, and
+//! changes to the objects that make Flux or Argo CD apply a directory.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::Path;

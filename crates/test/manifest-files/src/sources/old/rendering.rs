@@ -124,7 +124,7 @@ impl Comparison {
         self.old.jobs.retain(|job| !identical.contains(&job.name));
     }
 
-    /// Leaves out each `ApplicationSet` that cannot be expanded, if the change touches neither it nor its files.
+    /// Leaves out each unchanged `ApplicationSet` that cannot be expanded. Its input files must be unchanged too.
     fn set_unchanged_sets_aside(&mut self) {
         let old: HashMap<TargetKey, _> = self.old.sets.iter().map(|it| (TargetKey::of(it.0), it)).collect();
         for (name, set) in &self.new.sets {

@@ -143,8 +143,8 @@ fn is_applied(target: &Target) -> bool {
     objects(target) == objects(running)
 }
 
-/// Returns the live objects that `target` defines. Also returns others of the same [`Owner`] that are not yet
-/// `claimed`.
+/// Returns the live objects that `target` defines. Also returns the other live objects of the same [`Owner`], unless
+/// they are already in `claimed`.
 fn select<'a>(
     target: &Target,
     live: &'a BTreeMap<ObjectId, Document>,

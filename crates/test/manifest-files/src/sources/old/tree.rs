@@ -28,7 +28,7 @@ pub struct OldTree {
     counterparts: Vec<Counterpart>,
     /// The old paths, if they do not correspond to the new paths one by one.
     unmatched: Vec<PathBuf>,
-    /// For each tested path that the old version lacks, the paths from which it was moved. All paths are absolute.
+    /// The former paths of each tested path that is missing from the old version. All paths are absolute.
     moved: HashMap<PathBuf, BTreeSet<PathBuf>>,
     /// The absolute paths that git ignores in the work tree.
     ignored: HashSet<PathBuf>,
@@ -83,7 +83,7 @@ impl OldTree {
         Ok(Self { name, boundary, counterparts: pairs.collect(), ..Self::default() })
     }
 
-    /// Exports the commit at which `HEAD` branched off from `revision`, from the repository of the tested paths.
+    /// Exports the merge base of `HEAD` and `revision`. Uses the repository that contains the tested paths.
     ///
     /// # Errors
     /// If git does not have that commit, or does not track one of the tested paths.
@@ -159,7 +159,7 @@ impl OldTree {
         Ok(())
     }
 
-    /// Returns whether a path does not exist yet, and no symbolic link leads it out of the temporary directory.
+    /// Returns whether a new file can be created at `path` without a symbolic link leading out of the export.
     pub(super) fn is_free_in_export(&self, path: &Path) -> bool {
         let existing = path.ancestors().find(|ancestor| ancestor.symlink_metadata().is_ok());
         let real = existing.filter(|existing| *existing != path).and_then(|existing| existing.canonicalize().ok());
@@ -194,8 +194,8 @@ impl OldTree {
         for request in &mut requests {
             let former = request.paths.iter().filter_map(|path| self.moved.get(&paths::absolute(path))).flatten();
             let former = former.filter(|path| !path.ancestors().any(|it| requested.contains(it)));
-            // If several paths were moved into one tested directory, treat them as its entries, and not as paths that
-            // the user named.
+            // Several old paths may have been moved into one tested directory. The user did not name those paths, so
+            // treat them as the results of a directory search.
             request.has_found_paths = former.clone().count() > request.paths.len();
             request.paths = request.paths.iter().chain(former).map(relocate).filter(|path| is_present(path)).collect();
             request.left_out = request.left_out.iter().map(relocate).collect();

@@ -13,8 +13,8 @@ use crate::target::Document;
 pub const BASE64: &str = "cGxhY2Vob2xkZXI=";
 /// The usual names of a variable that holds the namespace of the manifests.
 const NAMESPACE_VARIABLES: [&str; 5] = ["NAMESPACE", "NS", "K8S_NAMESPACE", "KUBE_NAMESPACE", "KUBERNETES_NAMESPACE"];
-/// The maximum length of a made-up name. This is the limit for a port name, and it leaves room for the text around a
-/// placeholder in other names.
+/// The maximum length of a made-up name. A port name cannot be longer. In other names, this limit leaves room for the
+/// text around the placeholder.
 const MAX_NAME_LENGTH: usize = 15;
 
 /// Returns a value for a placeholder in a field of a document.

@@ -96,8 +96,8 @@ impl Groups {
 
     /// Returns the unit that represents a directory that the user named.
     ///
-    /// This is the unit with the directory's own files. If there are no such files and only one group is below the
-    /// directory, it is a unit of that group.
+    /// This is the unit with the directory's own files. A directory without files is represented by the first unit
+    /// below it, provided that all units below it form one group.
     fn main_unit(&self, units: &[Unit], directory: &Path) -> Option<usize> {
         let directory = directory.strip_prefix(".").unwrap_or(directory);
         let is_below = |index: &usize| !units[*index].is_named && units[*index].path.starts_with(directory);

@@ -12,9 +12,9 @@ use super::unit::Unit;
 use crate::sources::references::{self, Reference};
 use crate::target::Document;
 
-/// How many definitions of an object are examined on each side of the unit that refers to it.
+/// How many definitions are examined before and after the referring unit, in the list of units.
 ///
-/// Units are sorted by path, so these are the nearby directories. The limit keeps the search linear.
+/// Units are sorted by path, so these definitions are in nearby directories. The limit keeps the search linear.
 const WINDOW: usize = 64;
 /// The kinds that many independent apps use.
 const SHARED_KINDS: [&str; 5] =

@@ -88,8 +88,8 @@ fn target(group: &Group, units: &[Unit], request: &Request) -> Target {
     target
 }
 
-/// Returns the name of a group's target. This is the directory that contains the group and nothing else. If there is no
-/// such directory, it is the group's first directory with workloads.
+/// Returns the name of a group's target. The name is the directory that contains only this group. If there is no such
+/// directory, the name is the group's first directory with workloads.
 fn name(group: &Group, units: &[Unit]) -> String {
     let members: Vec<&Unit> = group.members.iter().map(|member| &units[*member]).collect();
     if let [only] = members[..]
