@@ -52,7 +52,7 @@ pub fn policies(
     all
 }
 
-/// Returns the labels that a chart's Argo CD `Application` gives to the namespace that it creates.
+/// Returns the namespace labels from the `managedNamespaceMetadata` of a chart's Argo CD `Application`.
 fn managed_labels(target: &Target) -> Option<Labels> {
     let Input::Chart(chart) = &target.input else { return None };
     chart.release_object.as_ref().map(namespace_labels_of_application)

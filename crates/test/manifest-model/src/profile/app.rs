@@ -92,8 +92,8 @@ impl App {
         }
         Some(match (self.exclusion()?, self.pin()) {
             (_, Some(Pin::Node)) | (Exclusion::Zone, Some(Pin::Zone)) => Domains { real: Some(1), tested: 1 },
-            // One zone of the test cluster has two nodes, so a workload that is pinned to it should get two pods. The
-            // test runs one pod fewer than `tested`, so `tested` is 3 in that case too.
+            // The test runs one pod fewer than `tested`. A workload that is pinned to a zone should get two pods, one
+            // for each node of that zone. So it also needs a `tested` of 3.
             (Exclusion::Zone, None) | (Exclusion::Node, Some(Pin::Zone)) => Domains { real: None, tested: 3 },
             (Exclusion::Node, None) => Domains { real: None, tested: 4 },
         })
@@ -106,7 +106,7 @@ impl App {
         self.kind == WorkloadKind::DaemonSet || real.is_some_and(|real| real <= self.replicas)
     }
 
-    /// Returns what a container was measured to do.
+    /// Returns the measured behavior of a container.
     #[must_use]
     pub fn measured(&self, container: &str) -> Option<&Measured> {
         self.measurement.as_ref()?.as_ref().ok()?.get(container)

@@ -270,8 +270,8 @@ fn missing_programs(container: &Container, tools: Tools) -> Vec<MissingProgram> 
     hooks.flatten().collect()
 }
 
-/// Whether the kubelet can probe `port`. It cannot if the server listens only on localhost, as servers behind a proxy
-/// often do. That is the default for database proxies, gunicorn and uvicorn.
+/// Whether the kubelet can probe `port`. A server behind a proxy often listens only on localhost, where the kubelet
+/// cannot reach it. Database proxies, gunicorn and uvicorn listen there by default.
 fn is_reachable(candidate: &Candidate<'_>, port: i32) -> bool {
     let Candidate { container, clues, .. } = candidate;
     if is_database_proxy(container) {

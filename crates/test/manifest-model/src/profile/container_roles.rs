@@ -190,7 +190,7 @@ fn probed_sibling(candidates: &[Candidate<'_>], front: &Candidate<'_>, free: &[u
     Some(Hop { index, role: ContainerRole::App, port: ports(&candidates[index]).first().copied() })
 }
 
-/// Whether `other` serves a port that only its own pod seems to use, and stops before `front` does.
+/// Whether `other` stops before `front`, and seems to serve requests only from within the pod.
 pub fn may_be_behind(front: &Candidate<'_>, other: &Candidate<'_>) -> bool {
     let hook = PreStop::of(other.container);
     let stops_first = !is_sidecar(other.container)
@@ -230,7 +230,7 @@ fn backend(app: &Candidate<'_>, other: &Candidate<'_>, index: usize) -> Option<H
     is_backend.then(|| Hop { index, role: ContainerRole::Backend, port: port.or(ports(other).first().copied()) })
 }
 
-/// Returns the port of `callee` that the settings of `caller` name.
+/// Returns the port of `callee` that appears in the settings of `caller`.
 fn called_port(caller: &Candidate<'_>, callee: &Candidate<'_>) -> Option<i32> {
     let is_own = |port: i32| caller.container.ports.iter().any(|own| own.container_port == port);
     ports(callee).into_iter().find(|port| caller.clues.calls(*port) && !is_own(*port))

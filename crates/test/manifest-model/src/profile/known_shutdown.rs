@@ -44,7 +44,7 @@ enum Launch<'a> {
     InspectedProgram(&'a str),
     /// A shell that remains PID 1, and has no handler for the signal.
     DeafShell,
-    /// A shell of an unknown image, which either remains PID 1 or replaces itself with its last command.
+    /// A shell in an unknown image. The shell either remains PID 1 or replaces itself with its last command.
     UnknownShell,
     /// A script that handles the signal in an unknown way.
     Script,
@@ -86,7 +86,7 @@ impl KnownShutdown {
         }
     }
 
-    /// Returns the shutdown that `onSigterm` and `shutdownDelay` state.
+    /// Returns the shutdown that the user has stated with `onSigterm` and `shutdownDelay`.
     pub(super) fn stated(behavior: Option<Shutdown>, delay: Option<Duration>) -> Option<Self> {
         let behavior = behavior.or(delay.map(|_| Shutdown::Delay))?;
         let delay = if behavior == Shutdown::Delay { delay.unwrap_or(DEFAULT_DELAY) } else { Duration::ZERO };
@@ -158,7 +158,7 @@ pub fn commanded_server(container: &Container) -> Option<&'static Known> {
     }
 }
 
-/// Whether a container's command runs in a shell that may keep the stop signal from the program.
+/// Whether a container's command runs in a shell that might not pass the stop signal on.
 pub fn is_behind_shell(container: &Container, image: Option<&Inspection>) -> bool {
     matches!(inspected_launch(container, image), Launch::DeafShell | Launch::UnknownShell)
 }

@@ -6,8 +6,8 @@ use super::fact::{Evidence, Fact};
 use super::summary::Profile;
 use crate::hooks::repository_name;
 
-/// Returns a copy of `profile` in which each guess is confirmed if the `old` version has evidence for it. Confirms
-/// nothing unless both versions run the same program.
+/// Returns a copy of `profile`, with its guesses confirmed by any evidence from the `old` version. Confirms nothing
+/// unless both versions run the same program.
 pub fn confirmed(new: &App, profile: &Profile, old: &App, old_profile: &Profile) -> Profile {
     let [after, before] = [new.container(), old.container()];
     let mut profile = profile.clone();

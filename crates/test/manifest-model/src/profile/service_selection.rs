@@ -69,8 +69,8 @@ fn is_intruder(
     let others = selected.filter(|other| other.object.document != workload.object.document);
     let declaring = others.clone().find(|other| other.owner_of_port(number).is_some());
     let Some(server) = declaring.or_else(|| others.clone().find(|other| is_named_alike(other))) else {
-        // No workload declares the port or is named like the Service. Tell a worker from the server by a word such as
-        // `worker` in its name or command.
+        // No workload declares the port or is named like the Service. The only remaining clue is a word such as
+        // `worker` in this workload's name or command.
         return others.clone().any(|other| is_worker_of(workload, other, service));
     };
     if is_worker_of(workload, server, service) {
@@ -118,8 +118,8 @@ fn shared_port(service: &Service, port: &ServicePort) -> Option<i32> {
     port.target_port.as_int().filter(|_| port.protocol == "TCP" && !service.is_headless())
 }
 
-/// Whether a word in the name or the command of a workload marks it as a worker. A word that `server` or the Service
-/// also has does not count.
+/// Whether a word in the name or the command of a workload marks it as a worker. The word does not count if it also
+/// occurs in `server` or in the Service's name.
 fn is_worker_of(workload: &LinkedWorkload, server: &LinkedWorkload, service: &Service) -> bool {
     let mut words_of_worker = NAMES.workers.iter().filter(|word| has_word(workload, word));
     words_of_worker.any(|word| !has_word(server, word) && !words(&service.object.name).any(|one| one == word))

@@ -109,7 +109,8 @@ pub struct Commands {
     pub credential_words: Words,
     /// The words, such as `host` or `bucket`, that mark a setting as tying an app to its data or its peers.
     pub binding_words: Words,
-    /// The words in the name of a setting that changes with every release, or that only affects the log.
+    /// The words, such as `version` or `loglevel`, that mark a setting as safe to change. Such a setting changes with
+    /// every release, or only affects the log.
     pub harmless_words: Words,
     /// The values that are only placeholders for a real value.
     pub placeholder_values: Words,
@@ -145,7 +146,7 @@ pub struct Commands {
     pub timeout_options: Words,
     /// The options with which proxies name the server behind them.
     pub upstream_options: Words,
-    /// The words in a setting that name a database inside the pod.
+    /// The names of databases that run inside the app's pod. They are looked for in the app's settings.
     pub embedded_databases: Words,
     /// The options that turn leader election on or off. If one name is a prefix of another, the longer one comes first.
     pub leader_election_options: Words,
@@ -153,7 +154,7 @@ pub struct Commands {
     pub enabling_words: Words,
     /// The words that precede or follow a feature's name in an option that turns the feature off.
     pub disabling_words: Words,
-    /// The words in a name, an image or a flag that suggest that changed files are read again.
+    /// The words that suggest that a pod reloads changed files. They occur in a name, an image or a flag.
     pub reload_words: Words,
     /// The substrings, such as `quitquitquit`, that show that a mesh proxy will exit with its app. Either the pod stops
     /// the proxy itself, or the mesh injects it as a native sidecar.
@@ -171,7 +172,7 @@ pub struct Infrastructure {
     /// The objects that operators create. For example, `Cluster Secret *-app` means that a `Cluster` named `db` gets a
     /// Secret named `db-app`.
     pub operator_objects: Words,
-    /// The kinds that route traffic to the Services that they name, and whose rules Squall does not interpret.
+    /// The vendor-specific kinds of route. Squall reads only the Service names in such a route, and not its rules.
     pub route_kinds: Words,
     /// The namespaces into which ingress-nginx is usually installed.
     pub nginx_namespaces: Words,
@@ -181,17 +182,19 @@ pub struct Infrastructure {
     pub envoy_namespaces: Words,
     /// The words in a NetworkPolicy peer that suggest an ingress controller, besides the names of ingress proxies.
     pub controller_peers: Words,
-    /// The words that mark a load balancer that watches endpoints instead of checking nodes.
+    /// The words that mark a load balancer as watching endpoints instead of checking nodes.
     pub watching_balancers: Words,
     /// The prefixes of the readiness gates that load balancers set.
     pub readiness_gates: Words,
-    /// The parts of the annotation names with which controllers restart a workload when its configuration changes.
+    /// The substrings that mark an annotation as asking a controller to restart the workload after a configuration
+    /// change.
     pub reloader_annotations: Words,
     /// The words, such as `pool`, that mark a node label as shared by many nodes.
     pub node_group_labels: Words,
     /// The words in a label, an annotation or a taint of a node that mark an autoscaler.
     pub node_autoscalers: Words,
-    /// The words in the name of a provisioner, a driver or a class whose volumes any node can use.
+    /// The words that mark volumes as usable from any node. They occur in the name of a provisioner, a driver or a
+    /// class.
     pub shared_volumes: Words,
     /// Like `shared_volumes`, but for volumes that belong to one node.
     pub local_volumes: Words,
