@@ -69,8 +69,8 @@ fn tested_kind(object: &Object) -> Option<WorkloadKind> {
     }
 }
 
-/// Records that the document `source` is not tested by itself, because the Argo Rollout in the document `rollout` uses
-/// its pod template.
+/// Records that `source` gets no test of its own, because the Argo Rollout `rollout` uses its pod template. Both
+/// arguments are indexes of documents.
 fn set_aside(manifests: &mut Manifests, source: usize, rollout: usize) {
     let (document, rollout) = (manifests.document(source), manifests.document(rollout));
     let is_scaled_down = ["onsuccess", "progressively"].contains(&rollout.text("/spec/workloadRef/scaleDown"));

@@ -21,7 +21,7 @@ pub fn sources_of_pod(pod: &PodSpec) -> BTreeSet<[&str; 2]> {
     pod_references(pod).iter().filter(is_read).map(kind_and_name).collect()
 }
 
-/// Returns the kind and the name of each ConfigMap and Secret that a container mounts or takes all variables from.
+/// Returns the kind and the name of each ConfigMap and Secret in a container's mounts or `envFrom`.
 pub fn sources<'a>(references: &[PodReference<'a>], name: &str) -> BTreeSet<[&'a str; 2]> {
     let is_read = |reference: &&PodReference<'a>| match reference.usage {
         Usage::Environment { container } => container == name && reference.key.is_none(),

@@ -12,7 +12,7 @@ use super::programs::ProgramPolicy;
 /// What the user specifies about the apps and the cluster outside the manifests.
 #[derive(Debug, Clone, Default)]
 pub struct Context {
-    /// The facts about each app that the project file states, by workload name or `namespace/name`.
+    /// What the project file states about each app, by workload name or `namespace/name`.
     pub facts: BTreeMap<String, Facts>,
     /// Which real programs may run.
     pub programs: ProgramPolicy,
@@ -24,6 +24,6 @@ pub struct Context {
     pub availability: Vec<Availability>,
     /// What the project file states about the edge (the ingress controller or load balancer) in front of every app.
     pub edge: squall_edge::Settings,
-    /// The Pod Security level of each namespace that has no label for it. The key is a namespace's name, or `*`.
+    /// The Pod Security levels of namespaces without a Pod Security label. The key is a namespace's name, or `*`.
     pub pod_security: BTreeMap<String, Standard>,
 }

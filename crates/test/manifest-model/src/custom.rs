@@ -17,8 +17,8 @@ pub struct Custom {
     pub template: Field,
     /// The JSON pointer of the mapping that corresponds to a Deployment's `spec`.
     pub spec: String,
-    /// Whether the object has its own pod selector. If not, its controller adds labels to the pods, and may change them
-    /// in many other ways.
+    /// Whether the object has its own pod selector. If not, its controller adds labels to the pods, and may change the
+    /// pods in many other ways.
     pub has_selector: bool,
     /// Whether the stand-in has the object's own strategy, as opposed to the default one.
     pub has_strategy: bool,

@@ -18,8 +18,8 @@ pub struct Edge {
     pub basis: String,
     /// Whether `profile` describes a generic proxy, because it is unknown which controller serves the route.
     pub is_assumed: bool,
-    /// Whether GKE's load balancer is assumed to send requests directly to the pods. That is its default, but it could
-    /// also use the Service's node port.
+    /// Whether GKE's load balancer is assumed to send requests directly to the pods. GKE does so by default, but some
+    /// clusters use the Service's node port instead.
     pub assumes_endpoint_groups: bool,
     /// The health checks of a load balancer that sends only to nodes with pods.
     pub node_checks: Option<NodeChecks>,
@@ -97,7 +97,7 @@ pub enum BlockReason {
 }
 
 impl PolicyBlock {
-    /// Whether the edge is blocked wherever it may run.
+    /// Whether the policies block the edge unconditionally.
     #[must_use]
     pub const fn is_certain(&self) -> bool {
         self.condition.is_none()

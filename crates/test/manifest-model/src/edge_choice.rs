@@ -108,7 +108,7 @@ impl Finder<'_> {
         let answers_in = workload.facts.answers_in.unwrap_or_default();
         let breaks = |fault: &RouteFault| match fault.kind {
             FaultKind::Timeout { timeout, .. } => timeout < answers_in,
-            // The route names a Service that the test cluster lacks, even if the user's cluster may have it.
+            // The user's cluster may have the named Service, but the test cluster does not.
             FaultKind::Name { .. } => true,
             // The route would work if it were admitted, so requests through the edge are still worth testing.
             FaultKind::Refused(Refusal::PathType(_)) => false,
@@ -118,8 +118,8 @@ impl Finder<'_> {
         edge.is_broken = entry.container_port.is_none()
             || edge.faults.iter().any(|fault| fault.service == entry.service && breaks(fault))
             || edge.block.as_ref().is_some_and(PolicyBlock::is_certain);
-        // A pod gets a readiness gate only for the Services that select it at its creation. If an Argo Rollout points
-        // the Service at the pod later, the pod has no gate.
+        // A pod can get a readiness gate only at its creation, and only if the Service already selects the pod. Some
+        // Argo Rollouts point the Service at the new pods later, so these pods have no gate.
         let is_switched = workload.rollout().is_some_and(Rollout::switches_service);
         if workload.rollout().is_some_and(|rollout| rollout.options.has_ping_pong) {
             // With the `pingPong` option of Argo Rollouts, pods stay in their first target group. They never have to
@@ -155,8 +155,8 @@ impl Finder<'_> {
         let balancer = self.objects.detect(None, &service.object);
         let stated = self.stated(workload);
         let local = node_checks::find(workload, service, balancer.as_ref()).filter(|_| stated.profile.is_none());
-        // The project-wide edge does not apply to a Service that the apiserver calls, such as a webhook. If that edge
-        // is an HTTP proxy, it does not apply to a data store either.
+        // The project-wide edge does not apply to a Service that the apiserver calls, such as a webhook. A project-wide
+        // HTTP proxy does not apply to a data store either.
         let takes_project_edge = || {
             entry.is_exposed
                 && !self
@@ -174,8 +174,8 @@ impl Finder<'_> {
         } else if balancer.is_some() || (candidates.is_empty() && is_stated) {
             candidates.extend(self.candidate(workload, entry.service, None));
         }
-        // Mistakes in routes are reported as part of an edge. So create an edge even if the faulty route leads to
-        // another of the workload's Services, and not to the entry. That edge gets no requests.
+        // Mistakes in routes are reported as part of an edge. So a faulty route to any of the workload's Services needs
+        // an edge, even if no route leads to the entry. That edge gets no requests.
         let mut others = workload.services.iter().filter_map(|index| self.references.get(index)).flatten();
         if candidates.is_empty() && others.any(|reference| self.fault_kind(workload, reference).is_some()) {
             let basis = "no route leads to its entry".to_owned();
@@ -218,7 +218,7 @@ impl Finder<'_> {
         })
     }
 
-    /// Returns the mistakes in the route backends that refer, or are meant to refer, to a workload's Services.
+    /// Returns the mistakes in the routes to a workload's Services. This includes a misspelled Service name.
     fn faults(&self, workload: &App) -> Vec<RouteFault> {
         let references = workload.services.iter().filter_map(|index| self.references.get(index)).flatten();
         let mut seen = BTreeSet::new();

@@ -86,7 +86,7 @@ impl Deref for LinkedWorkload {
 
 impl LinkedWorkload {
     /// Whether the manifest or the cluster keeps all pods on one node. Pod affinity counts only if it selects the
-    /// workload's own pods, or another workload that uses the same claim.
+    /// workload's own pods, or another workload with the same volume claim.
     #[must_use]
     pub fn stays_on_one_node(&self) -> bool {
         self.restriction() == Some(Pin::Node)

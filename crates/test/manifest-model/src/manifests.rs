@@ -34,7 +34,7 @@ pub struct Manifests {
     pub problems: Vec<Problem>,
     /// The workloads that are not tested.
     pub skipped: Vec<Skipped>,
-    /// A one-line description of each real (not simulated) program in the manifests, if it is allowed to run.
+    /// A one-line description of each real (not simulated) program that is allowed to run.
     pub programs: Vec<String>,
 }
 

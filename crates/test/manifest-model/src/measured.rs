@@ -33,8 +33,8 @@ pub struct Measured {
     pub protocol: Option<Protocol>,
     /// Its start time, rounded down to its class. It is rounded down because a busy machine can only slow a start.
     pub starts_in: Option<Duration>,
-    /// Its liveness probe fails for at least this long after its start. If it has no liveness probe, the startup probe
-    /// is used.
+    /// After the container starts, its liveness probe fails for at least this long. Without a liveness probe, this time
+    /// refers to the startup probe.
     pub fails_probe_for: Duration,
     /// The minimum time for which it keeps running after its stop signal.
     pub runs_for: Duration,
@@ -61,7 +61,7 @@ impl Measured {
         let waited = stop_timeout(workload);
         let delay = Duration::from_secs((trace.accepts_for + DELAY_TOLERANCE).as_secs());
         let keeps_accepting = trace.accepts_for >= waited / 2;
-        // If the measurement ended before the grace period would have, the container might still have exited in time.
+        // The measurement can be shorter than the grace period. The container might then still exit in time.
         let has_waited_out_grace = workload.grace_seconds().unsigned_abs() <= waited.as_secs();
         let behavior = match (trace.exit, trace.held.request) {
             (Exit::Never, _) if keeps_accepting && has_waited_out_grace => Some(Shutdown::Ignore),
@@ -85,8 +85,8 @@ impl Measured {
         }
     }
 
-    /// Returns the shutdown to simulate. `expected` is what was stated or inferred, and fills in what a measurement
-    /// cannot show.
+    /// Returns the shutdown to simulate. `expected` is the stated or inferred shutdown. It supplies the details that a
+    /// measurement cannot show.
     #[must_use]
     pub fn shutdown(&self, signal: &str, expected: Option<KnownShutdown>) -> Option<KnownShutdown> {
         if self.protocol.is_none() {

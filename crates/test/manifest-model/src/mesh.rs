@@ -115,9 +115,10 @@ impl MeshKind {
 }
 
 impl Mesh {
-    /// Returns the shutdown with which the proxy is simulated. `needed` is how long clients in the mesh may keep
-    /// sending to a terminating pod. A proxy that serves for that long outlasts its clients, so it is simulated as
-    /// draining.
+    /// Returns the shutdown with which the proxy is simulated.
+    ///
+    /// Clients in the mesh may keep sending to a terminating pod for the time `needed`. If Linkerd's proxy serves at
+    /// least that long, it is simulated as draining until its clients have left.
     pub(super) fn shutdown(&self, needed: Duration) -> KnownShutdown {
         let name = self.kind.container_name();
         let Some(time) = self.serves_for.filter(|time| self.kind.cuts_requests() || *time < needed) else {

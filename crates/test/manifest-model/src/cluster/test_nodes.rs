@@ -129,8 +129,8 @@ impl ClusterShape {
         pools
     }
 
-    /// Chooses the test nodes and the zone that fails. For each workload, `needs` has the indexes of the pools that it
-    /// can use. Returns the pool of each test node.
+    /// Chooses the test nodes and the zone that fails. `needs` lists the usable pools of each workload, by index.
+    /// Returns the pool of each test node.
     pub(super) fn choose_test_nodes(&mut self, pools: &[Pool], needs: &[BTreeSet<usize>]) -> Vec<usize> {
         let is_small = pools.iter().map(|pool| pool.count as usize).sum::<usize>() <= MAX_TEST_NODES;
         let all = pools.iter().enumerate().flat_map(|(index, pool)| (0..pool.count).map(move |_| index));

@@ -25,7 +25,7 @@ pub struct Disk {
     pub is_for_one_pod: bool,
     /// Whether this is a claim template of a StatefulSet, so that each pod has its own volume.
     pub is_template: bool,
-    /// Whether a container uses the volume. Otherwise the pod starts without waiting for it.
+    /// Whether a container uses the volume. A pod does not wait for an unused volume.
     pub is_mounted: bool,
     /// The title of another workload that uses the claim.
     pub other_user: Option<String>,

@@ -50,8 +50,8 @@ pub enum Defect {
 /// Finds missing programs in the commands that run after the container has started: its hooks and probes.
 pub struct LaterCommands<'a> {
     files: &'a Files<'a>,
-    /// The words of the container's command, entry script and `postStart` hook. A program that is named there may be
-    /// created at startup, so it does not count as missing.
+    /// The words of the container's command, entry script and `postStart` hook. This startup code may create any
+    /// program that it mentions. Such a program does not count as missing.
     startup_words: BTreeSet<String>,
 }
 

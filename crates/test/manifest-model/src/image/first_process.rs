@@ -30,7 +30,7 @@ pub enum FirstProcess {
         shell: String,
         /// The file that the shell runs; `None` for the script of `-c`.
         file: Option<String>,
-        /// The script's last command, if it starts the app and adding `exec` before it would make the app PID 1.
+        /// The script's last command, which starts the app. `None` unless an `exec` in front would make the app PID 1.
         last_command: Option<String>,
     },
     /// An init program or a package manager whose child is a shell without a signal handler. The shell exits on
@@ -149,8 +149,8 @@ fn run(files: &Files<'_>, script: &Invocation<'_>, depth: usize) -> Option<First
 
     if let Some(command) = last.strip_prefix("exec ").filter(|_| is_simple) {
         let process = follow(files, &expand(command, script.arguments)?, depth)?;
-        // The script may really start another program, through an earlier `exec` or changed arguments. In that case, do
-        // not claim that a shell receives the signal.
+        // An earlier `exec` or changed arguments could make the script start a different program. In that case, do not
+        // claim that a shell receives the signal.
         let may_differ = replacements > 1 || has_word(&["shift"]) || COMMANDS.inits.occurs_in(&joined);
         return Some(process).filter(|process| !may_differ || matches!(process, FirstProcess::Program(_)));
     }
