@@ -127,7 +127,7 @@ impl Rollout {
         self.options.services.iter().find(|(own, _)| *own == pointer).map(|(_, name)| name.as_str())
     }
 
-    /// Whether a rollout keeps all old pods until a complete set of new pods runs, and then switches a Service to it.
+    /// Whether a rollout ends by switching a Service to a complete set of new pods. All old pods run until then.
     #[must_use]
     pub fn switches_service(&self) -> bool {
         self.method != Method::Canary
@@ -150,8 +150,8 @@ impl Rollout {
         self.options.has_analysis || self.gates().any(|gate| gate == Gate::Analysis)
     }
 
-    /// Returns the step at which a rollout waits once it has spent `time` in pauses. Returns `None` if the new version
-    /// has reached all users by then.
+    /// Returns the step at which a rollout is waiting after a total of `time` in pauses. Returns `None` if the new
+    /// version has reached all users by then.
     #[must_use]
     pub fn exposure_after(&self, mut time: Duration) -> Option<Exposure> {
         let mut percent = 0;

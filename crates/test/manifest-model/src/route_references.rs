@@ -18,7 +18,7 @@ use super::profile::knowledge::NAMES;
 use super::reading::content::Details;
 use super::reading::routes::ReferenceGrant;
 
-/// The maximum number of unknown Service names for which a similar name is searched.
+/// The search for similar Service names covers at most this many unknown names.
 const MAX_UNKNOWN_NAMES: usize = 100;
 /// The shortest word that can count as a typo. Shorter words often differ by one letter on purpose, as `api` and `app`
 /// do.
@@ -41,15 +41,15 @@ pub struct Reference {
     pub fault: Option<FaultKind>,
 }
 
-/// A backend of a route whose Service is not in the target.
+/// A route backend that names a Service outside the target.
 #[derive(Debug, Clone)]
 pub struct DanglingBackend {
     /// The index of the document with the route.
     pub document: usize,
     /// The backend as it is written.
     pub backend: Backend,
-    /// The index of a Service that the backend may be meant for. No route refers to that Service, and the two names
-    /// differ only by a prefix or a suffix.
+    /// The index of a Service that the backend may be meant for. No route refers to that Service. Its name differs from
+    /// the backend's only by a prefix or a suffix.
     pub similar: Option<usize>,
 }
 
@@ -91,8 +91,8 @@ pub enum FaultKind {
     },
     /// The Service is in another namespace, and no ReferenceGrant of the target allows the reference.
     Grant {
-        /// Whether the target defines the Service's namespace or a grant in it. If so, the missing grant is unlikely to
-        /// be defined elsewhere.
+        /// Whether the target defines the Service's namespace, or any grant in that namespace. If so, the missing grant
+        /// is unlikely to be defined elsewhere.
         has_all_grants: bool,
     },
     /// The controller of the Ingress does not serve the backend.
@@ -241,8 +241,8 @@ fn port_fault(service: &Service, named: &BackendPort) -> FaultKind {
     FaultKind::Port { written, is_target_port }
 }
 
-/// Returns the index of the Service port that a wrong reference evidently means. If the reference names a container
-/// port, this is the Service port that forwards to it. Otherwise it is the Service's only port.
+/// Returns the index of the Service port that a wrong reference evidently means. A reference to a container port means
+/// the Service port that forwards there. Any other reference means the Service's only port.
 fn intended_port(links: &Links, service: &Service, named: &BackendPort) -> Option<usize> {
     let workload = &links.workloads[*service.workloads.first()?];
     let mut declared = workload.running_containers().flat_map(|container| &container.ports);
@@ -305,7 +305,7 @@ impl<'a> Grants<'a> {
     }
 
     fn fault(&self, route: &Document, backend: &Backend) -> Option<FaultKind> {
-        // A route without a namespace may be applied to the namespace of its backend.
+        // If the route names no namespace, assume that it is deployed in the backend's namespace.
         let namespace = route.namespace_or(&backend.namespace);
         if namespace == backend.namespace {
             return None;

@@ -1,4 +1,5 @@
-//! A workload as its own manifest, its autoscaler and the user describe it. Nothing here depends on other workloads.
+//! The description of one workload, taken from its manifest, its autoscaler and the user's settings. Nothing here
+//! depends on other workloads.
 
 use std::path::Path;
 use std::time::Duration;
@@ -23,7 +24,7 @@ use super::rollout::{ROLLOUT_HASH_LABEL, Rollout};
 /// If the app takes at least this long to respond, all of its requests count as long requests.
 const LONG_REQUEST: Duration = Duration::from_secs(2);
 
-/// What is declared and stated about a workload.
+/// What the manifests and the user say about a workload.
 #[derive(Debug, Clone)]
 pub struct WorkloadSpec {
     /// The name in reports, unique within the manifests: `web`, or `web-shop-3` if several workloads share the name.
@@ -115,8 +116,8 @@ impl WorkloadSpec {
         claims.map(|claim| claim.claim_name.as_str())
     }
 
-    /// Whether the workload keeps data in a volume that is not a claim, such as a disk, a network file system or a host
-    /// directory.
+    /// Whether the workload keeps data in a volume without a claim. Examples are a disk, a network file system and a
+    /// host directory.
     #[must_use]
     pub fn has_inline_disk(&self) -> bool {
         let mut directories = self.pod().volumes.iter().filter_map(|volume| volume.volume_source.host_path.as_ref());

@@ -71,7 +71,7 @@ impl Workload {
         self.entry.as_ref().is_some_and(|entry| entry.is_exposed)
     }
 
-    /// Returns how long a pod must keep serving after its deletion, until nothing sends it new requests.
+    /// Returns how long a deleted pod still receives new requests. The pod must keep serving for this time.
     #[must_use]
     pub fn needed_hook(&self) -> Duration {
         let direct = Settings::default().resolve().needed_hook();
@@ -100,8 +100,8 @@ impl Workload {
         !self.is_real() && self.chain.path.iter().any(is_unknown)
     }
 
-    /// Returns the name of a container on the request path whose real image cannot run. A real container cannot reach a
-    /// simulated one on localhost, so the whole pod is then simulated.
+    /// Returns the name of a container that is on the request path but cannot run its real image. A real container
+    /// cannot reach a simulated one on localhost, so the whole pod is then simulated.
     #[must_use]
     pub fn simulated_hop(&self) -> Option<&str> {
         let mut names = self.chain.path.iter().map(|member| member.name.as_str());

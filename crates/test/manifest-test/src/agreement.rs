@@ -42,8 +42,8 @@ pub fn failed_requests(observation: &Observation) -> usize {
     observation.lost() + observation.clients.get(&ClientKind::Edge).map_or(0, ClientObservation::avoidable)
 }
 
-/// Returns the evidence that the machine was overloaded, if that could explain all failures of a run. Overload can make
-/// requests fail through bad timing, but it cannot cause an error response, a failed hook or a stuck rollout.
+/// Returns the evidence of an overloaded machine, but only if overload could explain all failures of the run. Overload
+/// can make requests fail through bad timing, but it cannot cause an error response, a failed hook or a stuck rollout.
 pub fn explaining_overload(observation: &Observation) -> Option<&str> {
     let is_race = observation.failed_hook.is_none()
         && observation.harmful_job.is_none()
@@ -53,7 +53,7 @@ pub fn explaining_overload(observation: &Observation) -> Option<&str> {
 }
 
 impl RealRun {
-    /// Sets `agreement`, and drops the findings of the real run that are already in `simulated`.
+    /// Sets `agreement`. Also drops each real finding that is already in `simulated`.
     pub fn compared_with(mut self, simulated: &[Finding]) -> Self {
         let has_error = |about_open_requests: bool| {
             let mut errors = simulated.iter().filter(|one| self.concerns(one) && one.severity == Severity::Error);
@@ -64,8 +64,8 @@ impl RealRun {
             let is_same =
                 |one: &Finding| self.concerns(one) && one.rule == finding.rule && one.severity <= finding.severity;
             let is_known = simulated.iter().any(is_same) || has_error(about_open_requests);
-            // On a busy machine, a request may arrive just as its idle connection is closed, and then looks as if it
-            // had been cut short.
+            // On a busy machine, a request may arrive just as its idle connection is closed. The request then seems to
+            // have been cut short.
             let is_doubtful = about_open_requests && self.real.overload.is_some();
             self.concerns(finding) && !is_known && !is_doubtful
         };

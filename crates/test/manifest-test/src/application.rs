@@ -29,7 +29,7 @@ pub struct ApplicationResult {
 pub struct TracedFailure {
     pub failure: Failure,
     pub origin: Origin,
-    /// Whether the manifests show the failure without a run.
+    /// Whether the failure is evident from the manifests alone, without a simulation.
     pub is_evident: bool,
 }
 
@@ -39,8 +39,8 @@ pub enum Origin {
     Unknown,
     /// The old version has the failure too.
     OldVersion,
-    /// The change causes the failure. The list has a minimal set of the responsible edits. It is empty if the search
-    /// for these edits was skipped or gave up, or if the changed value is secret.
+    /// The change causes the failure. The list has a minimal set of the responsible edits. The list is empty if the
+    /// search for these edits was skipped or gave up. It is also empty for a secret value.
     Change(Vec<Cause>),
 }
 

@@ -114,9 +114,10 @@ fn subject(model: &Model, workload: &Workload, repository: &Repository) -> Strin
     format!("{target}: {} {}/{}", workload.kind_name(), object.namespace, object.name)
 }
 
-/// Whether `line` describes `finding` under its *former names*: the names without the settings of Flux or Argo CD.
+/// Whether `line` describes `finding` under its *former names*.
 ///
-/// These settings rename the tested chart or overlay, and may also change the names and namespaces of its objects.
+/// The settings of Flux or Argo CD rename the tested chart or overlay. They may also change the names and namespaces of
+/// its objects. The former names are the names without these settings.
 fn is_former_line(line: &str, model: &Model, finding: &Finding, repository: &Repository) -> bool {
     let target = &model.target;
     let mut fields = line.split('\t');

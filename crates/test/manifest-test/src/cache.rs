@@ -22,7 +22,7 @@ const MAX_BYTES: u64 = 256 << 20;
 const MAX_ENTRY_BYTES: u64 = 32 << 20;
 /// The disk space that even the smallest file takes.
 const BLOCK_BYTES: u64 = 4096;
-/// An entry's time of last use is updated only if it is older than this.
+/// An entry's time of last use is updated at most once in this interval.
 const USE_RESOLUTION: Duration = Duration::from_secs(60 * 60);
 /// The prefix of an entry that is still being written.
 const PARTIAL_PREFIX: &str = "partial-";
@@ -236,8 +236,8 @@ fn hash_of_programs(programs: &[PathBuf], hash: impl Fn(&Path) -> io::Result<Vec
     Ok(Key::of(&[&hashes.collect::<anyhow::Result<Vec<_>>>()?.concat()]))
 }
 
-/// Hashes a program. If its ELF headers have a build ID, which is the linker's hash of the content, the rest of the
-/// file is not read.
+/// Hashes a program. If its ELF headers have a build ID, the rest of the file is not read. The build ID is the linker's
+/// hash of the content.
 fn hash_of_content(path: &Path) -> io::Result<Vec<u8>> {
     let mut file = File::open(path)?;
     let mut headers = Vec::new();

@@ -25,7 +25,8 @@ pub struct Cause {
 }
 
 impl Cause {
-    /// Describes `part`. Reads the file only if `part` is one line of a multi-line string, to find its line number.
+    /// Describes `part`. If `part` is one line of a multi-line string, reads the file to find the line number. No file
+    /// is read otherwise.
     pub fn of(part: &Part, model: &Model, boundary: &Boundary) -> Self {
         let Part { site, old, new, is_line, removed_item } = part;
         let mut location = locate(model, site);

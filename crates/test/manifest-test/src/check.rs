@@ -147,8 +147,8 @@ impl Check {
         if model.is_unaffected(workload) {
             return false;
         }
-        // If no rollout can finish, the check `rollout` shows that. Other checks that roll out a version would only
-        // wait for their timeouts.
+        // If the workload's rollouts always hang, the `rollout` check is enough to show the problem. Other checks that
+        // roll out a version would only wait for their timeouts.
         match workload.hang() {
             Some(_) if self == Self::Rollout => return true,
             Some(Hang::SeveralPodsOnDisk) => return false,
@@ -226,7 +226,8 @@ impl Check {
         matches!(self, Self::NodeDies | Self::NodeLost | Self::Zone)
     }
 
-    /// Returns whether the check changes only the workloads, and nothing that they share, such as nodes or quotas.
+    /// Returns whether the check changes only the workloads. Shared resources, such as nodes and quotas, stay
+    /// unchanged.
     #[must_use]
     pub const fn changes_only_workloads(self) -> bool {
         self.has_broken_version() || matches!(self, Self::Rollout | Self::Undo | Self::Scale | Self::Autoscaler)
@@ -239,7 +240,7 @@ impl Check {
     }
 }
 
-/// Whether a full cluster can affect the workload's rollout in a way that the check `rollout` does not show.
+/// Whether a full cluster can affect the workload's rollout in a way that the `rollout` check does not show.
 fn depends_on_room(model: &Model, workload: &Workload) -> bool {
     if model.cluster.is_stated() {
         return workload.needs_surge() && workload.placement.is_full;

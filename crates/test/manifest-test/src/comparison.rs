@@ -13,11 +13,11 @@ use crate::check::Check;
 use crate::finding::{Comparison, Symptom};
 use crate::observation::{Behavior, ClientKind, ClientObservation, Observation};
 
-/// With a fix, a check may lose 50% more requests, plus this many seconds of traffic, before it counts as worse. The
-/// margin is needed because a fix changes when and where pods run.
+/// A fix may increase the losses of a check by 50%, plus this many seconds of traffic. Larger losses count as a
+/// regression. The margin is needed because a fix changes when and where pods run.
 const TOLERATED_SECONDS: usize = 2;
-/// With a fix, an outage may grow by half, plus this much, before it counts as worse. The margin covers one period of a
-/// readiness probe, which is 10 s by default.
+/// A fix may lengthen an outage by 50%, plus this duration. A longer outage counts as a regression. The margin covers
+/// one period of a readiness probe, which is 10 s by default.
 const TOLERATED_OUTAGE: Duration = Duration::from_secs(12);
 /// If an additional client lost nothing before a fix, up to this many losses with the fix count as chance.
 const TOLERATED_CLIENT_LOSSES: usize = 4;
@@ -48,8 +48,8 @@ pub fn symptoms(symptom: Symptom, exposed_by: &[Check], before: &Behavior, after
     checks.into_iter().map(compare).collect()
 }
 
-/// Describes the requests that still fail with the fix but that `symptom` does not count, such as those of additional
-/// clients. Returns nothing unless `symptom` counts requests.
+/// Describes the failed requests that remain after the fix and are not counted by `symptom`. Examples are the requests
+/// of additional clients. Returns nothing unless `symptom` counts requests.
 ///
 /// Without this text, `6 → 0` would suggest that no request fails anymore.
 pub fn remaining(symptom: Symptom, compared: &[Comparison], before: &Behavior, after: &Behavior) -> Vec<String> {
@@ -172,8 +172,8 @@ fn more_losses(check: Check, old: &[Observation], new: &[Observation]) -> Option
     if old.iter().all(|trial| trial.requests == 0 || was_stuck(trial)) {
         return None;
     }
-    // If a fix changes the pod template, the upgrade replaces pods that it would otherwise keep. Those old pods lack
-    // the fix, so do not blame the fix for how they shut down.
+    // A fix to the pod template makes the upgrade replace pods that would otherwise stay. Those old pods lack the fix,
+    // so do not blame the fix for how they shut down.
     if check.has_two_versions() && (check == Check::Rollback || old.iter().all(|trial| trial.surviving_pods > 0)) {
         return None;
     }
@@ -207,8 +207,8 @@ fn more_losses(check: Check, old: &[Observation], new: &[Observation]) -> Option
     };
     let is_worse = |trial: &Observation| has_new_outage(trial) || loses_more(trial);
     let is_regression = match check.is_node_failure() {
-        // A node failure can hit the only pod, or all pods, by chance. So report a regression only if, with every seed,
-        // the pods are spread and the result is still worse.
+        // A node failure can hit the only pod, or all pods, by chance. A regression therefore counts only if every seed
+        // gives a worse result with the pods spread out.
         true => new.iter().all(|trial| trial.pods > 1 && !trial.is_concentrated && is_worse(trial)),
         false => new.iter().any(is_worse),
     };

@@ -1,4 +1,4 @@
-//! Reads what the objects around a Service say about its ingress controller or load balancer.
+//! Reads the settings of the ingress controller or load balancer in front of a Service.
 
 use serde_json::Value;
 use squall_edge::{Refusal, Settings};
@@ -32,8 +32,8 @@ impl<'a> EdgeObjects<'a> {
         Self { manifests, related: related.map(|document| &document.json).collect() }
     }
 
-    /// Detects the edge settings of `route`, which is a document index. Without a route, detects those of the load
-    /// balancer of `service`.
+    /// Detects the edge settings of `route`, which is a document index. Without a route, detects the settings of the
+    /// Service's load balancer.
     pub fn detect(&self, route: Option<usize>, service: &Object) -> Option<Settings> {
         squall_edge::detect(route.map(|index| &self.manifests.document(index).json), &service.json, &self.related)
     }

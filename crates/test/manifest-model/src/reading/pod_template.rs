@@ -30,7 +30,8 @@ impl Unusable {
     }
 }
 
-/// Returns the JSON pointer of the object's only pod template, if that is complete and its pods keep running.
+/// Returns the JSON pointer of the object's only pod template. The template must be complete, and its pods must not run
+/// to completion.
 pub fn find(document: &Document) -> Result<String, Unusable> {
     let mut found = pod_templates(document);
     let (pointer, template) = found.pop().ok_or(Unusable::Missing)?;

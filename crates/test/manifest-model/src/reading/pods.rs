@@ -8,8 +8,8 @@ use super::json::{field, items, string_map, text};
 
 /// The JSON pointers of the pod template in the various kinds of objects.
 const TEMPLATES: [&str; 2] = ["/spec/template", "/spec/jobTemplate/spec/template"];
-/// The fields of a volume that [`Pods::has_inline_disk`] ignores. Most name no disk, and `hostPath` and claims are
-/// handled separately.
+/// The fields of a volume that [`Pods::has_inline_disk`] ignores. Most of these fields do not refer to a disk. Claims
+/// and `hostPath` volumes are handled separately.
 const OTHER_VOLUME_FIELDS: [&str; 10] = [
     "configMap",
     "downwardAPI",

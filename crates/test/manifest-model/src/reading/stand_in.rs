@@ -23,7 +23,7 @@ const OWNER_LABEL: &str = "squall.test/owner";
 const COPIED_FIELDS: [&str; 4] = ["minReadySeconds", "paused", "progressDeadlineSeconds", "replicas"];
 /// The default port of a Knative container.
 const KNATIVE_PORT: i64 = 8080;
-/// How long Knative's proxy waits for requests to stop before the app gets SIGTERM, in seconds.
+/// How many seconds Knative's proxy delays the app's SIGTERM, so that requests can drain.
 const KNATIVE_DRAIN_SECONDS: u64 = 30;
 /// Knative's default request timeout, which is also the grace period, in seconds.
 const KNATIVE_GRACE_SECONDS: u64 = 300;
@@ -47,7 +47,7 @@ enum Failure {
 /// The indexes of documents by namespace, kind and name.
 type Documents<'a> = HashMap<[&'a str; 3], usize>;
 
-/// Returns the stand-ins for the custom objects of a model, and records those that cannot be tested.
+/// Returns the stand-ins for the custom objects of a model. Also records which objects cannot be tested.
 pub fn collect(manifests: &mut Manifests) -> Vec<StandIn> {
     let objects = manifests.objects.iter();
     let accepted: Documents<'_> =

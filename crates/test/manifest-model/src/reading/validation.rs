@@ -50,7 +50,7 @@ pub struct Rejection {
 }
 
 impl Rejection {
-    /// Returns the problem of an unknown field that the deploy tool drops.
+    /// Describes an unknown field that the deploy tool drops.
     pub fn ignored_field(field: String) -> Self {
         Self { message: format!("unknown field {field:?} has no effect, and strict validation rejects it"), field }
     }
@@ -169,7 +169,7 @@ fn is_helm_hook(document: &Document) -> bool {
     !document.text("/metadata/annotations/helm.sh~1hook").is_empty()
 }
 
-/// Whether a known controller created the object, such as the pods and ReplicaSets in `kubectl get all -o yaml`.
+/// Whether a known controller created the object. Examples are the pods and ReplicaSets in `kubectl get all -o yaml`.
 fn is_generated(document: &Document) -> bool {
     items(&document.json, "/metadata/ownerReferences").any(|owner| {
         let is_built_in = Kind::of_manifest(text(owner, "/apiVersion"), text(owner, "/kind")).is_some();
@@ -315,7 +315,7 @@ fn ambiguous_field(kind: Kind, json: &Value) -> String {
 /// Narrows a problem down to one field, and returns the field's path. At each level, it descends into the first child
 /// that has the problem even without its siblings.
 ///
-/// A list item without a `name` gets its index as its name before it is passed to `has_problem`.
+/// In the value that `has_problem` receives, a list item without a `name` is named after its index.
 fn innermost_field(json: &Value, has_problem: impl Fn(Value) -> bool) -> String {
     let mut path: Vec<(String, bool)> = Vec::new();
     let mut current = json;

@@ -24,7 +24,7 @@ pub const EVICTION_POLICY: &str = "unhealthyPodEvictionPolicy";
 #[derive(Clone, Copy)]
 pub struct Goal<'a> {
     pub change: &'a Change,
-    /// The object that changes. For a new object, the workload that it is for.
+    /// The object that changes. If the change adds an object, this is the workload that needs the new object.
     pub document: &'a Document,
     /// The content of `document` after the earlier changes of the same fix have been applied.
     pub object: &'a Value,
@@ -194,8 +194,8 @@ impl<'a> Slot<'a> {
         }
     }
 
-    /// Returns the candidate values that may produce a budget like `spec`, given the workload's number of pods before
-    /// any fix.
+    /// Returns the candidate values that may produce a budget like `spec`. `pods` is the workload's number of replicas
+    /// before other fixes are applied.
     fn for_budget(&self, spec: &Value, pods: u64) -> Vec<Candidate> {
         if self.current.is_boolean() {
             return vec![self.candidate(vec![self.set("", true.into())])];
@@ -213,8 +213,8 @@ impl<'a> Slot<'a> {
         variants.map(|changes| self.candidate(changes)).collect()
     }
 
-    /// Translates `inner`, a pointer into the `rendered` list, to the same item in this value. The index may differ,
-    /// because the value may have only some of the items.
+    /// Translates `inner` from a pointer into the `rendered` list to a pointer into this Helm value. The item's index
+    /// may differ, because the value may have only some of the items.
     fn same_item(&self, rendered: &Value, inner: &str) -> Option<String> {
         let (item, rest) = inner.split_at(inner[1..].find('/').map_or(inner.len(), |end| end + 1));
         let item = rendered.pointer(item)?;

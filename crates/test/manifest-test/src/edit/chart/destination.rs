@@ -66,7 +66,8 @@ impl<'a> Destination<'a> {
         }
     }
 
-    /// Returns the file edits that have the same effect as passing `overrides` to Helm in an additional values file.
+    /// Returns the file edits that apply `overrides`. The effect is the same as passing an additional values file to
+    /// Helm.
     pub fn changes(&self, overrides: &Value, files: &mut Files) -> Result<FileChanges> {
         match self {
             Self::UserFile(path) | Self::Defaults(path) => {

@@ -9,14 +9,14 @@ use squall_objects::pointer::is_within;
 use super::catalog::{Catalog, Template};
 use crate::edit::rendering::is_empty;
 
-/// The points for a value that the object's template reads. `PARENT_USED` applies if it reads only a parent of the
-/// value.
+/// The points for a value that the object's template reads. `PARENT_USED` applies if the template reads only a parent
+/// of the value.
 const USED: i32 = 8;
 const PARENT_USED: i32 = 3;
 /// The points for a value that equals the rendered field. A number that differs from the field loses this many points.
 const SAME_VALUE: i32 = 6;
-/// The points for each word of a value's path that occurs in `Clues::names`. `UNRELATED_WORD` applies to each unrelated
-/// word.
+/// The points for each word that occurs both in a value's path and in `Clues::names`. `UNRELATED_WORD` applies to each
+/// unrelated word.
 const RELATED_WORD: i32 = 2;
 const UNRELATED_WORD: i32 = -3;
 /// The points for a value of a component that is switched off.
@@ -58,8 +58,8 @@ impl Clues<'_> {
         };
         let catalog = self.catalog;
         let fields: Vec<&String> = catalog.relative_fields.iter().filter(|field| matches(field)).collect();
-        // Leave out the values of subcharts that do not contain the object. A fix that is stored there would be lost
-        // when that subchart is disabled or replaced.
+        // If a subchart does not contain the object, leave out its values. A fix in those values would be lost when the
+        // subchart is disabled or replaced.
         let scopes = catalog.templates.values().map(|template| template.scope.as_str());
         let subcharts: BTreeSet<&str> = scopes.filter(|scope| !is_within(self.scope, scope)).collect();
         let is_own = |pointer: &str| {
@@ -94,8 +94,8 @@ impl Clues<'_> {
         guesses
     }
 
-    /// Whether the value at `pointer` may hold the settings of the object. A template may read them through a variable,
-    /// as in `$app.lifecycle`.
+    /// Whether the value at `pointer` may hold the settings of the object. A template may read these settings through a
+    /// variable, as in `$app.lifecycle`.
     fn may_be_component(&self, pointer: &str) -> bool {
         let value = self.catalog.values.pointer(pointer).unwrap_or(&Value::Null);
         value.is_object()
