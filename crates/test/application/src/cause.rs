@@ -43,7 +43,7 @@ pub fn partly_applied(old: &Target, new: &Target, applied: &BTreeSet<usize>) -> 
 /// Finding each part takes one binary search. Returns `None` if `fails` gives up by returning `None`.
 ///
 /// # Errors
-/// If `fails` does.
+/// If `fails` returns an error.
 pub async fn minimize<E>(
     count: usize,
     mut fails: impl AsyncFnMut(&BTreeSet<usize>) -> Result<Option<bool>, E>,
@@ -78,7 +78,7 @@ impl Mixer<'_> {
         let mut earlier: BTreeMap<ObjectId, &Document> = old.ids().zip(&old.documents).collect();
         let mut pairs: Vec<_> =
             new.ids().zip(&new.documents).map(|(id, new)| (earlier.remove(&id), Some(new), id)).collect();
-        // A renamed or moved object still counts as the same object, if only its metadata differs.
+        // Detect renamed or moved objects: pair an added object with a removed one that differs only in metadata.
         let content = |document: &Document| {
             let fields = document.json.as_object().into_iter().flatten().filter(|(name, _)| *name != "metadata");
             Vec::from_iter(fields.map(|(_, value)| value.to_string()))

@@ -167,8 +167,8 @@ pub struct Service {
     pub is_external: bool,
     /// The workloads that it selects.
     pub workloads: BTreeSet<ObjectId>,
-    /// `Some` if `internalTrafficPolicy: Local` makes the Service unreachable from nodes without one of its pods. The
-    /// weight says how certain it is that a caller runs on such a node.
+    /// `Some` if the Service has `internalTrafficPolicy: Local`, and some nodes may run none of its pods. A caller on
+    /// such a node cannot reach the Service. The weight says how certain it is that a caller runs there.
     pub node_local: Option<Weight>,
 }
 
@@ -180,8 +180,8 @@ pub struct Entry {
     pub address: Address,
     /// The labels of the pods that may get the request.
     pub subset: Labels,
-    /// The container that serves `address`, if the check `rollout` sends it no requests. This simulation then watches
-    /// for failed requests while that container restarts.
+    /// The container that serves `address`. It is set only if the check `rollout` sends no requests to the container.
+    /// This simulation then watches for failed requests while the container restarts.
     pub unwatched: Option<(String, Site)>,
 }
 
@@ -235,8 +235,8 @@ impl Version {
 }
 
 impl Component {
-    /// Returns whether a replacement pod may behave differently from the first one, because it depends on earlier pods
-    /// or on what else is running.
+    /// Returns whether a pod's behavior may depend on earlier pods or on other running pods. A replacement pod may then
+    /// behave differently from the first pod.
     pub fn has_state(&self) -> bool {
         let depends = |program: &Program| {
             program.has_script

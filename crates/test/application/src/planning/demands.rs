@@ -20,7 +20,8 @@ use crate::profile::knowledge::KNOWLEDGE;
 const ORDINARY_REQUESTS: [(&str, i128); 3] =
     [("cpu", 4_000), ("memory", 8_000 << 30), ("ephemeral-storage", 20_000 << 30)];
 
-/// Returns the new requirements. A name that misspells an object in the manifests is certainly missing.
+/// Returns the new requirements. If a required name looks like a typo for an object in the manifests, the failure is
+/// certain.
 pub fn new(new: &Release<'_>, old: &Release<'_>) -> Vec<Failure> {
     let known: BTreeSet<String> = demands(old, old).into_iter().map(|(what, _)| what).collect();
     let mut all = demands(new, old);
@@ -42,8 +43,8 @@ pub fn new(new: &Release<'_>, old: &Release<'_>) -> Vec<Failure> {
     all.into_iter().map(requirement).chain(of_images).collect()
 }
 
-/// Finds an image repository, a program or a probe path that a container uses, but the old version does not. Nothing
-/// shows that these exist.
+/// Finds the image repositories, programs and probe paths that only the new version uses. Nothing shows that they
+/// exist.
 ///
 /// `before` is the container's old version. For a newly added container, only the probe paths are checked.
 fn image_demands(new: View<'_>, before: Option<View<'_>>, old: &Release<'_>) -> Vec<Failure> {

@@ -40,8 +40,8 @@ const PASSIVE_KINDS: [&str; 12] = [
     "istio.io",
 ];
 
-/// The objects of all targets (charts, overlays and groups of manifests) in a test. Each object has the names of the
-/// targets that define it.
+/// The objects of all targets (charts, overlays and groups of manifests) in a test. Each object is mapped to the names
+/// of the targets that define it.
 #[derive(Debug, Clone, Default)]
 pub struct Neighbors(BTreeMap<ObjectId, BTreeSet<String>>);
 
@@ -229,11 +229,12 @@ fn is_generated(id: &ObjectId, release: &Release<'_>) -> bool {
     by_operator || release.apps.iter().any(creates_it)
 }
 
-/// Returns whether a reference to a missing object is evidently a mistake, because the manifests have the intended
-/// object.
+/// Returns whether a reference to a missing object is evidently a mistake.
 ///
-/// The intended object is the one that the field named in the old version, or one that differs only by a typo or by its
-/// namespace.
+/// The reference is a mistake if the manifests have the intended object, which is one of these:
+/// - The object to which the same field referred in the old version.
+/// - An object with the same name in another namespace.
+/// - An object whose name differs only by a typo.
 fn is_wrong(reference: &Reference<'_>, [before, now]: [&[Reference<'_>]; 2], release: &Release<'_>) -> bool {
     let Reference { object, site, key } = reference;
     let has_key = |id: &ObjectId| {

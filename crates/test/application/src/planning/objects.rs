@@ -66,7 +66,7 @@ pub fn deployed(model: &Model, document: usize, id: ObjectId, json: Value) -> Ma
     let removal = match document.lender.unwrap_or(tool).prunes() {
         _ if tool.is_hook(document) || tool.spares(document) => Removal::Kept,
         true => Removal::Pruned,
-        // Secrets, claims and ServiceAccounts often move to another tool. Services and ConfigMaps rarely do.
+        // Another tool often takes over a removed Secret, claim or ServiceAccount, but rarely a Service or a ConfigMap.
         false if id.is("Service") || id.is("ConfigMap") => Removal::LeftBehind,
         false => Removal::Kept,
     };

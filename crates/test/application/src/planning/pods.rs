@@ -164,7 +164,7 @@ fn container(view: View<'_>, program: &Program, component: &Component) -> Value 
     let mounts = mounts.map(|it| pick(&json!(it), &["name", "mountPath", "subPath", "subPathExpr", "readOnly"]));
     let of_image = data::hiding_volume(view).map(|path| json!({"name": IMAGE_VOLUME, "mountPath": path}));
     json["volumeMounts"] = mounts.chain(of_image).collect();
-    // The kubelet gets no liveness probe. The simulation runs that probe itself, and so need not wait for restarts.
+    // Leave out the liveness probe. The simulation runs it directly, to avoid waiting for the kubelet's restarts.
     for (name, probe) in [("startupProbe", &original.startup_probe), ("readinessProbe", &original.readiness_probe)] {
         let Some((probe, handler)) = probe.as_deref().zip(program.handlers.get(name)) else { continue };
         json[name] = match handler {

@@ -58,7 +58,8 @@ impl Plan {
     #[must_use]
     pub fn needs_run(&self) -> bool {
         let Version { components, entries, .. } = &self.new;
-        // A request for a cluster-scoped object, such as a webhook configuration, stands for a call by the apiserver.
+        // An entry without a namespace is a call by the apiserver. It comes from a cluster-scoped object, such as a
+        // webhook configuration.
         let is_untested = |entry: &Entry| {
             entry.site.object.namespace.is_empty() || entry.unwatched.is_some() || !entry.subset.is_empty()
         };

@@ -106,8 +106,8 @@ impl<'a> Release<'a> {
             .collect()
     }
 
-    /// Finds `app`, which belongs to the `new` version, in this older version. Matches by name first. Otherwise, looks
-    /// for a removed app with the same image and command line.
+    /// Finds the old version of `app`. `self` is the old release, and `app` belongs to `new`. Matches by name first.
+    /// Otherwise, looks for a removed app with the same image and command line.
     pub fn predecessor(&self, app: &App<'_>, new: &Release<'_>) -> Option<&App<'a>> {
         let mut candidates =
             self.apps.iter().filter(|old| old.kind == app.kind && old.id.namespace == app.id.namespace);
@@ -203,7 +203,7 @@ impl<'a> App<'a> {
         ObjectId::built_in("ServiceAccount", &self.id.namespace, self.account())
     }
 
-    /// Finds `member`, a container of the `new` app, in this older version of the app.
+    /// Finds the old version of the container `member`. `self` is the old app, and `member` belongs to `new`.
     pub fn predecessor(&self, member: &Member<'_>, new: &App<'_>) -> Option<&Member<'a>> {
         let is_renamed = |old: &&Member<'_>| {
             repository_name(&old.container.image) == repository_name(&member.container.image)

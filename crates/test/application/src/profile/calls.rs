@@ -12,7 +12,7 @@ use super::work::migrates;
 use crate::failure::{Site, Weight};
 use crate::plan::{Address, Call, ComponentKind};
 
-/// The maximum number of addresses of one container that are called.
+/// The maximum number of addresses that one simulated container calls.
 const MAX_CALLS: usize = 64;
 /// The longest name in DNS.
 const MAX_HOST_LEN: usize = 253;

@@ -44,8 +44,8 @@ pub fn translate(model: &Model) -> Vec<Translation> {
         let id = if has_namesake { ObjectId { name: format!("{}.cilium", id.name), ..id } } else { id };
         let neighbors =
             policies.iter().map(|(_, it)| *it).filter(|it| it.namespace_or(&model.target.namespace) == namespace);
-        // `spec` merges the rules of a policy with `enableDefaultDeny: false` only into other Cilium policies. A plain
-        // NetworkPolicy would still block the traffic that those rules allow.
+        // A policy with `enableDefaultDeny: false` only allows traffic. The function `spec` copies its rules into the
+        // other Cilium policies, but not into plain NetworkPolicies. A plain policy would still block that traffic.
         let is_lost = policy.has("/spec/enableDefaultDeny") && model.objects_of("NetworkPolicy").next().is_some();
         let is_supported = policies.len() <= MAX_POLICIES && !is_lost && policy.kind() == KIND && !policy.has("/specs");
         Some(Translation {
@@ -67,7 +67,7 @@ fn spec(policy: &Document, neighbors: &[&Document]) -> Option<Value> {
             continue;
         }
         // A policy with `enableDefaultDeny: false` allows traffic without blocking the rest, which a NetworkPolicy
-        // cannot express. So add its rules to each policy of the namespace that does block.
+        // cannot express. So add its rules to each blocking policy in the same namespace.
         let sources = neighbors.iter().copied().filter(|it| only_allows(it)).chain([policy]);
         let rules = sources.flat_map(|it| items(&it.json["spec"][direction], ""));
         spec[direction] = rules.filter_map(|it| rule(it, side)).collect();
@@ -93,7 +93,7 @@ fn rule(rule: &Value, side: &str) -> Option<Value> {
     Some(json!({side: peers, "ports": Vec::from_iter(ports)}))
 }
 
-/// Translates one peer. Returns `None` if it has no translation, so that the rule must allow every peer.
+/// Translates one peer. Returns `None` if it has no translation. The rule must then allow every peer.
 fn peer(kind: &str, item: &Value) -> Option<Value> {
     let outside = json!({"ipBlock": {"cidr": "0.0.0.0/0", "except": [POD_NETWORK]}});
     match kind {

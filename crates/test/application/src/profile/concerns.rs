@@ -151,7 +151,8 @@ fn directory_of_root(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
-/// Finds a Linux capability that a container lacks, although its command needs it or its old version had it.
+/// Finds a missing Linux capability. A capability counts as needed if the container's command or image uses it, or if
+/// the old version added it.
 fn missing_capability(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     let line = new.member.command_line();
     let is_tolerant = line.contains("||") || line.contains("id -u");
@@ -218,8 +219,8 @@ fn missing_credential(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
-/// Finds a container that calls a data store, but has none of the store's passwords. The manifests must contain all
-/// settings of both.
+/// Finds a container that calls a data store, but has none of the store's passwords. The check applies only if the
+/// manifests contain all settings of the container and of the store.
 fn unknown_password(view: View<'_>, hosts: &Hosts) -> Option<Failure> {
     let own = view.settings();
     let is_open = own.unknown_sources.is_empty()
@@ -306,7 +307,7 @@ fn read_only_root(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     .about(new)
 }
 
-/// Finds a changed password or key. Many programs store these, or encrypt data with them, at their first start.
+/// Finds a changed password or key. At their first start, many programs store such a value or encrypt data with it.
 fn changed_credential(new: View<'_>, old: View<'_>) -> Option<Failure> {
     let differs = |it: &&Setting| {
         old.settings().counterpart(it).is_some_and(|old| old.value != it.value && old.is_known() && it.is_known())

@@ -38,8 +38,8 @@ pub fn find(new: View<'_>, old: Option<View<'_>>) -> Vec<DataDirectory> {
         return all;
     }
     if !has_volume(new) && !old.is_some_and(has_volume) {
-        // An `emptyDir` shows that losing the data is accepted. So test a store only if nothing is mounted at its data
-        // directory, which may be an oversight.
+        // An `emptyDir` shows that losing the data is accepted. A missing mount may be an oversight. So test a store
+        // only if nothing is mounted at its data directory.
         let is_durable = knowledge::image(&new.container().image).is_some_and(|known| known.volume.is_some());
         let path =
             known_directory(new).map(|(path, _)| path).filter(|it| is_durable && new.member.mount_of(it).is_none());
@@ -152,8 +152,8 @@ fn naming_setting<'a>(view: View<'a>, mount: &VolumeMount) -> Option<&'a Setting
 fn known_directory(view: View<'_>) -> Option<(String, Weight)> {
     let (container, settings) = (view.container(), view.settings());
     // A store's image also contains its client programs. So a container with its own command counts as the server only
-    // if it is the main container and has a Service. It does not count if it lacks a persistent volume while another
-    // container with the same image has one.
+    // if it is the main container and has a Service. A container without a persistent volume counts as a helper if a
+    // sibling with the same image has such a volume.
     let executable = container.command.first().or(container.args.first()).filter(|word| !word.starts_with('-'));
     let has_volume = |it: View<'_>| lasting_mounts(it).next().is_some();
     let is_helper = !has_volume(view)

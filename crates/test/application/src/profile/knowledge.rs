@@ -20,13 +20,13 @@ pub struct Knowledge {
     pub daemons: Words,
     /// Text that marks a script as running forever.
     pub endless_scripts: Words,
-    /// Text that shows that such a script may still end.
+    /// Text that marks a script as able to end, such as `break`. It takes precedence over `endless_scripts`.
     pub script_endings: Words,
     /// Text that shows that a script starts a program in the background.
     pub background_commands: Words,
-    /// The images that run a command of the same name, such as `curl`. The simulated shell implements these commands.
+    /// The images that are named after their command, such as `curl`. The simulated shell implements these commands.
     pub entry_points: Words,
-    /// The parts of the host names of registries that usually need credentials.
+    /// Host name fragments, such as `.azurecr.io`, that mark a registry as probably needing credentials.
     pub private_registries: Words,
     /// The addresses of public name servers, which cannot resolve the name of a Service.
     pub public_name_servers: Words,
@@ -40,7 +40,7 @@ pub struct Knowledge {
     pub task_limits: Words,
     /// A setting holds an address if its name ends in one of these words, such as `host` or `url`.
     pub host_words: Words,
-    /// The words that mark an address that the program does not connect to, such as `advertise` or `cors`.
+    /// Words such as `advertise` or `cors`. If a setting's name has one, the program does not connect to its address.
     pub own_address_words: Words,
     /// The words that mark an address on which the program listens.
     pub listen_words: Words,
@@ -54,7 +54,7 @@ pub struct Knowledge {
     pub state_words: Words,
     /// The words in a path that mark disposable files, such as `cache` or `tmp`.
     pub scratch_words: Words,
-    /// Path fragments, such as `pgdata`, that identify a program that refuses group-writable files.
+    /// Path fragments, such as `pgdata`, that mark files that must not be group-writable.
     pub private_paths: Words,
     /// A program with all of these variables is assumed to hold a leader lock for as long as its pod exists.
     pub lock_variables: Words,
@@ -82,7 +82,7 @@ pub struct Knowledge {
     pub shutdown_words: Words,
     /// The parts of a setting's name that mark a duration.
     pub duration_words: Words,
-    /// The words in the name, the image or the command of a workload that runs long tasks.
+    /// Words that suggest long tasks, such as `worker`. They may occur in a workload's name, image or command.
     pub task_runners: Words,
     /// The parts of a script that send a request or a signal.
     pub notifying_commands: Words,

@@ -31,8 +31,10 @@ pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts) -> Vec<Need> {
 }
 
 /// Decides whether the container needs a variable that the new version removes. Most variables are optional. A variable
-/// is needed if another setting still refers to it, if it holds the address of a deployed dependency, or if it is a
-/// credential.
+/// is needed in these cases:
+/// - Another setting still refers to it.
+/// - It holds the address of a deployed dependency.
+/// - It is a credential, or it sets a port on which the container must listen.
 fn lost_variable(setting: &Setting, new: View<'_>, old: View<'_>, hosts: &Hosts) -> Option<Need> {
     let (name, settings) = (&setting.name, new.settings());
     let is_set_in_script = |other: &Setting| other.origin == Origin::Argument && other.name == *name;
@@ -82,7 +84,7 @@ fn lost_variable(setting: &Setting, new: View<'_>, old: View<'_>, hosts: &Hosts)
     need(format!("lacks the variable {name}, which the same image has in the old version"), weight)
 }
 
-/// Judges a setting that had the address of a Service, and is now empty or refers to a variable that does not exist.
+/// Finds a setting that has lost the address of a Service. Its new value is empty, or refers to an undefined variable.
 fn broken_address(setting: &Setting, new: View<'_>, old: View<'_>, hosts: &Hosts) -> Option<Need> {
     let before = old
         .settings()
@@ -104,8 +106,8 @@ fn broken_address(setting: &Setting, new: View<'_>, old: View<'_>, hosts: &Hosts
     Some(Need { resource: Resource::Denied, lack, weight })
 }
 
-/// Returns the files that a setting names, but that no volume provides. The image is assumed to have such a file,
-/// unless a mount hides that path or a volume provided the file in the old version.
+/// Returns the files that a setting names, but that no volume provides. Such a file is normally assumed to be in the
+/// image. It counts as missing if a mount hides its path, or if it came from a volume in the old version.
 fn named_files(new: View<'_>, old: Option<View<'_>>) -> Vec<Need> {
     let has = |view: View<'_>, path: &str| {
         let mut later = view.settings().files.range(path.to_owned()..).map(|(file, _)| file);

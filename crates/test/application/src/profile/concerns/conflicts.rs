@@ -20,8 +20,8 @@ struct Conflict {
     hint: &'static str,
 }
 
-/// Returns the conflicts of a container. A conflict is harmless if the same program already runs with it in the old
-/// version.
+/// Returns the conflicts of a container. Skips a conflict that the old version already has with the same program,
+/// because that version is known to work.
 pub fn find(view: View<'_>, old: Option<View<'_>>) -> [Option<Failure>; 7] {
     // Many runtimes let any user bind a low port inside a pod. So report a low port only if the pod uses the host
     // network, or if the old version did not have the problem.
@@ -164,7 +164,7 @@ fn large_heap(view: View<'_>) -> Option<Conflict> {
     })
 }
 
-/// A kubelet sets `NAME_PORT=tcp://IP:PORT` for each Service, which an app may take for one of its own settings.
+/// A kubelet sets `NAME_PORT=tcp://IP:PORT` for each Service. An app may mistake this variable for its own setting.
 fn service_link(view: View<'_>) -> Option<Conflict> {
     let has_links = view.app.pod().enable_service_links != Some(false) && !view.member.is_init;
     let settings = Some(view.settings()).filter(|it| has_links && it.unknown_sources.is_empty())?;
@@ -187,8 +187,8 @@ fn service_link(view: View<'_>) -> Option<Conflict> {
     })
 }
 
-/// Returns whether the app probably reads `PREFIX_PORT`: its image is named like `service`, and it has other variables
-/// that start with `prefix`.
+/// Returns whether the app probably reads `PREFIX_PORT`. The evidence is an image named like `service`, together with
+/// other variables that start with `prefix`.
 ///
 /// Data stores are excluded, because they ignore that variable.
 fn has_own_prefix(view: View<'_>, service: &str, prefix: &str) -> bool {

@@ -18,7 +18,7 @@ const DEFAULT_START_SECONDS: u64 = 30;
 const DEFAULT_GRACE_SECONDS: u64 = 30;
 /// The minimum timeout for a probe that starts a language runtime.
 const RUNTIME_START_SECONDS: i32 = 5;
-/// A larger timeout without a unit is probably in milliseconds.
+/// A timeout without a unit is probably in milliseconds if it exceeds this number.
 const MAX_PLAIN_SECONDS: u64 = 4_000;
 
 pub fn find(new: View<'_>, old: Option<View<'_>>) -> [Option<Failure>; 3] {
@@ -65,7 +65,7 @@ fn long_start(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
             .any(|it| it.container().image == container.image && start_seconds(it) == Some(allowed))
     };
     let work = match () {
-        // The author added a startup probe and so expects a slow start, but kept the default deadline.
+        // A startup probe suggests a slow start, but this probe still has the default deadline.
         () if container.startup_probe.is_some() && allowed == DEFAULT_START_SECONDS => "initialize",
         () if (is_store || container.startup_probe.is_some()) && !is_new_release => return None,
         () if work::migrates(new) => "run its migration",
@@ -159,8 +159,9 @@ fn long_shutdown(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
-/// Finds a worker that may be killed during a task. Either its grace period is at most the default, or its `preStop`
-/// hook asks it to stop but does not wait for it.
+/// Finds a worker that may be killed during a task. There are two cases:
+/// - The grace period is no longer than the default.
+/// - The `preStop` hook asks the worker to stop, but does not wait for the tasks.
 fn interrupted_worker(view: View<'_>) -> Option<Failure> {
     let (app, container, settings) = (view.app, view.container(), view.settings());
     let line = view.member.command_line();

@@ -1,8 +1,8 @@
-//! Checks whether NetworkPolicies block connections that an app probably makes, but that the simulation does not try.
+//! Checks whether NetworkPolicies block likely connections that the simulation does not try.
 //!
 //! The simulation misses a connection whose address is only in an app's code or in an external Secret. Such a
-//! connection probably exists if the old version allows it, or if the new version has a sign of it, such as a Service
-//! port.
+//! connection is assumed to exist if the old version allows it. Evidence in the new version, such as a Service port,
+//! counts too.
 
 use std::collections::BTreeSet;
 
@@ -51,7 +51,7 @@ impl<'a> Network<'a> {
         Self { release, policies: &release.policies }
     }
 
-    /// Finds an app with a Service that no longer accepts any connection. Every client of that Service fails.
+    /// Finds an app whose incoming connections are all blocked by the change. Every client of its Service fails.
     fn lost_all_clients(&self, app: &App<'_>, (old, before): (&Self, &App<'_>)) -> Option<Failure> {
         // A StatefulSet has a headless Service even if nothing calls it.
         let has_clients = |app: &App<'_>| {
@@ -106,7 +106,8 @@ impl<'a> Network<'a> {
     }
 
     /// Finds a blocked connection to an address that is not in the manifests, such as `REDIS_URL` from an external
-    /// Secret. It counts as blocked if the policies block DNS, or all ports that the setting's name suggests.
+    /// Secret. The setting's name suggests the ports. The connection counts as blocked if the policies block either DNS
+    /// or all of these ports.
     fn blocked_dependency(&self, app: &App<'_>) -> Option<Failure> {
         let is_hidden_address =
             |it: &&Setting| !it.is_known() && it.source.is_some() && KNOWLEDGE.host_words.contains(it.last_word());
@@ -128,7 +129,7 @@ impl<'a> Network<'a> {
         })
     }
 
-    /// Finds an app whose egress to DNS, or to HTTPS outside the cluster, is blocked only in the new version.
+    /// Finds an app that loses access to DNS or to external HTTPS servers in the new version.
     fn lost_internet(&self, app: &App<'_>, (old, before): (&Self, &App<'_>)) -> Option<Failure> {
         let destinations = [
             ("DNS", Peer::AnyPodElsewhere, "UDP", DNS_PORT),

@@ -112,7 +112,7 @@ fn directives(map: &BTreeMap<String, String>) -> impl Iterator<Item = String> {
     map.keys().filter(|key| KNOWLEDGE.directives.occurs_in(key)).map(|key| format!("the setting {key}"))
 }
 
-/// Describes a container whose command changes to that of another workload with the same image. For example, `worker`
+/// Describes a container that switches to another workload's command. Both have the same image. For example, `worker`
 /// starts to run the command of `web`, so nothing processes the queue.
 fn lost_command(new: View<'_>, old: View<'_>) -> Option<String> {
     let runs = |member: &Member<'_>, model: View<'_>, line: &str| {
@@ -143,7 +143,8 @@ fn lower_limits(new: View<'_>, old: View<'_>) -> impl Iterator<Item = String> {
     lowered.chain(first.map(|limit| format!("gets a memory limit of {limit} MiB, and had none")))
 }
 
-/// Describes a change to another non-root user. The files in the image and the volumes still belong to the old user.
+/// Describes a container that runs as a different, non-root user in the new version. The files in the image and the
+/// volumes still belong to the old user.
 fn other_user(new: View<'_>, old: View<'_>) -> Option<String> {
     let now = user(new).filter(|now| *now != 0 && user(old) != Some(*now))?;
     let before = user(old).map_or("the user of its image".to_owned(), |id| format!("user {id}"));

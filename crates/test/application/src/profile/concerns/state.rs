@@ -89,8 +89,8 @@ fn unstored_data(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     .about(new)
 }
 
-/// Finds an `emptyDir` whose name or path suggests state, in a container without a known data directory. A volume that
-/// several containers mount is skipped, because it only passes files between them.
+/// Finds an `emptyDir` whose name or path suggests state, in a container without a known data directory. Skips a volume
+/// if several containers mount it, because such a volume only passes files between them.
 fn state_in_empty_dir(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     let is_open = new.member.is_main
         && !new.member.must_exit
@@ -169,8 +169,8 @@ fn occupied_directory(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
-/// Finds a pod that needs a `ReadWriteOnce` claim which another workload holds. The checks of single workloads find
-/// such a conflict only during a rolling update.
+/// Finds a pod whose `ReadWriteOnce` claim is held by another workload. The checks of single workloads find such a
+/// conflict only during a rolling update.
 fn attached_elsewhere(view: View<'_>) -> Option<Failure> {
     let pod = view.app.pod();
     let is_free = pod.affinity.is_none() && pod.node_selector.is_empty() && pod.node_name.is_empty();
