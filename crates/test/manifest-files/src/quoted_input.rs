@@ -1,4 +1,4 @@
-//! Removes the parts of the input that Helm, kustomize and the YAML parser quote in their errors.
+//! Removes quoted input from the error messages of Helm, kustomize and the YAML parser.
 
 /// What is printed in place of a value.
 pub const REDACTED: &str = "***";

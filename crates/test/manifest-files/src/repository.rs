@@ -24,7 +24,7 @@ impl Repository {
         &self.root
     }
 
-    /// Returns a path relative to the root, or as an absolute path if it is outside the repository.
+    /// Makes `path` relative to the root. A path outside the repository is made absolute instead.
     #[must_use]
     pub fn relative(&self, path: &str) -> String {
         let mut absolute = PathBuf::new();

@@ -60,7 +60,7 @@ impl Files {
         Self { root: real_path(root), started, opened: BTreeMap::new(), protected: Vec::new() }
     }
 
-    /// Forbids edits to `paths`. Use it for files that untested charts read.
+    /// Forbids edits to `paths`. This keeps a fix from affecting an untested chart through a shared file.
     pub fn protect<'a>(&mut self, paths: impl IntoIterator<Item = &'a PathBuf>) {
         self.protected.extend(paths.into_iter().map(|path| real_path(path)));
     }
@@ -113,8 +113,8 @@ impl Files {
     }
 }
 
-/// Resolves the symbolic links in the path of a file that need not exist. Returns the path as it is if its directory
-/// does not exist either.
+/// Resolves the symbolic links in the path of a file that need not exist. If the parent directory is missing, returns
+/// the path unchanged.
 pub fn real_path(path: &Path) -> PathBuf {
     let in_directory = || Some(Path::new(".").join(path).parent()?.canonicalize().ok()?.join(path.file_name()?));
     path.canonicalize().ok().or_else(in_directory).unwrap_or_else(|| path.to_owned())
@@ -169,7 +169,7 @@ impl Rewrite {
         TextDiff::from_lines(&self.file.content.text, &self.text).unified_diff().to_string()
     }
 
-    /// Returns the name of the file in a diff. A name that [`visible`] would escape is quoted as git does.
+    /// Returns the name of the file in a diff. If [`visible`] would escape the name, the name is quoted in git's style.
     pub fn label(&self, side: &str) -> String {
         let label = format!("{side}/{}", self.file.name);
         if visible(&label) == label && !label.contains(['"', '\\']) {

@@ -70,8 +70,8 @@ pub fn describes_objects(path: &Path, text: &str) -> bool {
     may_be_manifest(path) && !is_script && (resembles_manifest(text) || generates_workloads(path, text))
 }
 
-/// Returns whether a file is the input of another tool that makes workloads from it: a helmfile, a Jsonnet program, or
-/// any file with a whole workload inside another structure.
+/// Returns whether another tool generates workloads from a file. Examples are a helmfile, a Jsonnet program, and an
+/// Ansible playbook with an embedded Deployment.
 pub fn generates_workloads(path: &Path, text: &str) -> bool {
     let is_generator = path.extension().is_some_and(|it| GENERATOR_EXTENSIONS.iter().any(|known| it == *known));
     let is_workload_line = |line: &str| {

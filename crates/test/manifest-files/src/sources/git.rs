@@ -97,7 +97,8 @@ impl Git {
         Ok(self.run(&arguments).await?.split_terminator('\0').map(|path| root.join(path)).collect())
     }
 
-    /// Returns the absolute paths of the files that were added, changed or deleted since a commit, or in the work tree.
+    /// Returns the absolute paths of the files that were added, changed or deleted since a commit. Uncommitted changes
+    /// count too.
     pub async fn touched_since(&self, commit: &str) -> anyhow::Result<HashSet<PathBuf>> {
         let committed = self.run(&["diff-tree", "-r", "-z", "--name-only", "--no-renames", commit, "HEAD"]).await?;
         // Unlike `git diff`, `git status` can be told not to refresh the index.
@@ -117,8 +118,8 @@ impl Git {
         Ok(fields.as_chunks().0.iter().map(rename).collect())
     }
 
-    /// Writes the files of a commit that can affect manifests to `destination`. `named` has the absolute paths of
-    /// further files to export.
+    /// Exports a commit to `destination`. Writes only the files that can affect manifests. `named` has the absolute
+    /// paths of further files to export.
     pub async fn export(
         &self,
         commit: &str,
@@ -128,7 +129,7 @@ impl Git {
         workspace: &Workspace,
     ) -> anyhow::Result<()> {
         let listing = self.run(&["ls-tree", "-r", "-z", commit]).await?;
-        // A file that a sparse checkout leaves out would look deleted, so leave it out of the old version too.
+        // A sparse checkout omits files from the work tree. Omit them from the export too, or they would look deleted.
         let states = self.run(&["ls-files", "-z", "-t"]).await?;
         let sparse = states.split('\0').filter_map(|line| line.strip_prefix("S ")).map(Path::new);
         let absent: HashSet<&Path> = sparse.filter(|path| !self.root.join(path).exists()).collect();
@@ -172,8 +173,8 @@ impl Git {
         Ok(())
     }
 
-    /// Points an exported symbolic link at the old version of its destination, and returns the destination's relative
-    /// path. A destination outside the repository has no old version, so the result is `None`.
+    /// Points an exported symbolic link at the old version of the linked file, and returns that file's relative path. A
+    /// file outside the repository has no old version, so the result is `None`.
     fn redirect_link(&self, link: &Path, destination: &Path) -> std::io::Result<Option<PathBuf>> {
         let exported = destination.join(link);
         let target = paths::normalize(&self.root.join(link).with_file_name(fs::read_link(&exported)?));

@@ -18,8 +18,8 @@ use crate::target::Document;
 
 /// The directory whose files helmfile reads together.
 const DIRECTORY: &str = "helmfile.d";
-/// The template for output paths. It includes the release's namespace, because most charts omit that from their
-/// objects.
+/// The template for output paths. Each path includes the release's namespace, because most charts set no namespace on
+/// their objects.
 const OUTPUT_PATH: &str = "{{ .OutputDir }}/_{{ .Release.Namespace }}/{{ .Release.Name }}";
 
 /// A release of a helmfile.

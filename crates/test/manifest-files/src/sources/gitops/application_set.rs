@@ -63,8 +63,8 @@ pub async fn expand(
     Ok(Target { documents, assumptions, ..Target::default() })
 }
 
-/// Removes the empty fields from a generator's template. Users must write all required fields there, and leave a field
-/// empty to keep its value from the main template.
+/// Removes the empty fields from a generator's template. Argo CD requires some fields in every template, so an empty
+/// field stands for the value in the main template.
 fn without_empty_fields(template: &Value) -> Value {
     let Value::Object(fields) = template else { return template.clone() };
     let stated = fields.iter().filter(|(_, value)| !value.is_null() && *value != "");
@@ -133,7 +133,7 @@ impl Generators<'_> {
     async fn matrix(&mut self, settings: &Value, outer: &Value) -> Result<Vec<Value>> {
         let [first, second] = items(settings, "/generators") else { bail!("a matrix needs exactly two generators") };
         let left = self.rows(first, outer).await?;
-        // The `values` of the second generator may refer to that generator's parameters, so they are filled in later.
+        // Fill in the second generator's `values` later, because they may use that generator's own parameters.
         let mut second = second.clone();
         let values = second.pointer_mut("/git/values").map(|values| json!({"git": {"values": values.take()}}));
         let mut rows = Vec::new();
@@ -209,8 +209,8 @@ impl Generators<'_> {
             for file in pattern.candidates(root, &self.request.boundary).map_err(Error::msg)? {
                 let is_listed = |path: &&Path| match wildcard {
                     Wildcard::Path => *path == file,
-                    // Skip a directory without manifests. It deploys nothing, and it would look new because Squall does
-                    // not export it from the old git revision.
+                    // Skip a directory without manifests, because it deploys nothing. Squall does not export such a
+                    // directory from the old git revision, so the directory would always look new.
                     Wildcard::Name => *path != file && is_visible(path) && appearance::has_manifest_extension(&file),
                 };
                 found.extend(file.ancestors().filter(is_listed).filter(|it| pattern.matches(it)).map(Path::to_owned));

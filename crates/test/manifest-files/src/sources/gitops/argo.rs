@@ -42,8 +42,8 @@ pub fn read(application: &Document, scope: &Scope<'_>) -> Vec<Result<Installatio
     sources(application).iter().map(read_source).filter_map(Result::transpose).collect()
 }
 
-/// Returns whether `file` is an override file, such as `.argocd-source.yaml`. Argo CD applies it to the sources that
-/// point at its directory.
+/// Returns whether `file` is an override file, such as `.argocd-source.yaml`. Such a file overrides the settings of
+/// every source in the same directory.
 pub fn is_override_file(file: &Path) -> bool {
     file.file_name().is_some_and(|name| name.to_string_lossy().starts_with(OVERRIDE_FILE))
 }
@@ -111,7 +111,7 @@ pub fn expand_variables(text: &str, application: &Document, source: &Value) -> S
     })
 }
 
-/// Returns `None` for a directory that is not a chart, and for a source that only provides files.
+/// Returns the chart of a source. Returns `None` if the source is an ordinary directory or only provides files.
 fn chart_source(source: &Value, scope: &Scope<'_>) -> Option<Result<ChartSource, String>> {
     let url = source["repoURL"].as_str().unwrap_or_default();
     let revision = scalar(&source["targetRevision"]).unwrap_or_default();
@@ -215,7 +215,8 @@ fn values_files(
     Ok(values)
 }
 
-/// Makes a path from `source` relative to the root of the repository. Returns `None` for a path in a downloaded chart.
+/// Converts a path in the settings of `source` to a path from the repository root. Returns `None` for a path in a
+/// downloaded chart.
 fn from_root(path: &str, source: &Value, chart: &ChartSource) -> Option<String> {
     // `$values/a.yaml` is relative to the root of the source whose `ref` is `values`.
     match (path.strip_prefix('$').and_then(|rest| rest.split_once('/')), chart) {

@@ -12,9 +12,9 @@ use crate::sources::request::Request;
 use crate::sources::workload::items;
 use crate::target::{Document, Target};
 
-/// A file with one of these strings may define a Flux or Argo CD object, which can affect other targets.
+/// A file with one of these strings may define a Flux or Argo CD object. Such an object can affect other targets.
 pub const MARKERS: [&str; 2] = ["toolkit.fluxcd.io/v", "repoURL"];
-/// The kinds that users often define next to a release, because its chart has no template for them.
+/// Charts often have no template for these kinds, so users define such objects next to the release.
 const NEIGHBOR_KINDS: [&str; 3] = ["PodDisruptionBudget", "HorizontalPodAutoscaler", "ScaledObject"];
 
 /// Removes the objects that install a chart from the targets, and returns them. `requests` maps the name of each target

@@ -76,7 +76,7 @@ fn oci_chart(spec: &Value) -> ChartSource {
     ChartSource::Remote(RemoteChart { is_plain_http: spec["insecure"] == true, ..chart })
 }
 
-/// Reads the specification of a `HelmChart`, which `owner` contains.
+/// Finds the chart from the `spec` of a `HelmChart`. `owner` is the object that contains `spec`.
 fn chart_source(spec: &Value, owner: &Document, scope: &Scope<'_>) -> Result<ChartSource, String> {
     let name = scalar(&spec["chart"]).ok_or("it names no chart")?;
     let reference = &spec["sourceRef"];

@@ -35,7 +35,7 @@ pub struct Installation {
     pub options: HelmOptions,
     /// The tool that installs the chart.
     pub tool: DeployTool,
-    /// The files that the settings were read from, other than the release object's own file and the values files.
+    /// Further files that supply settings. The release object's own file and the values files are not listed.
     pub files: Vec<PathBuf>,
     /// Describes the settings that Squall could not apply.
     pub assumptions: Vec<String>,
@@ -82,7 +82,7 @@ pub fn release_name(parent: &str, object: &Document) -> String {
     format!("{parent} ({})", object.title())
 }
 
-/// Reports that the manifests deployed by an object are not tested. The object is in the target `parent`.
+/// Reports that the manifests of `object` are not tested. The target `parent` contains `object`.
 pub fn skipped(object: &Document, parent: &str, reason: String) -> Skipped {
     Skipped { what: format!("{} in {parent}", object.title()), location: object.location(""), reason }
 }

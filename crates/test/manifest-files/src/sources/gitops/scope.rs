@@ -45,11 +45,11 @@ impl<'a> Catalog<'a> {
         Self(objects)
     }
 
-    /// Finds the object that the target `from` refers to. An empty namespace matches all, because Flux may set it
-    /// later.
+    /// Finds the object that the target `from` refers to. An empty namespace matches any namespace, because Flux may
+    /// fill it in later.
     ///
-    /// An object in `from` is preferred, and then an object in a target with a similar path, such as `sources/staging`
-    /// for `apps/staging`.
+    /// An object in `from` is preferred. The next choice is an object in a target with a similar path, such as
+    /// `sources/staging` for `apps/staging`.
     pub fn find(&self, from: &Target, title: &str, namespace: &str) -> Option<&'a Document> {
         let is_visible = |it: &&Listed<'_>| namespace.is_empty() || it.document.namespace_or(namespace) == namespace;
         let closeness = |it: &&Listed<'a>| {
@@ -61,8 +61,8 @@ impl<'a> Catalog<'a> {
 }
 
 impl Roots {
-    /// Returns the candidate roots: first the directory that the user named, which may be a copy of a repository, and
-    /// then the repository that contains it.
+    /// Returns the candidate roots. The directory on the command line comes first, because it may be a copy of a
+    /// repository. The enclosing git repository comes second.
     pub fn of(request: &Request) -> Self {
         let repository_of = |path: &Path| {
             paths::absolute(path).ancestors().find(|directory| directory.join(".git").exists()).map(paths::shorten)
@@ -86,7 +86,7 @@ impl Roots {
         if paths::is_root(path) { found.last() } else { found.next() }
     }
 
-    /// Returns the sorted values files that match a pattern, which is relative to the root.
+    /// Returns the values files that match `pattern`, in sorted order. The pattern is relative to the root.
     pub fn values_files(&self, pattern: &str) -> Result<Vec<PathBuf>, String> {
         let pattern = Pattern::new(pattern, Wildcard::Name)?;
         for root in &self.directories {

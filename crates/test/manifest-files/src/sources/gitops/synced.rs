@@ -31,7 +31,7 @@ pub struct Synced {
     pub path: PathBuf,
     /// Whether the directory has a kustomization file.
     pub is_overlay: bool,
-    /// Whether the manifests in subdirectories are applied although nothing lists them.
+    /// Whether the tool also searches the subdirectories for manifests.
     pub is_recursive: bool,
     /// The namespace for objects that do not specify one.
     pub namespace: Option<String>,
@@ -156,7 +156,8 @@ fn of_kustomization(object: &Document, scope: &Scope<'_>) -> Option<Synced> {
     for field in ["namePrefix", "nameSuffix"] {
         result.set(field, spec[field].clone());
     }
-    // If the kustomization file also sets an image, keep its name and version unless the Flux object overrides them.
+    // The kustomization file may set the same image. Keep the name and version from that file, unless the Flux object
+    // overrides them.
     let images = items(spec, "/images").iter().map(|own| {
         let version = own.get("newTag").or(own.get("digest")).is_none().then_some("*");
         let mut image = json!({"newName": "*"});

@@ -15,8 +15,8 @@ use crate::sources::workspace::Workspace;
 const MAX_BYTES: usize = 32 << 20;
 /// What a Go template prints for a missing parameter.
 const NO_VALUE: &str = "<no value>";
-/// A Helm template that prints one document for each set of parameters, with the results of the Go templates named `0`,
-/// `1` and so on.
+/// A Helm template that evaluates the Go templates `0`, `1` and so on. It prints one document of results for each set
+/// of parameters.
 const DRIVER: &str = r#"
 {{- define "normalize" }}{{ regexReplaceAll "[^-a-z0-9.]" (lower .) "-" | trunc 253 | trimAll "-." }}{{ end }}
 {{- $input := .Files.Get "input.json" | fromJson }}
@@ -159,7 +159,7 @@ fn map_templates(value: &Value, replace: &mut impl FnMut(&str) -> String) -> Val
     }
 }
 
-/// Rewrites calls of Argo CD's function `normalize`, which Helm lacks, to use the replacement in [`DRIVER`].
+/// Redirects each call of `normalize` to the replacement in [`DRIVER`], because Helm lacks this Argo CD function.
 fn with_argo_functions(text: &str) -> String {
     let mut result = String::new();
     let mut is_in_action = false;

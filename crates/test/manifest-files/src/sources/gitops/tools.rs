@@ -24,15 +24,15 @@ const FLUX_MODIFIERS: [&str; 8] =
 
 /// A directory that Flux or Argo CD applies.
 struct SyncedDirectory {
-    /// The absolute path. If the source is an artifact, such as an `OCIRepository`, the path is instead relative to the
-    /// directory from which the artifact was built.
+    /// The absolute path. For an artifact, such as an `OCIRepository`, the path is instead relative to the artifact's
+    /// root.
     path: PathBuf,
     tool: DeployTool,
     /// Whether the files are applied as they are in the work tree.
     is_verbatim: bool,
 }
 
-/// An `Application` or a Flux `Kustomization` whose manifests are not tested as it would apply them.
+/// An `Application` or a Flux `Kustomization` whose manifests are not tested in their deployed form.
 pub struct UntestedSync {
     /// The object.
     pub object: Value,
@@ -40,12 +40,12 @@ pub struct UntestedSync {
     pub skipped: Skipped,
 }
 
-/// Sets the tool of each [target](crate::target) that is not a chart. `others` has the absolute paths of further
-/// targets.
+/// Sets the tool of each [target](crate::target) that is not a chart. `others` has the absolute paths of the targets
+/// that were not rendered.
 ///
 /// Also removes each `Application` and Flux `Kustomization` from its target, and returns the untested ones. The objects
-/// in `built` count as tested, because they have targets of their own. Each is listed with the name of the target that
-/// contains it.
+/// in `built` count as tested, because they have targets of their own. `built` identifies each object by its parent
+/// target's name and its ID.
 pub fn infer_tools(
     targets: &mut [Target],
     requests: &HashMap<String, Arc<Request>>,

@@ -34,8 +34,8 @@ impl ChartRenderer<'_> {
     /// Renders the chart with one more values file, and with `set` in place of the user's `--set` flags. The inner error
     /// is Helm's message if it rejects the values.
     ///
-    /// The file of each document is the path of its template in the chart. CustomResourceDefinitions are left out,
-    /// because parsing them would take most of the time.
+    /// [`Document::file`] is set to the template's path in the chart. CustomResourceDefinitions are left out, because
+    /// parsing them would take most of the time.
     pub async fn render(&self, values: &Value, set: Vec<String>) -> Result<Result<Vec<Document>, String>> {
         let is_unchanged = values.as_object().is_some_and(|values| values.is_empty()) && set == self.input.options.set;
         if let Some(output) = self.input.stable_output.as_ref().filter(|_| is_unchanged) {

@@ -40,7 +40,7 @@ pub fn calls(chart: &Contents, functions: &[&str]) -> bool {
     texts.any(|text| functions.iter().any(|function| text.contains(function) && is_called(text, function)))
 }
 
-/// Returns what the CRDs of an installed version add to `.Capabilities.APIVersions`.
+/// Returns the entries of `.Capabilities.APIVersions` for the CRDs in `installed`.
 pub fn defined_api_versions(installed: &Target) -> impl Iterator<Item = String> {
     installed.documents.iter().filter(|it| it.kind() == "CustomResourceDefinition").flat_map(|definition| {
         let (group, kind) = (definition.text("/spec/group"), definition.text("/spec/names/kind"));
@@ -126,7 +126,7 @@ fn lookup_template(installed: &Target, known: Option<&[String]>) -> String {
     .concat()
 }
 
-/// Returns an object with what Helm and a server add to it.
+/// Returns an object as a cluster would store it, with the fields that Helm and the apiserver add.
 fn as_stored(document: &Document, target: &Target) -> Value {
     let mut json = document.json.clone();
     // Drop the schemas of CRDs, which could make the generated template exceed Helm's file size limit.

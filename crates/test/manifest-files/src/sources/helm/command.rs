@@ -40,7 +40,7 @@ pub fn check_values_source(file: &Path, request: &Request) -> anyhow::Result<()>
         // A Helm plugin decides what such a URL reads, so only the command line may name it.
         ensure!(request.boundary.is_typed(file), "only --values can name the values {file:?}, which need a plugin");
     } else if name.contains(['"', '\n', '\r']) {
-        // Helm parses the flag as CSV, and would read another file than the one that was checked.
+        // Helm parses the flag as CSV, so with these characters it could read a different, unchecked file.
         bail!("Helm cannot read the values file {file:?}; remove quotes and line breaks from its name");
     } else {
         request.boundary.check(file)?;

@@ -1,5 +1,5 @@
 //! Finds the changed lines that keep a chart from rendering. Helm names only the template that fails. For invalid YAML,
-//! its line number refers to rendered output that it does not print.
+//! Helm gives a line number in the rendered output, but does not print that output.
 
 use std::ops::Range;
 use std::path::Path;
@@ -30,7 +30,7 @@ struct Hunk<'a> {
     new_lines: Range<usize>,
 }
 
-/// If `new` fails to render even as an installation, adds the change that causes the failure to its error message.
+/// Explains why `new` fails to render even as an installation. Appends the responsible change to the error message.
 pub async fn explain_error(new: &mut Target, old: &Target, workspace: &Workspace) -> Result<()> {
     let (Input::Chart(after), Input::Chart(before), [error]) = (&new.input, &old.input, &new.errors[..]) else {
         return Ok(());
@@ -43,8 +43,8 @@ pub async fn explain_error(new: &mut Target, old: &Target, workspace: &Workspace
     Ok(())
 }
 
-/// Describes a hunk that causes the error: reverting it in `new` removes the error. `prepare` turns an edited chart
-/// into the files and the request to render.
+/// Reverts one hunk of `new` at a time, and describes the hunk that causes the error. For each attempt, `prepare` takes
+/// the edited chart and returns the inputs for Helm.
 pub async fn find(
     new: &Contents,
     old: &Contents,

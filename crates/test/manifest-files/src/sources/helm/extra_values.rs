@@ -1,4 +1,4 @@
-//! Recognizes the values files that lie in a chart but that Helm reads only on request, such as `values-prod.yaml`.
+//! Recognizes a chart's extra values files, such as `values-prod.yaml`. Helm reads them only on request.
 
 use std::path::Path;
 
@@ -20,10 +20,10 @@ pub fn is_extra_values(file: &Path) -> bool {
         && !OTHER_DIRECTORIES.iter().any(|directory| file.starts_with(directory))
 }
 
-/// Returns a reason to skip a chart that was rendered without values, if the chart is not meant to be used that way.
+/// Returns a reason to skip a chart if it needs values but was given none.
 ///
-/// A chart can demand values with `required`, `fail` or its schema. A chart with extra values files also counts as
-/// needing values if it has no default values, or if a template fails on a missing value.
+/// A chart can demand values with `required`, `fail` or its schema. For a chart with extra values files, two more signs
+/// count: the chart has no default values, or a template fails on a missing value.
 pub fn missing(chart: &Path, contents: Option<&Contents>, options: &HelmOptions, outcome: &Outcome) -> Option<String> {
     let output = match outcome {
         _ if !options.values.is_empty() || !options.set.is_empty() => return None,

@@ -12,8 +12,8 @@ enum Phase {
     After { weight: i64 },
 }
 
-/// Removes the hooks that run in no installation, upgrade or rollback. Sorts the remaining objects in the order in
-/// which Helm applies them.
+/// Removes the hooks that never run during an installation, upgrade or rollback. Sorts the remaining objects in the
+/// order in which Helm applies them.
 pub fn arrange(documents: &mut Vec<Document>) {
     documents.retain(|document| phase(document).is_some());
     documents.sort_by_cached_key(phase);

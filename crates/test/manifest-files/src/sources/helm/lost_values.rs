@@ -28,7 +28,7 @@ const MAX_TRIED: usize = 8;
 /// The shortest string that is searched for in the rendered objects. A shorter string may occur in an object by chance.
 const MIN_TRACED_LEN: usize = 5;
 
-/// One version of a chart, whose output depends only on its values.
+/// One version of a chart. Its generated values are frozen, so the output depends only on the user's values.
 struct Chart {
     directory: PathBuf,
     values_file: PathBuf,
@@ -68,7 +68,8 @@ pub async fn find(new: &Target, old: &Target, workspace: &Workspace) -> Result<V
     }
     let mut lost = Vec::new();
     for (pointer, value) in candidates.into_iter().take(MAX_TRIED) {
-        // Removing a value also has no effect if it equals the new default. So try a different value too.
+        // If a value equals the new default, removing it has no effect even in a chart that reads it. So also try
+        // changing the value.
         let is_ignored = after.render(&replaced(&values, &pointer, None)).await? == output
             && after.render(&replaced(&values, &pointer, Some(other_than(value)))).await? == output;
         let object = losing_object(value, &before, &after).filter(|_| !is_ignored && values == old_values);
@@ -121,8 +122,8 @@ impl Chart {
     }
 }
 
-/// Returns the user's merged values. To let Helm merge the values files and flags, this renders a chart that has no
-/// defaults and only prints `.Values`.
+/// Returns the user's merged values. Squall lets Helm merge the values files and flags. For that, it renders a chart
+/// that has no defaults and only prints `.Values`.
 async fn user_values(target: &Target, input: &ChartInput, workspace: &Workspace) -> Result<Value> {
     let template = "apiVersion: v1\nkind: Values\nmetadata: {name: a}\nspec: {{ toJson .Values }}";
     let mut chart = Contents::default();
@@ -143,8 +144,8 @@ fn leaves<'a>(value: &'a Value, pointer: &str) -> Vec<(String, &'a Value)> {
     }
 }
 
-/// Finds an object that has lost a string of `value` between `old` and `new`, and returns its kind and name. A string
-/// that has moved to another object does not count.
+/// Searches the rendered objects for each string inside `value`. If an object contains the string in `old` but not in
+/// `new`, returns the object's kind and name. A string that has moved to another object does not count.
 fn losing_object(value: &Value, old: &Chart, new: &Chart) -> Option<String> {
     match value {
         Value::Array(items) => items.iter().take(MAX_TRIED).find_map(|item| losing_object(item, old, new)),

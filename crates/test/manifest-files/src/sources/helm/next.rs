@@ -1,5 +1,5 @@
-//! Makes up the next version of a chart, so that an upgrade can be tested without an old version. It has the same
-//! files, with a higher chart version and app version.
+//! Makes up the next version of a chart, so that an upgrade can be tested without an old version. The next version has
+//! the same files, with a higher chart version and app version.
 
 use std::path::Path;
 
@@ -23,8 +23,8 @@ pub async fn render(contents: &Contents, request: &Request, workspace: &Workspac
     output::of_contents(with_next_versions(contents)?, request, workspace).await
 }
 
-/// Returns the next version of `target`, whose chart has the files `contents`. `early` is the result of [`render`], if that
-/// has run already.
+/// Returns the next version of `target`. `contents` holds the files of its chart. If the caller has already run
+/// [`render`], `early` is the result.
 pub async fn target(
     target: &mut Target,
     contents: &Contents,

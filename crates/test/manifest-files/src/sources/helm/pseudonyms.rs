@@ -76,7 +76,7 @@ impl Pseudonyms {
         let count = self.numbers.len();
         let number = *self.numbers.entry(word.to_owned()).or_insert(count);
 
-        // Keep capital letters, so that a name that is invalid because of them stays invalid.
+        // Capital letters can make a name invalid. Keep them, so that the replacement does not hide that error.
         let has_capital = word.bytes().chain(again.bytes()).any(|byte| byte.is_ascii_uppercase());
         let letters = if has_capital { b"ABCDEF" } else { b"abcdef" };
         let alphabet: &[u8] = if is_number { b"12345" } else { letters };

@@ -104,8 +104,8 @@ impl RemoteChart {
         known.iter().find(|entry| entry["url"].as_str().is_some_and(is_same))?["name"].as_str().map(str::to_owned)
     }
 
-    /// Returns the arguments of `helm pull`. The fields are validated, so that Helm cannot take any of them for an
-    /// option, a local path or the scheme of a plugin.
+    /// Returns the arguments of `helm pull`. The fields are validated, so that Helm cannot mistake a field for an
+    /// option, a local path or a plugin's URL scheme.
     fn arguments(&self) -> anyhow::Result<Vec<String>> {
         let Self { repository, name, version, .. } = self;
         let scheme = repository.split_once("://").map_or("", |(scheme, _)| scheme);

@@ -72,8 +72,8 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
     let tells_apart = |contents: &Contents| contents.mentions(".IsUpgrade") || contents.mentions(".IsInstall");
     let is_told = role != Role::Old && target.tool.is_helm() && copy.unpacked.as_ref().is_ok_and(tells_apart);
     let upgrade = is_told.then(|| as_upgrade(&request));
-    // Without an old version, the test upgrades to a copy of the chart with higher version numbers. Render that copy
-    // alongside the chart, unless it needs the chart's rendered objects.
+    // Without an old version, the test upgrades to a copy of the chart with higher version numbers. Render the copy and
+    // the original concurrently, unless the copy depends on the original's objects.
     let early =
         copy.unpacked.as_ref().ok().filter(|it| role == Role::Only && !upgrade::differs_from_installation(&target, it));
     let early = OptionFuture::from(early.map(|contents| next::render(contents, &request, workspace)));

@@ -24,7 +24,7 @@ use crate::target::{ChartInput, Document, Input, Location, Refusal, Target};
 const DATA_FIELDS: [&str; 2] = ["data", "stringData"];
 /// The fields that a real cluster fills in, and that Squall's simulated `lookup` does not return.
 const SERVER_FIELDS: [&str; 6] = ["status", "clusterIP", "nodePort", "volumeName", ".uid", ".secrets"];
-/// The maximum number of lookups outside the release that are tried as the cause of an error. Each takes one rendering.
+/// A `lookup` outside the release may cause an error. At most this many lookups are checked, with one rendering each.
 const MAX_FOREIGN_LOOKUPS: usize = 8;
 
 /// The upgrade of a release to a chart.
@@ -37,7 +37,8 @@ pub struct Upgrade<'a> {
     pub workspace: &'a Workspace,
 }
 
-/// How to treat an upgrade that keeps the chart's version number and is equivalent to redeploying the old chart.
+/// How to treat a redeploy. Such an upgrade keeps the chart's version number, and has the same effect as deploying the
+/// old chart again.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Redeploy {
     /// Test it as an upgrade.
