@@ -59,8 +59,8 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
         if must_lose_pod && observation.as_ref().is_some_and(|observation| observation.surviving_pods > 0) {
             result.warnings.push(format!("node-lost missed {}: its pod ran on another node", workload.title));
         }
-        // Compute how long the Service took to respond. Leave out the time at each barrier after the first, where the
-        // arm only waits for other workloads.
+        // Compute how long the Service took to respond. Do not count the waits at the second and later barriers. Those
+        // waits are only for other workloads.
         let setup = plan.scenario.arms[workload_arm.arm].steps.iter().zip(&arm.steps).take(workload_arm.setup_steps);
         let barriers = setup.filter(|(step, _)| matches!(step, Step::Barrier(_))).skip(1);
         let waited: Duration = barriers.map(|(_, step)| step.to.saturating_sub(step.from)).sum();
@@ -116,7 +116,7 @@ fn unexpected_hook_failure(model: &Model, plan: &Plan, record: &Record) -> Optio
     })
 }
 
-/// Returns why a workload did not start. Returns `None` unless its manifests or its program could be the cause.
+/// Returns why a workload did not start. Returns `None` if the cause cannot be in its manifests or its program.
 fn start_failure(workload: &Workload, workload_arm: &WorkloadArm, arm: &ArmRecord) -> Option<StartFailure> {
     let last = arm.steps.last().filter(|_| arm.steps.len() <= workload_arm.setup_steps)?;
     let is_real = workload.is_real();

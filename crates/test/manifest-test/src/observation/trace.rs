@@ -131,8 +131,8 @@ impl Stream {
             .map(|(period, count)| (Self::PERIOD * period, *count))
     }
 
-    /// Returns the last request of the largest burst of failures that have one of `causes`. Of equal bursts, the first
-    /// wins.
+    /// Finds the largest burst of failures, and returns its last request. Only failures with one of `causes` count. In
+    /// a tie, the earliest burst wins.
     #[must_use]
     pub fn worst_moment(&self, causes: &[CauseKind]) -> Option<LostRequest> {
         let own = Vec::from_iter(self.failed.iter().filter(|request| causes.contains(&request.cause)));

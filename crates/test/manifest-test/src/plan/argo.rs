@@ -147,7 +147,7 @@ pub fn has_router(workload: &Workload) -> bool {
     workload.rollout().is_some_and(|rollout| rollout.method == Method::RoutedCanary)
 }
 
-/// Whether the steps of a canary wait before they create a new pod.
+/// Whether a canary pauses before it creates its first new pod.
 pub fn starts_paused(workload: &Workload) -> bool {
     let canary = workload.rollout().filter(|rollout| rollout.method != Method::BlueGreen);
     let first = canary.and_then(|canary| canary.steps.iter().find(|step| **step != CanaryStep::Weight(0)));

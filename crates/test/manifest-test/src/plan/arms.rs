@@ -9,7 +9,7 @@ use squall_lab::scenario::Arm;
 
 use super::clients::ClientArm;
 
-/// The parts of a plan that are built differently for checks with two versions, such as `upgrade`.
+/// The parts of a plan that depend on the number of versions. A check such as `upgrade` deploys two versions.
 pub struct Parts {
     pub arms: Vec<Arm>,
     pub namespace_arms: usize,

@@ -13,7 +13,7 @@ use super::references::{AUTOMATIC, References, collect_references};
 use super::size::tested_replicas;
 use super::timing::{self, MAX_DELAY_SECONDS};
 
-/// The behaviors with which a container accepts connections after its stop signal.
+/// With these behaviors, a container still accepts connections after its stop signal.
 const KEEPS_SERVING: [Shutdown; 3] = [Shutdown::Delay, Shutdown::Drain, Shutdown::Ignore];
 
 /// Returns the assumptions that the test makes about a target, one sentence each.
@@ -200,8 +200,8 @@ fn container_assumptions(workload: &Workload, member: &Member) -> Vec<String> {
             "{subject} finishes open requests; to measure that, set `traffic.path` to a request that takes over 3 s"
         ));
     }
-    // An app that keeps serving after SIGTERM needs no preStop hook. If Squall has only inferred that behavior, list
-    // it, because the test might fail without it.
+    // An app that keeps serving after SIGTERM needs no preStop hook. List that behavior if Squall has only inferred it.
+    // The test might pass only because of this inference.
     let inferred = member.shutdown.as_ref().filter(|known| !known.is_certain() && member.hook == PreStop::None);
     if let Some(known) = inferred.filter(|known| KEEPS_SERVING.contains(&known.behavior)) {
         assumptions.push(format!("{subject} keeps serving after SIGTERM, since {}", known.basis));

@@ -44,8 +44,8 @@ impl Batch {
         Self::with_dependencies_of(model, observed, |_| true)
     }
 
-    /// Like [`Self::of`], but leaves out the dependencies of a workload that never calls them in a simulation. If the
-    /// user has described the nodes, all dependencies stay, because they take up room.
+    /// Like [`Self::of`], but leaves out dependencies that the simulated workloads never call. If the user has
+    /// described the nodes, all dependencies stay, because they take up room.
     #[must_use]
     pub fn without_idle_dependencies(model: &Model, observed: BTreeSet<usize>) -> Self {
         Self::with_dependencies_of(model, observed, |workload| {

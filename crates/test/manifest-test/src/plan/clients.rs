@@ -25,8 +25,10 @@ use crate::check::Check;
 const LOAD_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a response may take beyond the time that the app is known to need.
 const RESPONSE_MARGIN: Duration = Duration::from_secs(5);
-/// The number of keep-alive clients for each pod of a simulated app, up to `MAX_KEPT_CLIENTS` in total. Each client is
-/// affected by only about one exiting pod, so with fewer clients, a problem would often go unnoticed.
+/// The number of keep-alive clients for each pod of a simulated app, up to `MAX_KEPT_CLIENTS` in total.
+///
+/// A client stays connected to one pod, so it sees only about one pod exit per rollout. Not every exit fails a request.
+/// With fewer clients, the check would often miss a problem.
 const KEPT_CLIENTS_PER_POD: usize = 4;
 const MAX_KEPT_CLIENTS: usize = 12;
 /// The number of keep-alive clients for a real program, where each client sends up to 200 requests per second.
@@ -117,8 +119,8 @@ pub fn arms(model: &Model, batch: &Batch, check: Check, position: usize) -> Vec<
         let workload = &model.workloads[*index];
         let is_observed = batch.observed.contains(index) && check.applies(model, workload);
         for kind in ClientKind::ALL {
-            // Pods with a readiness gate become ready only while their edge runs, so run it even if they are not under
-            // test.
+            // Pods with a readiness gate need a running edge to become ready. So run the edge even for a workload that
+            // is not under test.
             let sets_gates =
                 kind == ClientKind::Edge && workload.edge.as_ref().is_some_and(|edge| edge.has_readiness_gates);
             let wanted = (is_observed || sets_gates).then(|| client_load(model, workload, check, kind));
@@ -201,8 +203,10 @@ fn client_load(model: &Model, workload: &Workload, check: Check, kind: ClientKin
     }
 }
 
-/// Returns what all clients of a workload have in common. A simulated app treats every protocol alike on a new
-/// connection, so it gets the cheapest protocol.
+/// Returns the request settings that all clients of a workload share.
+///
+/// By default, requests to a simulated app use HTTP/1, which is the cheapest protocol to run. On a new connection, such
+/// an app treats every protocol alike.
 pub fn base_load(model: &Model, workload: &Workload) -> Option<Load> {
     let entry = workload.entry.as_ref().filter(|entry| entry.container_port.is_some())?;
     let traffic = &workload.facts.traffic;

@@ -155,7 +155,8 @@ fn probe_allowance(container: &Container) -> Duration {
     Duration::from_secs(delays.chain(startup).max().unwrap_or(0).clamp(0, MAX_PROBE_SECONDS).unsigned_abs().into())
 }
 
-/// Lets a workload become ready as soon as it can, and get its stop signals as soon as a pod is deleted.
+/// Removes the delays of a workload. Its pods then become ready as soon as possible, and a deleted pod gets its stop
+/// signals at once.
 fn remove_delays(workload: &mut WorkloadSpec) {
     workload.fields.min_ready_seconds = 0;
     if workload.kind == WorkloadKind::Deployment {

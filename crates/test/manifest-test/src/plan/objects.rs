@@ -275,7 +275,7 @@ fn prepare_for_lost_node(pod: &mut Value, workload: &Workload, backend: Backend)
     }
 }
 
-/// Whether the pods of `workload` could keep a one-replica workload under test off the node that will fail.
+/// Whether `workload` could block a tested one-replica workload from the node that will fail.
 fn is_in_the_way(model: &Model, batch: &Batch, workload: &Workload) -> bool {
     let mut observed = batch.observed.iter().map(|index| &model.workloads[*index]);
     observed.any(|other| other.has_one_pod() && may_avoid_each_other(workload, other))

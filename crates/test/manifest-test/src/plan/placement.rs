@@ -132,8 +132,8 @@ fn select_nodes(model: &Model, workload: &Workload, check: Check, pod: &mut PodS
     }
     pod.node_selector = match workload.pin() {
         Some(Pin::Node) => [(HOSTNAME_LABEL.to_owned(), node_name(0))].into(),
-        // Each of these pods needs its own node, and one test zone has no spare node for a surge pod. So restrict the
-        // pods to that zone only in the check `zone`.
+        // If a workload allows only one pod per node, a single test zone has no spare node for a surge pod. So only the
+        // check `zone` restricts such a workload to one zone.
         Some(Pin::Zone) if workload.exclusion() == Some(Exclusion::Node) && check != Check::Zone => [].into(),
         Some(Pin::Zone) => [(ZONE_LABEL.to_owned(), model.cluster.failing_zone().to_owned())].into(),
         None => [].into(),
@@ -160,8 +160,8 @@ fn separate_versions(workload: &Workload, pod: &mut PodSpec) {
 
 /// Whether the pod keeps its CPU and memory requests.
 ///
-/// The requests are dropped if they could fill a node only because of the test. That can happen if the test cluster is
-/// smaller than the user's, or when the check `node-lost` places a pod on a chosen node.
+/// The test can crowd a node more than the user's cluster would. For example, the test cluster may be smaller, or the
+/// check `node-lost` may place a pod on a chosen node. The requests could then fill the node, so they are dropped.
 fn keeps_resources(model: &Model, workload: &Workload, check: Check) -> bool {
     let namespace = &workload.object.namespace;
     let fits_nowhere = workload.placement.nodes.as_ref().is_some_and(Vec::is_empty);
@@ -172,8 +172,8 @@ fn keeps_resources(model: &Model, workload: &Workload, check: Check) -> bool {
         || has_impossible_request(workload)
 }
 
-/// Removes extended resources, such as GPUs. Unless `keeps_standard` is set, also removes all other requests and limits
-/// except the limits in `kept_limits`.
+/// Removes extended resources, such as GPUs. If `keeps_standard` is false, also removes the standard resources. Only
+/// the limits in `kept_limits` then remain.
 fn reduce_resources(resources: &mut ResourceRequirements, keeps_standard: bool, kept_limits: &[&str]) {
     let is_standard = |name: &str| ["cpu", "memory", "ephemeral-storage"].contains(&name);
     resources.claims.clear();
@@ -302,8 +302,8 @@ fn class(model: &Model, workload: &Workload, check: Check, disk: &Disk) -> Optio
     }
 }
 
-/// Returns the name of a disk's claim. Each workload gets its own copy of a claim that several use, so that the result
-/// does not depend on which of them starts first.
+/// Returns the name of a disk's claim. If several workloads use one claim, each workload gets its own copy. The result
+/// then does not depend on their start order.
 fn claim_name(workload: &Workload, disk: &Disk) -> String {
     match disk.other_user {
         Some(_) => format!("{}-{}", disk.claim, workload.object.document),

@@ -20,7 +20,7 @@ use squall_manifest_model::{
 use super::{images, placement, timing};
 use crate::check::Check;
 
-/// The pod annotation that names the pod's workload, as reports do.
+/// The pod annotation that holds the workload's name. Reports use the same name.
 pub const WORKLOAD_ANNOTATION: &str = "squall.test/workload";
 /// The first port assigned to containers that have no port.
 const SPARE_PORT: i32 = 29_000;
@@ -187,7 +187,7 @@ fn inject_proxy(pod: &mut PodSpec, workload: &Workload, mesh: &Mesh) {
 }
 
 /// Returns how long the simulated `preStop` hook of a container sleeps. A hook of unknown duration is assumed to last
-/// until neither the load balancer nor another container sends requests to this one.
+/// until the container gets no more requests. These requests may come from the load balancer or from another container.
 fn hook_time(container: &Container, workload: &Workload, hop: Option<usize>, check: Check) -> Option<Duration> {
     let mut time = timing::hook_time(container)?;
     let Some(hop) = hop else { return Some(time) };

@@ -9,7 +9,7 @@ use crate::check::Check;
 pub const RATE: u32 = 10;
 /// The rate for checks whose failures last many seconds, such as a node failure. It also applies if the manifests have
 /// more than [`FEW_WORKLOADS`] workloads. The `rollout` check always uses the full rate, so that it cannot miss a pod
-/// that exits too early.
+/// that exits too early. Checks with two versions also use the full rate.
 pub const REDUCED_RATE: u32 = 4;
 /// The rate in the check `node-lost`, whose failures last minutes.
 const LOWEST_RATE: u32 = 1;

@@ -1,5 +1,5 @@
-//! The *shape* of a workload in a check is what the test cluster would run for it, minus the details that cannot affect
-//! a simulated container. Workloads with the same shape behave alike, so only one of them is simulated.
+//! A *shape* describes what the test cluster would run for one workload in one check. It omits the details that cannot
+//! affect a simulated container. Workloads with the same shape behave alike, so only one of them is simulated.
 //!
 //! A shape is built from the objects, steps and images of the workload's scenario. Only the fields that this module
 //! lists are removed. Workloads that differ in any other field get different shapes.
@@ -126,8 +126,8 @@ fn competes_for_nodes(model: &Model, workload: &Workload) -> bool {
     workload.host_port().is_some() || (model.cluster.is_stated() && workload.placement.requests != Amounts::default())
 }
 
-/// Whether the workload's names or environment variables may affect its result, or appear throughout its messages. A
-/// shape leaves out names and variables, so such a workload must be simulated itself.
+/// Whether the workload's names or environment variables may matter for its result or its messages. A shape leaves out
+/// names and variables, so such a workload must be simulated itself.
 fn depends_on_names(workload: &Workload) -> bool {
     let pod = workload.pod();
     let mut mounts = pod.containers.iter().chain(&pod.init_containers).flat_map(|container| &container.volume_mounts);
@@ -213,7 +213,7 @@ fn reduce_container(container: &mut Value, listeners: &Listeners, images: &[&str
         for handler in ["httpGet", "tcpSocket"] {
             let pointer = format!("/{probe}/{handler}/port");
             let Some(port) = container.pointer(&pointer).cloned() else { continue };
-            // A probe cannot use the name that another container gives to a port.
+            // A probe cannot use a port name from another container.
             let is_foreign = port.is_string() && items(container, "/ports").all(|own| own["name"] != port);
             let listener = listeners.find(&port).filter(|_| !is_foreign);
             container.pointer_mut(&pointer).into_iter().for_each(|port| *port = json!(listener));

@@ -43,7 +43,7 @@ impl Plan {
         [Stage { scenario: empty, files: Vec::new() }].into_iter().chain(started).chain([whole]).collect()
     }
 
-    /// Removes the files that `arms` use from `files`, and returns them with names that are the same in every check.
+    /// Removes from `files` each file that `arms` use, and returns those files. They get the same names in every check.
     fn move_used_files<'a>(&self, arms: &mut [Arm], files: &mut Vec<(String, &'a str)>) -> Vec<(String, &'a str)> {
         let mut used = Vec::new();
         for arm in arms {
@@ -62,8 +62,8 @@ impl Plan {
     }
 }
 
-/// Cuts an arm (one of a scenario's parallel lists of steps) off after the barrier [`STARTED`]. Returns `None` if the
-/// arm does nothing before that barrier.
+/// Truncates an arm after the barrier [`STARTED`]. An arm is one of a scenario's parallel lists of steps. Returns
+/// `None` if the arm does nothing before that barrier.
 fn until_started(arm: &Arm) -> Option<Arm> {
     let is_last = |step: &Step| matches!(step, Step::Barrier(barrier) if barrier.name == STARTED);
     let last = arm.steps.iter().position(is_last).filter(|index| *index > 0)?;
