@@ -29,8 +29,8 @@ pub struct Declaration {
     /// The kind of evidence that decides the rule.
     pub proof: Proof,
     /// The identifiers of the rules whose findings this rule explains better. A finding of this rule hides their
-    /// findings for the same workload. If this rule lists `checks`, its finding must also cover every check of the
-    /// hidden finding.
+    /// findings for the same workload. If this rule lists `checks`, a finding is hidden only if this rule's finding
+    /// names all of the same checks.
     pub supersedes: &'static [&'static str],
     /// Whether the rule is still being tried out. Such a rule reports advice instead of errors, so it never fails a test.
     pub is_preview: bool,
@@ -84,14 +84,14 @@ pub enum Property {
     OftenIntended,
     /// A finding is about all failed requests of a check, including those that other findings explain.
     CountsAllLosses,
-    /// A problem that a check exposes is harmful only if the workload has users, that is, if it serves requests.
+    /// A finding from a check matters only if the workload has users, that is, if the workload serves requests.
     NeedsUsers,
     /// The findings depend on the nodes and the storage classes of the cluster.
     DependsOnCluster,
     /// The findings depend on how an app starts and stops, so a run with real containers can refute them.
     Refutable,
-    /// The fix also guards against a broken future version. If a finding comes from a check with such a version, a
-    /// successful real run of the current version does not refute it.
+    /// The fix also guards against a broken future version. Some checks deploy such a version. A successful real run of
+    /// the current version does not refute the findings of those checks.
     GuardsBrokenVersions,
     /// The rule explains only the loss of requests that are in flight when a pod stops. A real app may respond too
     /// quickly to show that loss.
@@ -109,7 +109,7 @@ pub enum Property {
     FixMovesLoss,
     /// The fix may be applied only together with the named rule's fix for the same workload.
     FixNeeds(&'static str),
-    /// Some charts render the fix only if the values for the named rule's fix are set too.
+    /// In some charts, this rule's fix takes effect only if the values also contain the named rule's fix.
     ChartNeeds(&'static str),
     /// The rule reports an application that does not meet this requirement, such as `PodsStart`.
     Reports(squall_application::Outcome),

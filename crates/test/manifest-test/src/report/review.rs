@@ -18,7 +18,7 @@ pub struct Review<'a> {
     pub existing: Vec<Entry<'a>>,
     /// The findings that the baseline or the project file accepts.
     pub accepted: Vec<Entry<'a>>,
-    /// Which containers were real, and what they showed, one sentence each.
+    /// Sentences that say which containers ran for real, and what those runs showed.
     pub containers: Vec<String>,
     /// The notes, the method and the assumptions, one sentence each.
     pub remarks: Vec<String>,
@@ -27,7 +27,7 @@ pub struct Review<'a> {
 /// A finding, and what the rest of the report says about it.
 pub struct Entry<'a> {
     pub finding: &'a FindingReport,
-    /// The object, followed by its target if the file leaves that unclear.
+    /// The object. The target's name is added if the file's path does not show it.
     pub subject: String,
     /// Who is affected, and for how long.
     pub impact: Option<String>,

@@ -65,8 +65,10 @@ pub fn sarif(report: &Report, repository: &Repository) -> Value {
     })
 }
 
-/// Returns a result. If its source is not in the repository, the result is placed on a substitute file and names the
-/// source in its message, because GitHub rejects a whole upload if one result has no location.
+/// Returns a result.
+///
+/// GitHub rejects a whole upload if one result has no location. A source outside the repository is therefore replaced
+/// by a substitute file, and the message names the real source.
 fn result(rule: &str, level: &str, text: &str, source: Source<'_>, files: &RepositoryFiles<'_>) -> Value {
     let (file, line, text) = match files.exact(source.file) {
         Some(file) => (Some(file), source.line.max(1), text.to_owned()),

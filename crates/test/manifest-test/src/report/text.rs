@@ -119,8 +119,8 @@ pub fn explanation(finding: &FindingReport) -> Vec<String> {
     lines
 }
 
-/// Returns a line that names the checks that exposed a finding, and what the finding is based on (such as the manifests
-/// or an assumption). Returns `None` if the finding is not about a workload.
+/// Returns a line with the checks that exposed a finding, and with its basis (such as the manifests or an assumption).
+/// Returns `None` if the finding is not about a workload.
 pub fn evidence(finding: &FindingReport) -> Option<String> {
     let checks: Vec<&str> = finding.checks.iter().map(|check| check.name()).collect();
     let seen = if checks.is_empty() { String::new() } else { format!("seen in: {}; ", checks.join(", ")) };

@@ -14,14 +14,14 @@ use crate::engine::TargetOutcome;
 use crate::finding::{Finding, Severity, Status};
 use crate::observation::{Cause, ClientKind, ClientObservation, Observation, describe_cause_kind};
 
-/// Returns the finding that says that a workload does not work at all, if there is one.
+/// Returns the fatal finding of a workload, if any. Such a finding means that the workload does not work at all.
 pub fn fatal_finding(target: &TargetOutcome, index: usize) -> Option<&Finding> {
     let mut own = target.findings.iter().filter(|finding| finding.workload == Some(index));
     own.find(|finding| finding.is_fatal && !matches!(finding.status, Status::Ignored(_)))
 }
 
-/// Returns notes that say which response counted as healthy for each real program. There is no note for a 2xx response,
-/// or for a response that the user chose.
+/// Returns a note for each real program, naming the response that counted as healthy. There is no note for a 2xx
+/// response, or for a response that the user chose.
 pub fn baseline_notes(target: &TargetOutcome) -> Vec<String> {
     let workloads = target.model.workloads.iter().zip(&target.behaviors).enumerate();
     let notes = workloads.filter_map(|(index, (workload, behavior))| {

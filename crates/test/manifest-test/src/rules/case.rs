@@ -131,8 +131,8 @@ impl Case<'_> {
         self.workload.role == Role::Server || self.only_resembles_data_store()
     }
 
-    /// Whether only a name or a port number suggests that a workload with users is a data store. Such a guess must not
-    /// hide a failure, so the rules treat the workload as a server.
+    /// Whether a workload with users is guessed to be a data store from only a name or a port number. Such a guess must
+    /// not hide a failure, so the rules treat the workload as a server.
     pub fn only_resembles_data_store(&self) -> bool {
         let profile = &self.workload.profile;
         let has_no_other_reason = match self.workload.role {

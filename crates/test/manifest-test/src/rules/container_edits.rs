@@ -41,8 +41,10 @@ pub struct Deadline<'a> {
     pub proposed: Duration,
 }
 
-/// Returns the deadline of each container on the request path, assuming that the containers in front of it are fixed as
-/// proposed.
+/// Returns the deadline of each container on the request path.
+///
+/// A container that stops too soon will get a longer hook. The proposed times of the later containers allow for that
+/// hook.
 pub fn deadlines<'a>(case: &Case<'a>) -> Vec<Deadline<'a>> {
     let needed = case.workload.needed_hook();
     let mut next = [needed; 2];
@@ -154,7 +156,8 @@ pub fn hook_change(case: &Case<'_>, member: &Member, time: Duration) -> Option<C
 }
 
 /// Returns the change that extends the grace period when the hooks grow by `added`. `longest` is the new duration of
-/// the longest hook. Hooks count against the grace period, and the containers should keep their time to shut down.
+/// the longest hook. Hooks count against the grace period, so a longer hook would leave the containers less time to
+/// shut down.
 pub fn grace_change(case: &Case<'_>, added: Duration, longest: Duration) -> Option<Change> {
     let pointer = format!("{POD}/terminationGracePeriodSeconds");
     let grace = case.workload.grace_seconds();
@@ -163,7 +166,7 @@ pub fn grace_change(case: &Case<'_>, added: Duration, longest: Duration) -> Opti
     (is_needed && extended > grace).then(|| case.set(&pointer, extended))
 }
 
-/// Records that `finding` holds only if requests need the container `member`.
+/// Adds a condition to `finding`: the container `member` must be on the request path.
 pub fn resting_on_path(case: &Case<'_>, member: &Member, finding: Finding) -> Finding {
     match case.workload.profile.container(&member.name).filter(|_| !member.is_main) {
         Some(profile) => finding.resting_on(&profile.role, format!("requests need container {}", member.name)),

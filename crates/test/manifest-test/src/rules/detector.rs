@@ -21,7 +21,7 @@ pub enum Detector {
     Upgrade(fn(&UpgradeCase<'_>) -> Vec<Finding>),
     /// Looks at the step back to the old version, given the findings of the upgrade.
     Rollback(fn(&UpgradeCase<'_>, &[Finding]) -> Vec<Finding>),
-    /// Looks at what the upgrade did to a workload, and at the rollback if the upgrade showed nothing. The last three
-    /// arguments are the new workload's index, the old workload, and the new workload.
+    /// Looks at what the upgrade did to a workload. If the upgrade showed nothing, looks at the rollback. The last
+    /// three arguments are the new workload's index, the old workload, and the new workload.
     BothDirections(fn(&UpgradeCase<'_>, usize, &Workload, &Workload) -> Option<Finding>),
 }

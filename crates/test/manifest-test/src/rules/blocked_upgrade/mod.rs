@@ -141,8 +141,8 @@ impl Awaited<'_> {
             Some(_) => "is in a later wave",
         };
         finding.details.push(format!("{object} {reason}"));
-        // With Helm, the finding counts as new even if the old version has it too. With Argo CD it does not, because
-        // users may have deployed the old version by syncing single objects by hand.
+        // With Helm, the finding counts as new even if the old version has it too. With Argo CD, the finding does not
+        // count as new. Users may have deployed the old version by syncing single objects by hand.
         Some(if tool.is_helm() { finding.recurring() } else { finding })
     }
 

@@ -19,8 +19,8 @@ pub fn missing_pull_secret(transition: &Transition<'_>, hook: &Item<'_>) -> Opti
     })
 }
 
-/// Finds a hook that lacks a Secret which every workload with the same image reads. The hook must otherwise share the
-/// configuration of those workloads.
+/// Compares a hook with the workloads that have the same image. Finds a Secret that all of these workloads read, but
+/// the hook does not. The hook must already get at least half of their common Secret references.
 pub fn missing_input(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let lacking = |release: &Release<'_>, hook: &Item<'_>| {
         let image = |item: &Item<'_>| item.containers().next().map(|it| it.image.clone());
@@ -51,7 +51,7 @@ pub fn missing_input(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Sus
     })
 }
 
-/// Finds a hook that lacks a cluster-specific setting which every workload has, such as a toleration.
+/// Finds a cluster-specific setting, such as a toleration, that every workload has but the hook lacks.
 ///
 /// A setting is ignored if the old hook ran without it during the installation. The cluster evidently does not need
 /// that setting.

@@ -66,7 +66,8 @@ fn rolled<'t>(transition: &'t Transition<'_>) -> impl Iterator<Item = &'t Item<'
     })
 }
 
-/// Finds a hook that new pods need, but that runs after them or was removed.
+/// Finds a hook that does not exist when new pods need it. The hook is created too late, is deleted too early, or is
+/// skipped in upgrades.
 fn awaited_by_pods(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let tool = transition.tool;
     let stays = |it: &Item<'_>| tool.leaves_in_place(it) && !it.expires();
@@ -94,7 +95,7 @@ fn awaited_by_pods(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspi
     })
 }
 
-/// Finds an object or a key that new pods need, but that the hook creates too late, or only in an installation.
+/// Finds a hook that creates an object or a key for the new pods, but runs too late or only in an installation.
 fn late_product(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let Transition { old, new, tool, .. } = transition;
     let problem = match tool.stage(hook).map(|stage| stage.phase) {
@@ -136,7 +137,7 @@ fn never_applied(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspici
     let image = |item: &Item<'_>| item.containers().next().map(|it| repository_name(&it.image).to_owned());
     let is_missed = match hook.is_task() {
         true => !transition.applied().chain(transition.old.items()).any(|it| it.is_task() && image(it) == image(hook)),
-        // Skip objects that pods refer to, or that may belong to a new Job or Pod. Other findings cover them.
+        // Other findings cover an object if a pod refers to it, or if it may belong to a new Job or Pod.
         false => {
             tool.leaves_in_place(hook)
                 && !transition.new.items().any(|it| it.is_task() && is_skipped(it))

@@ -19,8 +19,8 @@ use crate::upgrade::release::{Item, Key, Release};
 const MAX_LISTED: usize = 10;
 /// The length of the longest value that a finding quotes.
 const MAX_QUOTED_LEN: usize = 100;
-/// A removed setting counts as renamed if an added setting has the same value of at least this length. Shorter values
-/// may be equal by chance.
+/// The minimum length of a value that identifies a renamed setting. A removed and an added setting may share a shorter
+/// value by chance.
 const MIN_DISTINCT_LEN: usize = 6;
 
 /// One value that a program gets.

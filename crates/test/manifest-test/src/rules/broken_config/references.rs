@@ -96,7 +96,8 @@ fn undefined_variable(transition: &Transition<'_>, new: &Item<'_>) -> Option<Dam
             defined.extend(transition.new.get(&need.object)?.data().keys());
         }
     }
-    // Skip scripts, which also use the variables of their image, and JSON, because dashboards define their own.
+    // Skip scripts, because they also use the variables of their image. Skip JSON, because dashboards define their own
+    // variables.
     let mut files = new
         .data()
         .texts()

@@ -37,7 +37,7 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(exits_early)];
 
 const ENDED: Symptom = Symptom::LostByAny(CauseKind::ContainerEnded);
 const CUT: Symptom = Symptom::LostByAny(CauseKind::CutShort);
-/// How much longer than the app an injected proxy should run, for the app's last requests and calls.
+/// How long an injected proxy should outlive the app. The app's last requests and calls need this time.
 const MESH_MARGIN: Duration = Duration::from_secs(5);
 /// If responses take this long, Istio's proxy may exit with its default settings before open requests have finished.
 const SLOW_RESPONSE: Duration = Duration::from_secs(2);
@@ -173,8 +173,8 @@ fn shutdown_basis(case: &Case<'_>, member: &Member) -> Option<String> {
     member.shutdown.is_none().then_some(clause)
 }
 
-/// Reports a container that serves long enough for new connections, but exits while the proxy in front still has
-/// keep-alive connections open.
+/// Reports a container that serves long enough for new connections, but not for keep-alive connections. The proxy in
+/// front still has such connections open when the container exits.
 fn outlived(case: &Case<'_>) -> Option<Finding> {
     let evidence = container_edits::stop_evidence(case, &[ENDED])?;
     let path = &case.workload.chain.path;
@@ -198,7 +198,7 @@ fn outlived(case: &Case<'_>) -> Option<Finding> {
     Some(finding.caused_by(name).advice_if(!is_certain).with_decision(text, Vec::new()))
 }
 
-/// Reports an injected proxy that exits before the app although no request failed. The app's own calls would fail.
+/// Reports an injected proxy that exits before the app. No request failed in the test, but the app's own calls would.
 fn mesh_advice(case: &Case<'_>, mesh: &Mesh, time: Duration) -> Option<Finding> {
     let serves_for = mesh.serves_for?;
     let app = case.workload.chain.app().filter(|app| app.serves_for() > serves_for)?;

@@ -28,8 +28,8 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(grace_period)];
 
-/// Reports a grace period that ends before the `preStop` hook and the app's own delay do. The kubelet then kills the
-/// app while it still serves.
+/// Reports a grace period that is too short for the `preStop` hook plus the app's own shutdown delay. The kubelet then
+/// kills the app while it still serves.
 fn grace_period(case: &Case<'_>) -> Option<Finding> {
     let times = StopTimes::of(case);
     let StopTimes { needed, hook, delay, grace, .. } = times;

@@ -89,8 +89,8 @@ fn has_several_releases(case: &UpgradeCase<'_>) -> bool {
     matches!(case.transition.new.model.target.input, Input::Generated)
 }
 
-/// Reports the kinds and versions that the new chart adds to its directory `crds`, which Helm does not upgrade. They
-/// share one finding.
+/// Reports the kinds and versions that the new chart adds to its directory `crds`, all in one finding. Helm does not
+/// upgrade that directory.
 fn missing_definitions(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let is_installed = transition.old.items().next().is_some();

@@ -12,7 +12,7 @@ use crate::finding::Finding;
 use crate::rules::upgrade_case::{UpgradeCase, claims};
 use crate::upgrade::release::{Item, Key, Release, mentions};
 
-/// Reports each added object that something other than Helm has probably created already.
+/// Reports each added object that probably exists in the cluster already, outside Helm's control.
 pub fn existing_objects(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let (transition, tool) = (case.transition, case.transition.tool);
     if !tool.is_helm() || tool.has(Settings::TAKE_OBJECTS) {

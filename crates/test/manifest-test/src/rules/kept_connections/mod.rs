@@ -119,8 +119,8 @@ fn behind_shell<'a>(case: &Case<'a>) -> Option<&'a Member> {
     case.workload.chain.path.iter().find(|member| member.is_behind_shell && member.role != ContainerRole::Backend)
 }
 
-/// Reports an app that is started by a shell, and would lose requests if the shell kept SIGTERM from it. Some shells
-/// avoid that by replacing themselves with the last command.
+/// Reports an app that is started by a shell. The app would lose requests if the shell did not pass SIGTERM on. Some
+/// shells avoid the problem by replacing themselves with the last command.
 fn depends_on_shell(case: &Case<'_>) -> Option<Finding> {
     let ignoring = case.behavior.by_shutdown.get(&Shutdown::Ignore)?;
     let member = behind_shell(case).filter(|_| cut_requests(case, ignoring) > 0)?;

@@ -71,7 +71,7 @@ fn long_requests(case: &Case<'_>) -> Option<Finding> {
     ))
 }
 
-/// Reports an app that exits by itself before a request that takes `seconds` has finished. A longer grace period alone
+/// Reports an app that exits by itself during a long request. The request takes `seconds`. A longer grace period alone
 /// cannot help such an app.
 fn cut_before_grace_period(case: &Case<'_>, subject: &str, seconds: u64, grace: u64) -> Option<Finding> {
     let serving = StopTimes::of(case).serving();

@@ -66,7 +66,7 @@ fn harmful_task(case: &UpgradeCase<'_>, index: usize, new: &Workload) -> Option<
     finding.details = [vec![format!("first error: {}", cause.error)], quote_log(&cause.log)].concat();
     let text = "Migrate in two releases. The first only adds what the new version needs. The second removes what the old \
                 version used.";
-    // A workload that stops before it starts again has an outage by design.
+    // If a workload stops its old pods before it starts new ones, an outage is intended.
     let is_intended = stops_first(new) && !observation.ends_in_outage;
     Some(finding.caused_by("migration").advice_if(is_intended).with_decision(text, Vec::new()))
 }
