@@ -59,7 +59,7 @@ impl Connection {
         Ok(version["gitVersion"].as_str().unwrap_or_default().to_owned())
     }
 
-    /// Returns a gRPC client if the server is a Squall cluster whose kubeconfig was written by another program, such as
+    /// Returns a gRPC client if the server is a Squall cluster. This is for kubeconfigs from other programs, such as
     /// envtest. If the gRPC client cannot use this kubeconfig, returns `None` and sends no request.
     pub async fn squall_client(&self) -> anyhow::Result<Option<Client>> {
         let Ok(entry) = self.target.to_squall_kubeconfig()?.current() else { return Ok(None) };

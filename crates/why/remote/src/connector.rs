@@ -1,4 +1,4 @@
-//! Builds a `kube` client on connections that are opened as kubectl opens them: through any proxy, and with HTTP/2.
+//! Builds a `kube` client that connects as kubectl does: through any proxy, and with HTTP/2.
 
 use std::sync::Arc;
 use std::time::Duration;

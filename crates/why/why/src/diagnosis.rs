@@ -1,4 +1,4 @@
-//! The result of following what blocks an object to its root cause.
+//! The result of tracing a blocked object's problem to its root cause.
 
 use std::fmt::{self, Display};
 use std::sync::Arc;
@@ -53,7 +53,7 @@ pub struct Survey {
     pub observations: Vec<Link>,
     /// How many objects of each kind were examined, like `3 pods`.
     pub examined: Vec<String>,
-    /// What could not be read, and so may be stuck too.
+    /// What could not be read. These objects may be stuck too.
     pub unread: Vec<Unread>,
 }
 

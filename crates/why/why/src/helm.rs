@@ -81,7 +81,7 @@ pub fn records<'a>(snapshot: &'a Snapshot, namespace: &str) -> Option<BTreeMap<&
     Some(records)
 }
 
-/// Returns the releases whose status `has_status` accepts. An empty `namespace` means all namespaces.
+/// Returns the releases, filtered by `has_status`. An empty `namespace` means all namespaces.
 pub fn releases(snapshot: &Snapshot, namespace: &str, has_status: impl Fn(&str) -> bool) -> Vec<Object> {
     let namespaces = match namespace {
         "" => snapshot.all("namespaces", "").into_iter().map(|found| found.meta().name.as_str()).collect(),

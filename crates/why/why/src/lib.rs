@@ -69,8 +69,7 @@ pub async fn diagnose<'a>(
     Ok(Diagnosis { unread: snapshot.unread(), snapshot: Arc::new(snapshot), ..diagnosis })
 }
 
-/// Diagnoses everything that is not complete in a namespace, and all blocked nodes. An empty `namespace` means all
-/// namespaces.
+/// Diagnoses all incomplete objects in a namespace, and all blocked nodes. An empty `namespace` means all namespaces.
 ///
 /// # Errors
 /// If a request fails, or the user may not read the pods. Other kinds are reported in [`Survey::unread`] instead.
@@ -128,7 +127,7 @@ pub async fn diagnose_all<'a>(
     Ok(Survey { diagnoses, observations, examined: survey::examined(&snapshot, namespace), unread: snapshot.unread() })
 }
 
-/// Returns the Helm releases in `namespace` for which `has_status` accepts the status, like `deployed`.
+/// Returns the Helm releases in `namespace`, filtered by `has_status`. That function gets a status such as `deployed`.
 ///
 /// # Errors
 /// If a request fails. A user who may not list Secrets gets no releases.

@@ -54,7 +54,7 @@ fn is_prose(found: &Captures<'_>, rest: &str) -> bool {
 /// The suffix that marks a log line whose duplicates were removed.
 pub const REPEATED: &str = " (repeated)";
 
-/// Keeps the last of the lines that differ only in a leading timestamp, and drops empty lines.
+/// Drops empty lines, and keeps only the last copy of a repeated line. The comparison ignores a leading timestamp.
 pub fn folded(lines: &[String]) -> Vec<String> {
     let is_of_time = |letter: char| letter.is_ascii_digit() || "-/:.,+TZ[] ".contains(letter);
     let kept = lines.iter().enumerate().filter_map(|(index, line)| {

@@ -40,8 +40,8 @@ impl<'a> From<&'a Client> for Clients<'a> {
 }
 
 impl Clients<'_> {
-    /// Runs `analyze`, fetches the objects that it looked up but the snapshot lacked, and repeats until the snapshot
-    /// answers every lookup. No query is sent twice.
+    /// Runs `analyze` repeatedly, until the snapshot answers every lookup. After each run, fetches the objects that the
+    /// snapshot lacked. No query is sent twice.
     pub(crate) async fn run<T>(self, snapshot: &mut Snapshot, analyze: impl Fn(&Snapshot) -> T) -> Result<T, Error> {
         snapshot.profiler = self.profiler;
         loop {

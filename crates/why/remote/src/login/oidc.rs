@@ -46,7 +46,7 @@ pub async fn log_in(target: &Target) -> anyhow::Result<Credentials> {
         return Ok(stored);
     }
     let refresh_token = settings.get("refresh-token").context("the id-token has expired; log in again")?;
-    // Make sure that the new tokens can be saved first, because the issuer may accept the refresh token only once.
+    // The issuer may accept the refresh token only once. So before using it, check that the new tokens can be saved.
     let saving = || format!("saving new tokens in {}", file.display());
     let update = file.canonicalize().map_err(Into::into).and_then(|path| Update::prepare(path, refresh_token));
     let update = update.with_context(saving)?;

@@ -13,10 +13,10 @@ pub const PROTOBUF_PREFIX: &[u8] = b"k8s\0";
 /// The reason in an error that did not come from the server. Such errors are disguised as API errors, because the
 /// `bridge` module can pass nothing else to its client.
 const CONNECTION_FAILED: &str = "ConnectionFailed";
-/// How much of a response that is not a `Status` is quoted in an error.
+/// If a response is not a `Status`, the error quotes up to this many of its characters.
 const MAX_QUOTED_CHARS: usize = 200;
 
-/// Returns whether connecting or logging in failed, so that the error is not a response of the server.
+/// Returns whether the error comes from a failed connection or login, rather than from a response of the server.
 #[must_use]
 pub fn is_connection_error(error: &Error) -> bool {
     error.status.reason == CONNECTION_FAILED

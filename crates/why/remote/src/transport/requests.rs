@@ -106,7 +106,7 @@ impl Transport {
         self.unreachable(&format!("no response within {:?} (--request-timeout)", self.timeout))
     }
 
-    /// Sends a request. After a 401, logs in again, and repeats the request if that gave other credentials.
+    /// Sends a request. After a 401, logs in again. If the new credentials differ, repeats the request with them.
     async fn send_logged_in(&self, path: &str, accept: &str) -> Result<Response<Body>, Error> {
         let session = self.session(None).await?;
         let response = self.send(&session, path, accept).await?;

@@ -18,7 +18,7 @@ use crate::text::{between, mentions};
 const MAX_LABEL_LEN: usize = 63;
 /// The length of a hyphen plus the longest template hash. Hashes vary in length.
 const MAX_HASH_SUFFIX_LEN: usize = 11;
-/// Pod Security violations that are features of the workload, and not just missing restrictions.
+/// Pod Security violations that mean that the workload needs a privilege. Adding restrictions cannot fix these.
 const NEEDED_PRIVILEGES: [&str; 11] = [
     "host namespaces",
     "hostpath",
@@ -58,8 +58,8 @@ pub fn diagnose(workload: &Workload<'_>, creator: Target, rejection: &str) -> Fi
     }
 }
 
-/// Extends the remedies that change only a ServiceAccount or a quota, so that they also annotate `creator`. That write
-/// makes the controller retry at once, instead of after its back-off.
+/// If a remedy changes only a ServiceAccount or a quota, adds a step that annotates `creator`. The annotation makes the
+/// controller retry at once, instead of after its back-off.
 fn with_retry(workload: &Workload<'_>, creator: &Target, mut cause: Finding) -> Finding {
     let annotations = json!({"squall.dev/retry": workload.meta().resource_version});
     let touch = Action::merge(creator.clone(), json!({"metadata": {"annotations": annotations}}));

@@ -14,8 +14,8 @@ use crate::symptom::uses;
 use crate::text::{between, string, trimmed};
 
 const SINGLE_POD: &str = "ReadWriteOncePod";
-/// How long a pod may wait for its volume before it counts as stuck. This is one minute more than the six minutes after
-/// which Kubernetes detaches a volume from an unresponsive node.
+/// How long a pod may wait for its volume before it counts as stuck. Kubernetes detaches a volume from an unresponsive
+/// node after six minutes. This limit is one minute longer.
 const FORCED_DETACH_SECONDS: i64 = 420;
 
 /// Diagnoses a `ReadWriteOnce` volume that is attached to another node, if the event `message` says so.

@@ -125,8 +125,8 @@ impl Workload<'_> {
         })
     }
 
-    /// Returns whether a pod is stopping, or the rollout is about to stop an old pod. Either frees resources without a
-    /// remedy.
+    /// Returns whether resources are about to become free without a remedy. Either a pod is stopping, or the rollout is
+    /// about to stop an old pod.
     pub fn is_freeing_room(&self) -> bool {
         let is_stopping = |pod: &Pod| super::termination::is_stopping_on_time(self.snapshot, pod);
         let may_delete = match self.controller {

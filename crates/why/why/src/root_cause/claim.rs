@@ -60,7 +60,7 @@ pub fn diagnose(
     }
 }
 
-/// Returns a pod's claims that exist.
+/// Returns the claims of a pod, skipping those that do not exist.
 pub fn claims<'a>(snapshot: &'a Snapshot, pod: &'a Pod) -> impl Iterator<Item = PersistentVolumeClaim> {
     claims_of(pod)
         .filter_map(|name| typed(snapshot.get(PersistentVolumeClaim::kind(), &pod.metadata.namespace, &name)?))
@@ -123,7 +123,8 @@ fn missing(workload: &Workload<'_>, pod: &Pod, target: Target) -> Finding {
         return finding
             .remedies([Remedy::new(format!("recreate the claim with its former volume {}", volume.name), actions)]);
     }
-    // An empty volume must not replace the data that the previous revision used, or that a Job should process.
+    // Do not propose an empty volume if the workload needs existing data: the previous revision's data, or a Job's
+    // input.
     let claim_names = |spec| claims_of(&Pod { spec, ..Pod::default() }).collect::<Vec<_>>();
     let current = claim_names(workload.template.spec.clone());
     let needs_data = matches!(workload.controller, Controller::Other)
@@ -273,7 +274,8 @@ impl Pending<'_> {
         })
     }
 
-    /// Returns the fields of the claim's spec that a volume does not satisfy, with values that it would satisfy.
+    /// Returns the fields of the claim's spec that do not match `volume`. Each field comes with a value that would
+    /// match.
     fn mismatches(&self, volume: &Stored<'_>) -> Vec<(&'static str, Value)> {
         let (wanted, offered) = (&self.claim.spec, &volume.json["spec"]);
         let capacity = quantity::parse(&Quantity { string: string(&offered["capacity"]["storage"]).to_owned() });

@@ -53,7 +53,7 @@ pub fn unset_variables(pod: &Pod, container: &Container) -> Option<Finding> {
     })
 }
 
-/// Follows the commands `kubectl wait`, `kubectl delete` and `k8s-wait-for` in a command `line` to their objects.
+/// Diagnoses the objects that the command `line` waits for with `kubectl wait`, `kubectl delete` or `k8s-wait-for`.
 pub fn awaited_objects(snapshot: &Snapshot, pod: &Pod, container: &Container, line: &str) -> Option<Finding> {
     let is_waiter = container.image.contains("k8s-wait-for");
     if !is_waiter && !line.contains("kubectl") && !container.image.contains("kubectl") {

@@ -53,8 +53,8 @@ struct Caller<'a> {
     hosts: Hosts,
 }
 
-/// Finds what a pod waits for, and adds that as the cause of the pod's finding `own`. Does nothing if `own` already has
-/// a deeper cause.
+/// Adds what a pod waits for as the cause of `own`, which is the finding for that pod. Does nothing if `own` already
+/// has a deeper cause.
 pub fn follow(workload: &Workload<'_>, pod: &Pod, mut own: Finding) -> Finding {
     use Reason::{CrashLoop, Failed, Init, Probe, ProbeKills, Running};
     let is_open = matches!(own.reason, CrashLoop | Failed | Init | Probe | ProbeKills | Running);
@@ -105,7 +105,7 @@ fn awaited(workload: &Workload<'_>, pod: &Pod, own: &Finding) -> Option<Finding>
         address.is_certain &= logged.iter().any(|other| is_named(&other.host));
         address.is_certain || !names_host
     });
-    // If the log names only other hosts, ignore an address in the command, unless the command waits for something.
+    // Apply the same rule to the addresses in the command, unless the command waits for something.
     let mut scripted = addresses(&command);
     scripted.retain(|address| is_waiting || !names_host || logged.iter().any(|other| other.host == address.host));
     let mut all: Vec<Address> = logged.into_iter().chain(scripted).chain(configured).collect();

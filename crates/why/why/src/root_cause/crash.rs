@@ -16,8 +16,8 @@ use crate::snapshot::{Log, Snapshot};
 use crate::symptom::claims_of;
 use crate::text::{counted, mentions, trimmed};
 
-/// The number of restarts from which a crash loop counts as stuck. Programs often crash once or twice while a
-/// dependency is starting.
+/// A crash loop counts as stuck after this many restarts. Programs often crash once or twice while a dependency is
+/// starting.
 const LASTING_RESTARTS: i32 = 3;
 /// A container counts as recovered once its current run is this much longer than the run that crashed.
 const RECOVERY_SECONDS: i64 = 30;
@@ -106,7 +106,8 @@ pub fn diagnose(
     })
 }
 
-/// Recognizes a new pod whose log ends with an error about a lock or a port that a running old pod may hold.
+/// Recognizes a new pod that cannot get a lock or a port, according to the end of its log. A running old pod is the
+/// likely holder.
 pub fn held_by_old_pod(workload: &Workload<'_>, pod: &Pod, log: Option<&Log>) -> Option<Finding> {
     let output = log?.lines.iter().rev().take(5).cloned().collect::<Vec<_>>().join("\n");
     let needs_port = pod.spec.host_network && mentions(&output, &["address already in use", "address in use"]);
@@ -158,7 +159,8 @@ fn raise_memory(workload: &Workload<'_>, container: &Container) -> Option<Remedy
     Some(remedy.but("each pod may use more of its node's memory, and the app may need still more"))
 }
 
-/// Proposes to make a path writable if the container's log says that it is not. The container gets no more privileges.
+/// Proposes to make a path writable if the container's log reports a failed write there. The container gets no more
+/// privileges.
 fn allow_writing(workload: &Workload<'_>, pod: &Pod, container: &Container, output: &str) -> Option<Remedy> {
     let complains = |error, path: &str| output.lines().any(|line| mentions(line, error) && line.contains(path));
     let is_mounted = |path: &str| container.volume_mounts.iter().any(|mount| mount.mount_path == path);

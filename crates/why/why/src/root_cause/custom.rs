@@ -53,7 +53,7 @@ const SUCCESSES: [&str; 18] = [
     "ScalingActive",
     "AbleToScale",
 ];
-/// Words in a reason or phase that means work in progress.
+/// Words that mean work in progress in a reason or a phase.
 const ACTIVITIES: [&str; 17] = [
     "missing",
     "unknown",
@@ -149,8 +149,8 @@ fn blocker(snapshot: &Snapshot, object: &Object, own: &Finding) -> Option<Findin
         })
         .or_else(|| reference::missing(snapshot, object))
         .or_else(|| {
-            // The labels of the object's pods are unknown, so finding them means listing all pods of the namespace. Do
-            // that only as a last resort.
+            // Finding the object's pods means listing all pods of the namespace, because their labels are unknown. So
+            // look for them only as a last resort.
             let is_last_resort = snapshot.unanswered().is_empty();
             worst_child(snapshot, is_last_resort.then(|| snapshot.owned(Kind::Pod, object.meta(), ""))??)
         })

@@ -286,8 +286,8 @@ fn claim_of_volume(snapshot: &Snapshot, volume: &Object) -> Option<Finding> {
     })
 }
 
-/// Diagnoses the VolumeAttachments of the node or volume `name`, which should go away. `pointer` is the field that
-/// holds the name, like `/spec/nodeName`.
+/// Diagnoses the leftover VolumeAttachments of the node or volume `name`. `pointer` is the field that holds the name,
+/// like `/spec/nodeName`.
 pub fn attachment(snapshot: &Snapshot, pointer: &str, name: &str) -> Option<Finding> {
     graph::worst(snapshot.all("volumeattachments", "").into_iter().filter_map(|attachment| {
         let json = attachment.to_json();

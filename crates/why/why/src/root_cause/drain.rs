@@ -83,8 +83,8 @@ fn unblocked(snapshot: &Snapshot, node: &Node, own: Finding) -> Finding {
         .advise("if a drain hangs, its client is stuck or gone: start the drain again, with --ignore-daemonsets")
 }
 
-/// Finds a pod that is not on `node`, but that the draining tool may still wait for: an unscheduled pod, or a
-/// StatefulSet pod that was recreated under its old name.
+/// Finds a pod that may hold up the drain although it is not on `node`. The pod is either unscheduled, or was recreated
+/// by its StatefulSet under its old name.
 fn departed(snapshot: &Snapshot, node: &Node) -> Option<Finding> {
     let cordon =
         node.spec.taints.iter().find_map(|taint| taint.time_added).map(|time| snapshot.seconds_since(time.timestamp()));
@@ -222,7 +222,7 @@ pub fn is_stateless(pod: &Pod) -> bool {
     claims_of(pod).next().is_none() && pod.spec.volumes.iter().all(|volume| volume.volume_source.host_path.is_none())
 }
 
-/// Finds why the tool that drains a node may not get rid of a pod.
+/// Finds why a drain might fail to remove a pod.
 fn refusal(snapshot: &Snapshot, pod: &Pod, object: &Object) -> Option<Finding> {
     if is_pod_terminal(pod) || pod.metadata.deletion_timestamp.is_some() {
         return None;

@@ -62,7 +62,8 @@ impl Finding {
         self
     }
 
-    /// Puts a deeper cause in front of the chain. The remedies and advice of `cause` replace those of `self`.
+    /// Puts a deeper cause in front of the chain. The remedies and advice of `cause` replace those of `self`. If
+    /// `cause` has neither, the advice of `self` is kept.
     pub fn because(self, cause: Option<Self>) -> Self {
         let Some(mut cause) = cause else { return self };
         if cause.remedies.is_empty() && cause.advice.is_empty() {
@@ -84,7 +85,7 @@ impl Finding {
     }
 
     /// Returns whether something is wrong, even if it may still clear. A pod that is starting is not a fault, and
-    /// neither is an intentional hold.
+    /// neither is a hold on an eviction.
     pub fn is_fault(&self) -> bool {
         use Reason::{Eviction, MinReadySeconds, Running, Starting, Terminating, Unreadable, Unspecified};
         self.outlook == Outlook::Stuck

@@ -64,7 +64,7 @@ pub struct Fit<'a> {
 }
 
 impl<'a> Fit<'a> {
-    /// Evaluates the cluster as if only the pods that `remains` accepts existed.
+    /// Evaluates the cluster for `pod`. Another pod counts only if `remains` returns true for it.
     pub fn new(cluster: &'a Cluster<'a>, pod: &'a Pod, remains: impl Fn(&Pod) -> bool) -> Self {
         let spread = |constraint| {
             let mut spread = Spread::new(pod, constraint);
