@@ -43,8 +43,8 @@ pub struct Subject<'a> {
     pub limits: SeedLimits,
     pub checks: &'a [Check],
     pub setup: Setup,
-    /// Whether to turn off two shortcuts: using one seed for pods that are always spread evenly, and grouping workloads
-    /// that behave alike (see `plan::shape`).
+    /// Whether to turn off two shortcuts. One shortcut uses a single seed for pods that are always spread evenly. The
+    /// other groups the workloads that behave alike (see `plan::shape`).
     pub is_exhaustive: bool,
 }
 
@@ -65,8 +65,8 @@ pub fn jobs<'a>(subjects: &[Subject<'a>]) -> Vec<Job<'a>> {
 }
 
 impl<'a> Subject<'a> {
-    /// Gives workloads that share a shape (see `plan::shape`) their own group. Such a shape probably occurs elsewhere
-    /// in the test too. If it has been simulated there, the group's job is skipped.
+    /// Makes a separate group for each repeated shape (see `plan::shape`). Such a shape probably occurs elsewhere in
+    /// the test too. If it has been simulated there, the group's job is skipped.
     fn split_by_shape(&self, workloads: &[usize]) -> Vec<Vec<usize>> {
         if self.is_exhaustive || workloads.len() < 3 {
             return vec![workloads.to_vec()];

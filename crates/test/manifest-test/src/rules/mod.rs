@@ -156,8 +156,8 @@ pub fn find(model: &Model, behaviors: &[Behavior]) -> Vec<Finding> {
     DETECTION.of_target(model, behaviors)
 }
 
-/// Returns the findings that only an upgrade or a rollback shows, in the selected `checks`. `behaviors` has an
-/// entry for each new workload, and `others` are the findings about the new version alone.
+/// Returns the findings that are specific to an upgrade or a rollback. Only the selected `checks` count. `behaviors`
+/// has an entry for each new workload, and `others` are the findings about the new version alone.
 pub fn find_in_upgrade(
     transition: &Transition<'_>,
     behaviors: &[Behavior],

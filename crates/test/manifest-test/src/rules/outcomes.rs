@@ -1,6 +1,6 @@
 //! Turns the failures of an application (all workloads, simulated together) into findings.
 //!
-//! If another rule already reports the same failure with at least the same severity, the cause is added to that rule's
+//! Another rule may already report the same failure. If its finding is at least as severe, the cause is added to that
 //! finding instead.
 
 use std::collections::BTreeSet;

@@ -123,8 +123,8 @@ pub fn has_strict_users(case: &Case<'_>) -> bool {
     case.is_server() && !case.workload.is_back_end
 }
 
-/// Returns the edge (the ingress controller or load balancer) if it lost requests by dropping a deleted pod later than
-/// the nodes do.
+/// Returns the edge (the ingress controller or load balancer) if it lost requests by being slow. A slow edge keeps
+/// using a deleted pod for longer than the nodes do.
 pub fn slow_edge<'a>(case: &Case<'a>, times: &StopTimes) -> Option<&'a Edge> {
     let has_lost = case.checks_showing(EARLY_END_AT_EDGE, &CHECKS).is_some();
     case.workload.edge.as_ref().filter(|_| has_lost && times.needed > ENDPOINT_PROPAGATION_SECONDS)

@@ -88,7 +88,7 @@ pub fn stall<'a>(case: &Case<'a>, check: Check) -> Option<&'a Obstacle> {
     case.behavior.observations.get(&check)?.stall.as_ref()
 }
 
-/// Returns those of `checks` in which the rollout stalled, leaving out stalls with a cause other than a lack of room.
+/// Returns the `checks` in which the rollout stalled. A stall counts only if its cause is a lack of room or is unknown.
 pub fn stuck_checks(case: &Case<'_>, checks: &[Check]) -> Option<Vec<Check>> {
     let lacks_room = |obstacle: &Obstacle| obstacle.blocker.is_none_or(|blocker| blocker == Blocker::Unschedulable);
     let stuck: Vec<Check> =

@@ -1,5 +1,5 @@
-//! Tests variants of mistakes that the `cases` directories of the rules do not cover. The check results here are
-//! invented, so prefer adding a case there.
+//! Tests variants of mistakes that the `cases` directories of the rules do not cover. These tests use invented check
+//! results, so prefer to add a case to a rule's directory.
 
 use serde_json::Value;
 use squall_manifest_model::Context;

@@ -71,7 +71,7 @@ impl UpgradeCase<'_> {
         }
     }
 
-    /// Adds a caveat to a finding that holds only if an earlier upgrade has left a hook behind. The manifests do not
+    /// Adds the caveat that `finding` holds only if an earlier upgrade has left a hook behind. The manifests do not
     /// show whether the release was ever upgraded.
     pub fn if_upgraded_before(&self, mut finding: Finding) -> Finding {
         finding.details.push("the first upgrade after an installation is not affected".to_owned());
@@ -131,7 +131,7 @@ fn describe_value(yaml: Option<String>) -> String {
     }
 }
 
-/// Returns the first of the changed fields that the new object has, so that a finding points to a line that exists.
+/// Returns the first changed field that is present in `new`. A finding can then point to an existing line.
 pub fn changed_line<'a>(new: &Item<'_>, pointers: &'a [String]) -> &'a str {
     let present = pointers.iter().find(|pointer| new.has(pointer));
     present.or(pointers.first()).map_or("", String::as_str)

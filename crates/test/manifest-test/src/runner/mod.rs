@@ -42,8 +42,8 @@ use crate::schedule::Job;
 /// The default number of clusters of real processes for each CPU. They mostly wait, so several fit on one CPU.
 const PROCESS_CLUSTERS_PER_CPU: usize = 4;
 const MAX_PROCESS_CLUSTERS: usize = 16;
-/// How many simulations are started beyond the number that can run in parallel. While some wait for a checkpoint (the
-/// saved cluster state that they start from), others can use the CPUs.
+/// How many simulations are started beyond the number that can run in parallel. A simulation may have to wait for its
+/// checkpoint, a saved cluster state. The extra simulations use the CPUs meanwhile.
 const WAITING_SIMULATIONS: usize = 8;
 
 /// What the results of jobs are needed for.
@@ -134,8 +134,8 @@ impl<'a> Runner<'a> {
             let mut incomplete = own.clone().peekable();
             let mut batches: Vec<_> = own.map(|((job, assigned), number)| (job, &assigned.batch, number)).collect();
             if backend == Backend::Simulation {
-                // Start the runs that need their own kind of cluster first, because they take the longest. If they came
-                // last, the other CPUs would be idle.
+                // Runs that need their own kind of cluster take the longest, so start them first. If they came last,
+                // the other CPUs would be idle.
                 batches.sort_by_key(|(job, ..)| !job.setup.has_own_cluster(job.check));
             }
             let planned = parallel::map(&batches, |(job, batch, number)| plan(job, batch, *number, options));

@@ -1,8 +1,9 @@
 //! Simulates only one workload of each [shape](ShapeFinder), and copies its result to the others. Workloads have the
 //! same shape if a simulation cannot tell them apart.
 //!
-//! A [`Job`] is skipped if all of its shapes have been simulated. Otherwise it runs one workload of each shape, even of
-//! the shapes that have been simulated. What a job runs thus does not depend on which other manifests are tested.
+//! A [`Job`] is skipped if all of its shapes have been simulated. Otherwise it runs one workload of each shape,
+//! including the shapes that already have a result. A job therefore runs the same workloads regardless of the other
+//! manifests in the test.
 //!
 //! This matters when a test is split into shards. The final merge plans the same run as the shard did, and so can reuse
 //! the shard's result.

@@ -1,4 +1,4 @@
-//! Decides whether a cluster accepts the update of an object, with the validation of Squall's apiserver.
+//! Uses the validation of Squall's apiserver to decide whether a cluster accepts the update of an object.
 
 use serde_json::{Value, json};
 use squall_api::Kind;
@@ -103,7 +103,7 @@ fn rejection(stored: &Value, updated: &Value, fields: Vec<String>) -> Option<Rej
     Some(Rejection { field, changes: fields.iter().flat_map(changes_in).collect(), reason: Reason::Immutable })
 }
 
-/// Returns the object as a cluster has it before and after the update.
+/// Returns the object in its stored form, before and after the update.
 fn as_stored(old: &Item<'_>, new: &Item<'_>) -> (Value, Value) {
     let (mut stored, mut updated) = (json_of(old).clone(), json_of(new).clone());
     if old.object.is_none() || new.object.is_none() {
@@ -167,7 +167,7 @@ fn validate(kind: Kind, stored: &Value, updated: &Value) -> Errors {
     errors
 }
 
-/// Validates an object as if it were new. The validation of an update tolerates what was already invalid.
+/// Validates an object as if it were new. The validation of an update would tolerate fields that were already invalid.
 fn validate_alone(kind: Kind, json: &Value) -> Errors {
     let mut errors = Errors::default();
     if let Ok(mut decoded) = decode::from_json(kind, json.clone(), FieldValidation::Ignore) {

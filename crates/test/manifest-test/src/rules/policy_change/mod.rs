@@ -63,7 +63,8 @@ fn blocked_connections(case: &UpgradeCase<'_>) -> Vec<Finding> {
         let blocks = clients.filter_map(|client| policies.block(transition.new.model, client, Versions { old, new }));
         let block = blocks.min_by_key(|block| block.is_permanent);
         let is_blocked = block.is_some();
-        // If a policy stops selecting the old pods, blame it, and not the default-deny policy that then blocks them.
+        // If a policy stops selecting the old pods, a default-deny policy may then block them. Blame the changed
+        // policy.
         let block = match (block, policies.deselection(transition.new.model, Versions { old, new })) {
             (Some(block), Some(Block { policy, .. })) => Block { policy, ..block },
             (block, deselection) => block.or(deselection)?,

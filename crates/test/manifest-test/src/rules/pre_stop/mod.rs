@@ -39,11 +39,11 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(pre_stop), Detector::Unexplained(untested_hook)];
 
-/// The minimum time that a fix leaves an app to exit. The kubelet never allows less.
+/// A fix gives an app at least this long to exit. The kubelet never allows less.
 const MIN_EXIT_SECONDS: u64 = 2;
 /// The minor version of Kubernetes from which the `sleep` action is on by default.
 const SLEEP_ACTION_SINCE: u32 = 30;
-/// The minor version of Kubernetes from which a node without a ready pod sends requests to a terminating one.
+/// From this minor version of Kubernetes on, a node without a ready pod sends requests to a terminating pod.
 const TERMINATING_ENDPOINTS_SINCE: u32 = 26;
 
 /// Reports pods that exit too soon after their deletion. They lose the requests that still arrive from nodes or from

@@ -1,4 +1,4 @@
-//! Compares the CA that the apiserver trusts for a webhook or an APIService with the certificates of its pods.
+//! Checks that the `caBundle` of a webhook or an APIService matches the certificates of the pods behind it.
 
 use std::collections::BTreeSet;
 

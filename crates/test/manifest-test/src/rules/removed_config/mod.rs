@@ -97,7 +97,7 @@ fn has_hash_suffix(key: &Key) -> bool {
         && (suffix.chars().all(|c| c.is_ascii_hexdigit()) || !suffix.contains(['a', 'e', 'i', 'o', 'u']))
 }
 
-/// Reports an object or a key that the new pods need, if an installation adds it but an upgrade does not.
+/// Reports an object or a key that the new pods need but do not get. Only a fresh installation would add it.
 fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let mut seen = BTreeSet::new();
@@ -138,7 +138,7 @@ fn recreated_accounts(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.into_iter().map(|finding| finding.recurring().advice_if(true)).collect()
 }
 
-/// Reports an object that a workload needs, if the object is a hook that the deploy tool deletes after running it.
+/// Reports a hook that a workload still needs after the deploy tool has deleted it.
 fn deleted_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let tool = case.transition.tool;
     transition_findings::needed_hooks(case, RULE, |hook, name| {

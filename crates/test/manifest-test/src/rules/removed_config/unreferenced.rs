@@ -1,4 +1,4 @@
-//! Finds deleted objects that no pod spec refers to, but that the new version evidently still wants.
+//! Finds deleted objects that the new version evidently still needs, although no pod spec refers to them.
 
 use squall_manifest_files::config;
 
@@ -62,8 +62,8 @@ fn naming_field(transition: &Transition<'_>, old: &Item<'_>) -> Option<String> {
                     && format!("{path}{name}").to_lowercase().replace(['-', '_'], "").contains(&kind)
             })
         })?;
-        // If the pod spec refers to the object, the reference is optional, because the caller has ruled out required
-        // ones. The pod can then do without the object, so report nothing.
+        // The caller has ruled out required references, so any reference in the pod spec is optional. A pod with an
+        // optional reference can do without the object, so report nothing.
         let is_optional = user.needs().iter().any(|need| need.object == old.key && need.reaches_containers());
         (!is_optional).then(|| format!("`{path}` of {}", user.key))
     })

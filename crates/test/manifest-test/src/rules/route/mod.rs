@@ -74,7 +74,8 @@ fn route(case: &Case<'_>) -> Option<Finding> {
     Some(with_corrected_backends(case, finding, fault, faults))
 }
 
-/// Adds a remedy that corrects the port or the name of every backend that is meant for the Service of `first`.
+/// Adds a remedy that corrects the port or the name of the backend `first`. The remedy also corrects the other faulty
+/// backends for the same Service.
 fn with_corrected_backends(case: &Case<'_>, finding: Finding, first: &RouteFault, all: &[RouteFault]) -> Finding {
     let wrong = all.iter().filter(|fault| {
         fault.service == first.service && matches!(fault.kind, FaultKind::Port { .. } | FaultKind::Name { .. })

@@ -47,7 +47,8 @@ fn backends(route: &Item<'_>) -> Vec<(String, Key)> {
     route.content.route().into_iter().flat_map(|route| &route.services).map(backend).collect()
 }
 
-/// Reports a host name that loses its last route, if its Service stays or a new Service may replace that Service.
+/// Reports a host name that loses its last route while the app seems to stay. The app counts as staying if the route's
+/// Service remains, or if the upgrade adds any Service.
 pub fn lost_hosts(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let served: BTreeSet<&str> = transition.new.items().flat_map(hosts).collect();

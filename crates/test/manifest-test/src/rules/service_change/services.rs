@@ -20,11 +20,12 @@ pub struct Cutoff<'a> {
     pub new: &'a Service,
     /// The index of the old workload that the Service reached.
     pub workload: usize,
-    /// The index of the new port that the old pods do not serve; `None` if the selector does not match them.
+    /// The index of the new port that the old pods do not serve; `None` if the cause is the new selector.
     pub port: Option<usize>,
 }
 
-/// Returns the Services that carry user traffic, and that an upgrade or a rollback cuts off from the running pods.
+/// Returns the Services that lose their running pods in an upgrade or a rollback. Only Services with user traffic
+/// count.
 pub fn cutoffs<'a>(transition: &Transition<'a>) -> Vec<Cutoff<'a>> {
     let workloads = &transition.old.model.workloads;
     let found = transition.old.model.services.iter().filter_map(|old| {

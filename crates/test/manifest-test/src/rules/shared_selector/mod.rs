@@ -25,7 +25,8 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(shared_selector)];
 
-/// Reports a Service that also selects pods of another workload or a Job, although they do not listen on its port.
+/// Reports a Service that also selects the pods of another workload or a Job. Those pods do not listen on the Service's
+/// target port.
 fn shared_selector(case: &Case<'_>) -> Option<Finding> {
     let model = case.model;
     let entry = case.workload.entry.as_ref().filter(|entry| is_first_server(case, entry))?;

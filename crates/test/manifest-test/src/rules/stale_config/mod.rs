@@ -63,8 +63,8 @@ fn stale(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports each hook, such as a migration Job, that runs before the upgrade updates its configuration.
-/// `blocked-upgrade` reports hooks that cannot start.
+/// Reports each hook that runs before its configuration is updated. An example is a migration Job. `blocked-upgrade`
+/// reports hooks that cannot start.
 fn early_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let (transition, tool) = (case.transition, case.transition.tool);
     let is_tested = !transition.is_version_bump && !transition.fails;
@@ -83,7 +83,8 @@ fn early_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports a changed ConfigMap or Secret that pods read, if it is a hook that only an installation applies.
+/// Reports a changed ConfigMap or Secret that is an install-only hook. An upgrade skips such a hook, so the pods read
+/// the old content.
 fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let is_skipped = |it: &&Item<'_>| {
@@ -115,7 +116,8 @@ fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports a changed hook, such as a Deployment or a Role, that upgrades skip. The cluster keeps its old version.
+/// Reports a change to an install-only hook, such as a Deployment or a Role. An upgrade skips the hook, so the cluster
+/// keeps the old version.
 fn frozen_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let (transition, tool) = (case.transition, case.transition.tool);
     let is_frozen = |it: &Item<'_>| {

@@ -79,8 +79,8 @@ fn target_port(case: &Case<'_>) -> Option<Finding> {
     Some(finding.advice_if(!serves_users(workload, port)).with_decision(text, change(port)))
 }
 
-/// Reports a Service port whose target is a port name that none of the pods declares. Such a port has no endpoints.
-/// [`target_port`] handles the port that serves users, and this function handles all others.
+/// Reports a named `targetPort` that none of the pods declares. Such a Service port has no endpoints. [`target_port`]
+/// handles the port that serves users, and this function handles all others.
 fn undeclared_port_name(case: &Case<'_>) -> Option<Finding> {
     let entry = case.workload.entry.as_ref();
     let services = case.workload.services.iter().map(|index| (*index, &case.model.services[*index]));
@@ -111,8 +111,8 @@ fn undeclared_port_name(case: &Case<'_>) -> Option<Finding> {
     })
 }
 
-/// Returns the declared container port that may serve users and that no Service points to. Returns `None` unless there
-/// is exactly one.
+/// Returns a declared container port that no Service points to. Only ports that may serve users count. Returns `None`
+/// unless there is exactly one such port.
 fn unused_port<'a>(case: &Case<'a>) -> Option<&'a ContainerPort> {
     let workload = case.workload;
     let service_ports = workload.services.iter().flat_map(|index| &case.model.services[*index].spec.ports);

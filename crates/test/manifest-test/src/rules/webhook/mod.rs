@@ -32,8 +32,8 @@ fn webhook(case: &Case<'_>) -> Option<Finding> {
     let name = &webhook.name;
     let pointer = format!("/webhooks/{index}/failurePolicy");
     let document = case.model.document(configuration.document);
-    // Failing closed is deliberate if the webhook is a validating one, which enforces a policy, or if the manifest sets
-    // `Fail` explicitly. It is an error only if it comes from the default.
+    // Report an error only if the webhook fails closed by accident. An explicit `Fail` is deliberate. A validating
+    // webhook enforces a policy, so it is meant to fail closed too.
     let is_deliberate = document.kind() == "ValidatingWebhookConfiguration" || !document.text(&pointer).is_empty();
     let mut message = format!("no pod of {} can be created while the webhook {name} is down", case.workload.title);
     if serves(case, webhook) {
@@ -46,8 +46,8 @@ fn webhook(case: &Case<'_>) -> Option<Finding> {
     Some(finding.advice_if(is_deliberate).with_decision(text, Vec::new()))
 }
 
-/// Reports a webhook that this workload serves, if its outage keeps pods from starting in `kube-system` or in other
-/// namespaces.
+/// Reports this workload's own webhook if its outage keeps pods from starting in `kube-system`. If the workload has
+/// only one pod, other namespaces count too.
 fn single_point_of_failure(case: &Case<'_>) -> Option<Finding> {
     let sees_pods_in = |webhook: &Webhook, namespace: &str| {
         let namespace_labels = &Labels::from([(NAMESPACE_NAME_LABEL.to_owned(), namespace.to_owned())]);
