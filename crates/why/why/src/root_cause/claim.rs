@@ -123,8 +123,7 @@ fn missing(workload: &Workload<'_>, pod: &Pod, target: Target) -> Finding {
         return finding
             .remedies([Remedy::new(format!("recreate the claim with its former volume {}", volume.name), actions)]);
     }
-    // Do not propose an empty volume if the workload needs existing data: the previous revision's data, or a Job's
-    // input.
+    // Do not propose an empty volume if the workload needs a Job's input or the previous revision's data.
     let claim_names = |spec| claims_of(&Pod { spec, ..Pod::default() }).collect::<Vec<_>>();
     let current = claim_names(workload.template.spec.clone());
     let needs_data = matches!(workload.controller, Controller::Other)
@@ -274,8 +273,7 @@ impl Pending<'_> {
         })
     }
 
-    /// Returns the fields of the claim's spec that do not match `volume`. Each field comes with a value that would
-    /// match.
+    /// Returns the claim's spec fields that do not match `volume`. Each comes with a value that would match.
     fn mismatches(&self, volume: &Stored<'_>) -> Vec<(&'static str, Value)> {
         let (wanted, offered) = (&self.claim.spec, &volume.json["spec"]);
         let capacity = quantity::parse(&Quantity { string: string(&offered["capacity"]["storage"]).to_owned() });
