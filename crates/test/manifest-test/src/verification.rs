@@ -1,8 +1,8 @@
 //! Decides which sets of fixes to try, and judges each fix by the results.
 //!
-//! A fix must make nothing worse, whether it is applied alone or with the other fixes. But a fix need not remove its
-//! symptom, such as lost requests, on its own. It must do so together with the others, because some fixes need each
-//! other. For example, a second pod survives a drain only with a PodDisruptionBudget.
+//! A fix must make nothing worse, whether it is applied alone or with the other fixes. All fixes together must remove
+//! each fix's symptom, such as lost requests. A fix alone may leave its symptom, because some fixes need each other.
+//! For example, a second pod survives a drain only with a PodDisruptionBudget.
 //!
 //! Most fixes are harmless, so all are tried at once first. A fix that passes is [`Cleared`]. A cleared fix is still
 //! tried alone, but only in the checks where another fix could have hidden its harm. A fix that is not cleared goes
@@ -45,8 +45,8 @@ pub enum Stage {
     Offered,
 }
 
-/// The results of the *cleared* fixes, by the index of their finding. A fix is cleared if neither it nor any fix that
-/// it interacts with did harm in [`Stage::First`].
+/// The results of the *cleared* fixes, by the index of their finding. A cleared fix did no harm in [`Stage::First`],
+/// and does not interact with a harmful fix.
 #[derive(Debug, Default)]
 pub struct Cleared(BTreeMap<usize, Verification>);
 
@@ -142,9 +142,8 @@ pub fn experiments(stage: Stage, model: &Model, findings: &[Finding], cleared: &
     rounds.into_iter().map(|round| Experiment { judged: round.clone(), applied: round }).collect()
 }
 
-/// Whether a change to the workload `changed` can affect the workload `other`: they are the same, `other` calls
-/// `changed`, or they share a Service, a budget or a quota. A simulated app calls its dependencies only if its probes
-/// need them.
+/// Whether a change to the workload `changed` can affect the workload `other`. A simulated app calls its dependencies
+/// only if its probes need them.
 fn affects(model: &Model, changed: usize, other: usize) -> bool {
     let (first, second) = (&model.workloads[changed], &model.workloads[other]);
     let makes_calls = second.is_real() || !second.facts.probes_need.is_empty();
@@ -214,9 +213,11 @@ fn is_about_placement(finding: &Finding) -> bool {
         || (!finding.checks.is_empty() && finding.checks.iter().all(|check| check.is_node_failure()))
 }
 
-/// Whether the fix of a finding could hide the harm of another fix in a check. A fix normally affects the rollout, the
-/// drain, and the check that exposed its problem most directly. If the manifests alone showed the problem, such as a
-/// wrong Service port, the fix may affect any check.
+/// Whether the fix of `finding` could hide another fix's harm during `check`.
+///
+/// A fix normally affects three checks: the rollout, the drain, and the finding's first check. That first check shows
+/// the problem most directly. If the manifests alone showed the problem, such as a wrong Service port, the fix may
+/// affect any check.
 fn may_hide_harm(finding: &Finding, check: Check) -> bool {
     matches!(check, Check::Rollout | Check::Drain) || finding.checks.first().is_none_or(|first| *first == check)
 }

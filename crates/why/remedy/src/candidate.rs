@@ -205,7 +205,8 @@ impl Finding {
         self.candidates.iter().filter(|candidate| !candidate.is_rollback)
     }
 
-    /// Returns whether `other` has the same kind of root cause, and shares one of this finding's repairs, if any.
+    /// Returns whether `other` has the same kind of root cause. If this finding has repairs, `other` must also share
+    /// one of them.
     pub fn has_same_cause(&self, other: &Self) -> bool {
         // Compare only the first command. A later one may contain a resource version, which differs in the copy.
         let is_shared =

@@ -134,8 +134,7 @@ pub fn combinations(copy: &ClusterCopy, candidate: &Candidate, outcome: &Outcome
     if candidate.steps.len() >= MAX_STEPS || !outcome.finding.is_reproducible {
         return Vec::new();
     }
-    // A fix may name only copied objects, because an object that the simulation created has another name in the real
-    // cluster.
+    // A fix may name only copied objects. The simulation's new objects would get different names in the real cluster.
     let is_usable = |next: &&Candidate| {
         // Reject a repair that defeats the operation. In a release, Helm fails on an object that it did not create. In
         // a drain, uncordoning the node cancels the drain.

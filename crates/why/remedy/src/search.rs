@@ -15,8 +15,8 @@ use crate::trial::{Progress, Simulator};
 
 /// Once there are this many candidates, no more combined fixes are added.
 const MAX_CANDIDATES: usize = 24;
-/// These reasons mean that a rollout waits for a component that is not simulated. A healthy rollout gets past these
-/// waits in the real cluster, but never would in the simulation.
+/// With these reasons, a rollout waits for a component that is not simulated. Even a healthy rollout would wait forever
+/// in the simulation.
 const EXTERNAL_WAITS: [Reason; 5] =
     [Reason::Autoscaler, Reason::Finalizers, Reason::ReadinessGate, Reason::Scheduler, Reason::SchedulingGates];
 const NOT_REPRODUCIBLE: &str =
@@ -57,8 +57,8 @@ pub async fn verify(source: Clients<'_>, diagnosis: &Diagnosis, timeout: Duratio
     search.attempts
 }
 
-/// Returns the remedies of a diagnosis as unverified. `reason` is given as the explanation, unless a simulation could
-/// not reproduce the diagnosis anyway.
+/// Returns the remedies of a diagnosis as unverified. The explanation is `reason`. If no simulation can reproduce the
+/// cause, the explanation says that instead.
 #[must_use]
 pub fn skip_verification(diagnosis: &Diagnosis, reason: &str) -> Vec<Attempt> {
     unverified(Finding::of(diagnosis).candidates, if diagnosis.is_reproducible { reason } else { NOT_REPRODUCIBLE })

@@ -66,8 +66,8 @@ pub struct Cost {
 /// What happened in a trial.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Outcome {
-    /// The diagnosis at the end of the trial. The baseline instead takes it as soon as the controllers have seen the
-    /// copied objects.
+    /// The diagnosis at the end of the trial. The baseline is diagnosed earlier, as soon as the controllers have seen
+    /// the copied objects.
     pub finding: Finding,
     pub progress: Progress,
     pub cost: Cost,

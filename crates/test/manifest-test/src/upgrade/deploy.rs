@@ -34,7 +34,7 @@ pub struct Deploy {
 pub enum Obstacle {
     /// The object is invalid, whatever the cluster already contains.
     Invalid,
-    /// The release defines the object's kind, but the cluster does not know it yet.
+    /// The release defines the object's kind, but the cluster does not know that kind yet.
     UnknownKind,
     /// The object exists, and does not belong to the Helm release.
     Foreign,
@@ -72,8 +72,8 @@ impl<'r, 'a> Cluster<'r, 'a> {
     pub fn with(tool: DeployTool, release: &'r Release<'a>) -> Self {
         let mut cluster = Self { tool, objects: BTreeMap::new(), current: None };
         cluster.deploy(Operation::Install, release);
-        // Objects that were read from a live cluster exist, whatever the simulated installation did. For tools other
-        // than Helm, assume the same of every object that is not a hook.
+        // An object from a live cluster is known to exist, regardless of the simulated installation. For tools other
+        // than Helm, assume that all objects except hooks exist too.
         let is_given = |item: &&Item<'_>| item.is_from_cluster() || (!tool.is_hook(item) && !tool.is_helm());
         cluster.objects.extend(release.items().filter(is_given).map(|item| (item.key.clone(), item)));
         cluster
@@ -109,8 +109,8 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
         let operation = self.operation;
         self.stages.remove(&Stage::FIRST).into_iter().flatten().for_each(|item| self.apply(item));
         let mut objects = self.stages.remove(&Stage::MAIN).unwrap_or_default();
-        // Helm sorts objects by kind, but documents that are rendered only in an upgrade are at the end of the list.
-        // Move each of them to where its object is first defined.
+        // Helm sorts objects by kind, but this list ends with the documents that only an upgrade renders. Move each
+        // such document to the position of its object's first definition.
         objects.sort_by_cached_key(|item| {
             let definitions = self.release.definitions(&item.key);
             definitions.iter().find(|it| self.tool.stage(it) == Some(Stage::MAIN)).map(|it| it.index)
@@ -261,7 +261,7 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
         }
     }
 
-    /// Returns the objects of the previous version that the tool keeps track of.
+    /// Returns the objects that the tool tracks from the previous version.
     fn previous_objects(&self) -> Vec<&'r Item<'a>> {
         let items = self.cluster.current.into_iter().flat_map(|release| release.sent_by(self.tool));
         items.filter(|item| self.tool.manages(item) && !item.is_install_only).collect()

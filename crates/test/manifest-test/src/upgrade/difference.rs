@@ -23,13 +23,13 @@ pub fn has_same_field(old: &Object, new: &Object, pointer: &str) -> bool {
     old.json.pointer(pointer) == new.json.pointer(pointer)
 }
 
-/// Whether applying `desired` leaves a field of an object in a cluster as it is.
+/// Whether the field at `pointer` stays the same when `desired` is applied to the live object `running`.
 pub fn keeps_running_field(running: &Object, desired: &Object, pointer: &str) -> bool {
     let [running, desired] = [running, desired].map(|object| object.json.pointer(pointer).unwrap_or(&Value::Null));
     overlay(running, desired) == *running
 }
 
-/// Returns the JSON pointers of the values at or below `pointer` that differ between two versions of an object.
+/// Compares two versions of an object at and below `pointer`. Returns the JSON pointers of the changed values.
 pub fn changed_fields(old: &Item<'_>, new: &Item<'_>, pointer: &str) -> Vec<String> {
     difference::changed_fields(json_of(old), json_of(new), pointer)
 }

@@ -19,7 +19,7 @@ pub struct Need {
 }
 
 impl Need {
-    /// Whether the containers get the data, as opposed to the kubelet that pulls their images.
+    /// Whether the containers get the data. An image pull Secret goes only to the kubelet.
     pub fn reaches_containers(&self) -> bool {
         !self.pointer.ends_with("/imagePullSecrets")
     }

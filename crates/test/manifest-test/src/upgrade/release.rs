@@ -148,7 +148,8 @@ impl<'a> Release<'a> {
         ["update", "patch"].iter().any(|verb| self.permits(item, verb, object))
     }
 
-    /// Whether `object` is a ConfigMap or a Secret that `task` mentions and has permission to create.
+    /// Whether `task` seems to create the ConfigMap or Secret `object`. The task must mention the object's name, and
+    /// must have the `create` permission.
     pub fn seems_to_create(&self, task: &Item<'_>, object: &ObjectId) -> bool {
         task.is_task()
             && (object.is("Secret") || object.is("ConfigMap"))

@@ -1,4 +1,4 @@
-//! Pairs the workloads of two versions, and chooses the workloads that a change makes worth testing.
+//! Pairs the workloads of two versions, and chooses which workloads to test after a change.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use super::needs;
 use super::release::Release;
 use super::transition::Transition;
 
-/// The kinds whose objects affect a workload only if the workload refers to them or is selected by them.
+/// Objects of these kinds affect only the workloads that they are linked to, by a reference or a selector.
 const LOCAL_KINDS: [&str; 10] = [
     "ConfigMap",
     "CronJob",
@@ -56,8 +56,8 @@ pub fn attach_like(fixed: &mut Model, original: &Model, context: &Context) {
     fixed.confirm_with_old_version();
 }
 
-/// Builds the model of the other version. Each of its workloads gets the title of its counterpart, so that the pods of
-/// both versions count as those of one workload.
+/// Builds the model of the other version. Each workload there gets the title of its counterpart in `model`. The old and
+/// the new pods then count as one workload.
 fn paired(model: &Model, context: &Context) -> Option<Upgrade> {
     let version = model.target.other_version.as_ref()?;
     let (OtherVersion::Previous(target) | OtherVersion::Running(target) | OtherVersion::Next(target)) = version;
@@ -95,8 +95,8 @@ fn predecessors(old: &Release<'_>, new: &Release<'_>) -> BTreeMap<usize, usize> 
                 };
                 let (old_main, new_main) = (before.container(), after.container());
                 let has_same_arguments = (&old_main.command, &old_main.args) == (&new_main.command, &new_main.args);
-                // The workers of one app often differ only in their arguments, so the same image is not enough to pair
-                // them.
+                // An app's different workers often share one image. So an image pairs two workers only if their
+                // arguments match too.
                 let is_worker = before.services.is_empty() && before.placement.disks.is_empty();
                 let similarity = [
                     old_key.name == key.name,

@@ -20,7 +20,7 @@ pub struct Transition<'a> {
     pub tool: DeployTool,
     /// Whether the versions differ only in the version numbers of a chart.
     pub is_version_bump: bool,
-    /// For the index of each new workload, the index of the old workload that it updates or replaces.
+    /// Maps each new workload to the old workload that it updates or replaces. Both are given by index.
     pub predecessors: BTreeMap<usize, usize>,
     deploy: Deploy,
 }
@@ -89,7 +89,7 @@ impl<'a> Transition<'a> {
         self.tool.program == Program::Flux && !self.rejections.is_empty()
     }
 
-    /// Returns the manifest's replica count if applying it scales the workload down from the autoscaler's higher count.
+    /// Returns the manifest's replica count if that count overwrites a higher count from the autoscaler.
     pub fn resets_replicas(&self, old: &Workload, new: &Workload) -> Option<i32> {
         let (before, after) = (self.old.of(old), self.new.of(new));
         let is_applied = !self.tool.has(Settings::KEEP_REPLICAS) && !self.rejections.contains_key(&after.key);
@@ -99,7 +99,8 @@ impl<'a> Transition<'a> {
     /// Returns what becomes of an object of the old version.
     pub fn fate(&self, old: &Item<'_>) -> Fate {
         let definitions = self.new.definitions(&old.key);
-        // Helm deletes an object that leaves the release, even if it returns as a hook or in the directory `crds`.
+        // Helm deletes an object that leaves the release. It does so even if the new chart has the object as a hook or
+        // in the directory `crds`.
         let leaves_release = self.tool.is_helm()
             && self.tool.manages(old)
             && definitions.iter().all(|new| self.tool.stage(new) < Some(Stage::MAIN));

@@ -17,8 +17,10 @@ impl ClusterCopy {
         key.namespace != AGGREGATE_NAMESPACE && self.objects.contains_key(key)
     }
 
-    /// Returns why a fix that worked in the simulation may not work in the real cluster. `changed` is the final state
-    /// of an object that is in `self.subjects` or is named by the fix's commands.
+    /// Returns why a fix that worked in the simulation may not work in the real cluster.
+    ///
+    /// `changed` is an object at the end of the simulation. It is either a target of the fix, or an object whose
+    /// rollout must complete.
     pub fn doubt_about(&self, changed: &Object) -> Option<String> {
         let key = Target::from(changed);
         let original = self.objects.get(&key)?;
@@ -64,7 +66,8 @@ impl ClusterCopy {
         })
     }
 
-    /// Returns the name of a container that requests resources, and is not in the template of the pod's controller.
+    /// Returns the name of an injected container with resource requests. A container counts as injected if the pod's
+    /// template lacks it.
     fn injected_container<'a>(&self, pod: &'a Pod) -> Option<&'a str> {
         let owner = controller_of(&pod.metadata)?;
         let key =

@@ -19,8 +19,8 @@ const ONE_POD: Milli = Milli(1_000);
 
 /// Returns a smaller set of pods that replaces `pods`.
 ///
-/// Each node in `environment` loses one pod slot for each pod that is merged away, so its free slots stay the same.
-/// `involved` has the workloads and pods that are copied in full.
+/// Merging leaves fewer pods on a node. The node's pod capacity in `environment` is lowered by the same number, so the
+/// node gains no free slots. `involved` has the workloads and pods that are copied in full.
 pub fn reduce(pods: Vec<Pod>, involved: &[Object], environment: &mut [Object]) -> Vec<Pod> {
     let interests = Interests::of(involved, environment);
     let mut kept = Vec::new();
@@ -87,8 +87,8 @@ fn aggregate(index: usize, node: String, priority: i32, requests: BTreeMap<Strin
     pod
 }
 
-/// The ways in which another pod can affect the *involved* pods, which are those copied in full. Resource requests are
-/// not included.
+/// How another pod can affect the *involved* pods, apart from its resource requests. The involved pods are copied in
+/// full.
 #[derive(Default)]
 struct Interests {
     /// The selectors of required affinity terms and of topology spread constraints, by their [`scope`] and text.
@@ -149,7 +149,8 @@ impl Interests {
     }
 }
 
-/// Returns the only namespace in which a term of `pod` selects pods, or `None` if the term names other namespaces.
+/// Returns the namespace of `pod`, in which an affinity term applies by default. Returns `None` if the term specifies
+/// its own namespaces.
 fn scope<'a>(term: &PodAffinityTerm, pod: &'a Pod) -> Option<&'a String> {
     (term.namespaces.is_empty() && term.namespace_selector.is_none()).then_some(&pod.metadata.namespace)
 }

@@ -31,7 +31,7 @@ pub struct Originals {
     /// For a rollout, this is the top owner of the diagnosed object, such as a pod's Deployment. A `rolling-update`
     /// adds its second ReplicationController. For a Helm release or a drain, these are the affected workloads.
     pub subjects: Vec<Target>,
-    /// The objects in `subjects` and the objects that the proposed fixes change, with their owners and revisions.
+    /// The `subjects` and the targets of the proposed fixes, with their owners and revisions.
     pub involved: Vec<Object>,
     /// All pods of the cluster.
     pub pods: Vec<Pod>,
@@ -109,7 +109,8 @@ async fn read_subjects(client: &Client, diagnosis: &Diagnosis) -> anyhow::Result
             ensure!(diagnosis.chain.iter().any(|link| subjects.contains(&link.target)), "the simulation has no Helm");
         }
         Operation::Drain => {
-            // The diagnosis has read the pods of the node, and those of each budget that blocks their eviction.
+            // The snapshot has the node's pods. If a budget blocks an eviction, the snapshot also has that budget's
+            // pods.
             let budgets: Vec<_> =
                 snapshot.objects().filter_map(|it| PodDisruptionBudget::try_from(it.clone()).ok()).collect();
             let pods: Vec<Pod> = snapshot.objects().filter_map(|it| Pod::try_from(it.clone()).ok()).collect();
@@ -215,8 +216,8 @@ async fn read_environment(source: Clients<'_>, originals: &mut Originals) -> any
     let namespaced = namespaces.iter().flat_map(|namespace| kinds.iter().map(|kind| (*kind, *namespace)));
     let collections = cluster_kinds.into_iter().map(|kind| (kind, "")).chain(namespaced);
     let lists = try_join_all(collections.map(|(kind, namespace)| list(source.objects, kind, namespace, "")));
-    // Few users may list Secrets. If their names cannot be read, a verified fix states the assumption that the Secrets
-    // exist.
+    // Few users may list Secrets. Without that list, the simulation assumes that the Secrets exist. The report of a
+    // verified fix states this assumption.
     let secrets = async {
         let client = source.secret_names?;
         try_join_all(namespaces.iter().map(|namespace| list(client, "secrets", namespace, ""))).await.ok()

@@ -42,8 +42,8 @@ pub struct ClusterCopy {
 }
 
 impl ClusterCopy {
-    /// Builds the copy from the real cluster's objects. It keeps only the `events` that a kubelet may have recorded for
-    /// a copied pod.
+    /// Builds the copy from the real cluster's objects. Of the `events`, it keeps only those about the scheduled pods
+    /// of the copied workloads.
     pub fn new<'a>(originals: Originals, events: impl Iterator<Item = &'a Event>) -> Self {
         let Originals { operation, subjects, mut involved, pods, mut environment, knows_secrets } = originals;
         let owners: BTreeSet<String> = involved.iter().map(|object| object.meta().uid.clone()).collect();
@@ -79,8 +79,8 @@ impl ClusterCopy {
         Self { operation, other_roots: Vec::new(), objects, subjects, autoscaled, knows_secrets, pod_security }
     }
 
-    /// Stops enforcing Pod Security in the simulation. The real cluster may admit the pods of a violating template,
-    /// because of an exemption or a webhook that the copy lacks.
+    /// Stops enforcing Pod Security in the simulation. The real cluster may admit pods even if their template violates
+    /// the standard. The copy lacks the exemptions and webhooks that make this possible.
     pub fn lift_pod_security(&mut self) {
         for namespace in self.objects.values_mut().filter(|object| object.kind() == Kind::Namespace) {
             namespace.meta_mut().labels.remove(ENFORCE_LABEL);
@@ -144,7 +144,8 @@ fn prepare_node(node: &mut Node) {
     node.status.images.clear();
     // Drop the speed-up factor, because the simulation always uses Kubernetes' timings.
     node.metadata.annotations.remove(timing::DIVISOR);
-    // Clear the list only for a ready node. Its kubelet unmounts unused volumes, but a dead kubelet never does.
+    // A live kubelet unmounts unused volumes, but a dead kubelet never does. So only a ready node's volumes are marked
+    // as unused.
     if is_node_ready(node) {
         node.status.volumes_in_use.clear();
     }

@@ -33,8 +33,8 @@ impl Census {
             match (subject, selector) {
                 (Object::Pod(_), _) => meta.name == *name,
                 (_, None) => claims(pod).any(|claim| claim == *name),
-                // Selectors can overlap, as those of `web` and `web-canary` often do. The other workload is not copied,
-                // so checking the owner excludes its pods.
+                // Selectors can overlap, as those of `web` and `web-canary` often do. The copy may have pods of
+                // `web-canary`, but not their owner. So require a copied owner too.
                 (_, Some(selector)) => selector.matches(&meta.labels) && has_copied_owner(pod),
             }
         })

@@ -28,7 +28,8 @@ use super::behavior::Behavior;
 use crate::copy::NODE_LEASE_NAMESPACE;
 use crate::objects::{built_in, claims, containers, field, get, is_node_ready, ready_status};
 
-/// How long a pod takes to start or stop. The controllers must have time to react to the state in between.
+/// How long a pod takes to start or stop. This delay gives the controllers time to react to a starting or terminating
+/// pod.
 const POD_LATENCY: Duration = Duration::from_millis(100);
 /// How often a waiting pod checks for its configuration and volumes.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -56,8 +57,8 @@ enum Obstacle {
 }
 
 impl Kubelets {
-    /// Records which pods work and which are broken, among those for which `is_involved` holds. Call this before any
-    /// controller changes the pods.
+    /// Classifies the pods that match `is_involved` as working or broken. Call this before any controller changes the
+    /// pods.
     pub async fn new(
         client: Client,
         pods: Cache<Pod>,
@@ -92,8 +93,8 @@ impl Kubelets {
         Ok(kubelets)
     }
 
-    /// Returns whether a copied pod is unready because of its own containers, and not its node, configuration or
-    /// volumes.
+    /// Returns whether a copied pod's own containers keep it unready. Problems with the node, the configuration or the
+    /// volumes do not count.
     async fn is_broken(&self, pod: &Pod) -> anyhow::Result<bool> {
         Ok(match pod.status.phase.as_str() {
             // With `restartPolicy: Always`, a pod fails only if its node evicts or rejects it. Its containers are then
@@ -104,7 +105,8 @@ impl Kubelets {
         })
     }
 
-    /// If `pod` is kept from starting because it resembles a broken real pod, returns the name of that real pod.
+    /// Returns the name of the broken real pod that `pod` resembles. Returns `None` unless this resemblance keeps `pod`
+    /// from starting.
     pub fn fails_like(&self, pod: &Pod) -> Option<String> {
         let is_held = self.has_kubelet(pod) && !is_pod_ready(pod) && !self.frozen.contains(&pod.metadata.uid);
         self.behavior.fails_like(pod).filter(|_| is_held).cloned()

@@ -163,7 +163,8 @@ impl Trial {
         })
     }
 
-    /// Returns what still blocks the rollout after no pod has changed for `quiet_period`, or `None` if it completes.
+    /// Waits until the rollout completes or no pod has changed for `quiet_period`. Returns the remaining blocker, if
+    /// any.
     async fn wait_for_end(&self, quiet_period: Duration) -> anyhow::Result<Option<Finding>> {
         let mut checked = None;
         loop {

@@ -1,4 +1,4 @@
-//! Finds the kinds that are not built in, through the discovery API, which every user may read.
+//! Uses the discovery API to find the kinds that are not built in. Every user may read that API.
 //!
 //! Squall's API describes such kinds as `CustomResourceDefinition`s, so this module makes up one for each kind.
 

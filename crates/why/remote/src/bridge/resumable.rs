@@ -12,7 +12,8 @@ use squall_api::Error;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-/// How long an abandoned request can be taken over. A later call is not a retry, and must not get an old response.
+/// How long an abandoned request can be taken over. After this time, an identical call counts as a new request and must
+/// get a fresh response.
 const MAX_PAUSE: Duration = Duration::from_secs(2);
 
 /// One task, which is aborted when it is dropped.

@@ -1,8 +1,8 @@
 //! Watches with back-off (client-go: `tools/cache/reflector.go`).
 //!
 //! [`squall_client::Watch`] reopens a stream as soon as it ends, and reports only an error that occurs while opening.
-//! So a failed attempt keeps its stream open during the back-off, which delays the reopening. It also stores its error,
-//! which the next attempt returns while opening.
+//! To delay the reopening, a failed attempt keeps its stream open during the back-off. To get its error reported, the
+//! attempt stores it. The next attempt then fails to open with that error.
 
 use std::collections::HashMap;
 use std::io;
