@@ -219,8 +219,8 @@ async fn run_subjects(
         jobs.iter().filter_map(with_retries).chain(jobs.iter().flat_map(with_other_shutdowns)).collect();
     jobs.extend(repeated);
     let results = runner.run(&jobs, purpose).await;
-    // Drop the warnings of the runs that try other reactions to SIGTERM. Those runs only add detail to findings, and
-    // must not affect the verdict.
+    // Some runs try other reactions to SIGTERM, only to add detail to findings. Drop their warnings, which must not
+    // affect the verdict.
     let decisive = jobs.iter().zip(&results).filter(|(job, _)| !matches!(job.setup.variant, Variant::Shutdown(_)));
     let warnings = decisive.flat_map(|(_, result)| result.warnings.clone()).collect();
     (merge(subjects, &jobs, results), warnings)

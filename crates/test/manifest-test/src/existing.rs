@@ -11,7 +11,7 @@ use crate::rule::Property;
 use crate::rules;
 use crate::upgrade::Transition;
 
-/// Returns the old workloads to observe, and the checks to run on them, in order to tell which findings are new.
+/// Returns the old workloads to observe, and the checks to run on them. These runs tell which findings are new.
 pub fn needed_runs(transition: &Transition<'_>, findings: &[Finding]) -> (BTreeSet<usize>, BTreeSet<Check>) {
     let mut workloads = BTreeSet::new();
     let mut checks = BTreeSet::new();
@@ -65,9 +65,9 @@ fn old_findings(transition: &Transition<'_>, before: &[Behavior], after: &[Behav
     // hook that always hangs.
     let same = (0..old.workloads.len()).map(|index| (index, index)).collect();
     findings.extend(rules::of_transition(&Transition::new(old, old, transition.tool, same), before));
-    // The placement of pods depends on their names, which every change alters. So by chance, pods may share a node in
-    // one version but not in the other. Such a difference must not count as a new finding. Therefore also judge the old
-    // manifests by the runs of the new version, and keep the resulting notes and placement findings.
+    // The placement of pods depends on their names, and every change alters those names. So by chance, pods may share a
+    // node in one version but not in the other. Such a difference must not count as a new finding. Therefore also judge
+    // the old manifests by the runs of the new version, and keep the resulting notes and placement findings.
     let mut borrowed = before.to_vec();
     for (new, old_workload, new_workload) in transition.pairs() {
         let [old_pod, new_pod] = [old_workload, new_workload].map(|workload| workload.pod());

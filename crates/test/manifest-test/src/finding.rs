@@ -35,7 +35,7 @@ pub struct Finding {
     pub cause: String,
     /// The checks that exposed the problem; empty if the manifests alone show it.
     pub checks: Vec<Check>,
-    /// The effect of the problem that `checks` measure, such as failed requests.
+    /// The problem's effect, such as failed requests, as measured by `checks`.
     pub symptom: Option<Symptom>,
     /// The assumption about the app that the finding depends on.
     pub assumption: Option<&'static str>,
@@ -316,8 +316,8 @@ impl Finding {
         self
     }
 
-    /// Turns the finding into advice instead of marking it as existing. This is for a problem that the old version has
-    /// too, but that will block the rollout of the tested change.
+    /// Turns the finding into advice instead of marking it as existing. The old version has the problem too, but the
+    /// problem will block the rollout of the tested change.
     pub fn warn_of_old_blocker(&mut self) {
         (self.severity, self.status) = (self.severity.max(Severity::Advice), Status::New);
         self.details.push("the old version has this problem too, and this change starts a rollout".to_owned());

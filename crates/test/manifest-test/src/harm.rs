@@ -38,7 +38,7 @@ pub fn is_brief(finding: &Finding, behavior: Option<&Behavior>) -> bool {
         && (has_losses || finding.rule.has(Property::NeedsUsers))
 }
 
-/// Returns why the `availability` setting in `squall.yaml` accepts a finding, if it does. `stated` is that setting for
+/// If the `availability` setting in `squall.yaml` accepts a finding, returns the reason. `stated` is that setting for
 /// the finding's workload.
 pub fn acceptance(finding: &Finding, behavior: &Behavior, stated: &Availability) -> Option<&'static str> {
     let exceeds_limit = observations(finding, Some(behavior))
@@ -47,15 +47,15 @@ pub fn acceptance(finding: &Finding, behavior: &Behavior, stated: &Availability)
         return None;
     }
     match occasion(finding)?.limit(stated) {
-        // A limit of zero accepts nothing. A measured downtime of zero does not prove that no request failed, because
-        // it leaves out some requests, such as long ones.
+        // A limit of zero accepts nothing. The measured downtime leaves out some requests, such as long ones. So
+        // requests may have failed even if the measurement is zero.
         Some(limit) => (!limit.is_zero()).then_some("its downtime is within `maxDowntime`"),
         None => stated.may_be_down.then_some("it may be down briefly"),
     }
 }
 
-/// Returns the requests that fail because of `finding`. If requests fail in several checks, uses the check whose event
-/// is most common. `siblings` are the findings of the same workload.
+/// Returns the requests that fail because of `finding`. If requests fail in several checks, uses the check for the most
+/// frequent event, such as a rollout rather than a drain. `siblings` are the findings of the same workload.
 pub fn loss(finding: &Finding, siblings: &[&Finding], behavior: &Behavior) -> Option<Loss> {
     let losses = observations(finding, Some(behavior)).map(|(check, observation)| {
         let lost = match counted(finding) {

@@ -16,7 +16,7 @@ use crate::finding::{Finding, Remedy};
 use crate::upgrade::Transition;
 use crate::upgrade::difference::field_path;
 
-/// Something that a fix needs, and that is not known to be true.
+/// An unconfirmed requirement of a fix.
 #[derive(Debug, PartialEq, Eq)]
 struct Hazard {
     /// Completes the sentence "The change is safe only if ...".
@@ -89,8 +89,8 @@ fn unconfirmed_port(before: &Workload, after: &Workload) -> Option<Hazard> {
     })
 }
 
-/// Detects a fix that lets two pods or two versions run at once. A second pod splits the data of an app that stores
-/// data locally, and `Recreate` may protect a migration.
+/// Detects a fix that lets two pods or two versions run at once. If an app stores data locally, each pod would hold
+/// only a part of the data. `Recreate` may be there to stop the old version before a migration.
 fn more_pods_at_once(before: &Workload, after: &Workload) -> Option<Hazard> {
     let fact = &before.profile.allows_second_pod;
     let waits_for_new_pod = |workload: &Workload| workload.limits().is_some_and(|limits| limits.max_unavailable == 0);
@@ -110,9 +110,9 @@ fn more_pods_at_once(before: &Workload, after: &Workload) -> Option<Hazard> {
 
 /// Detects a fix that needs room which the cluster may not have.
 ///
-/// A rollout that waits for an additional pod never starts in a full cluster, and a strict spread constraint needs room
-/// on particular nodes. An additional replica is a hazard only if it needs a device, such as a GPU. Any cluster that
-/// can drain a node has the CPU and memory for one more replica.
+/// In a full cluster, a rollout cannot start if it needs a surge pod. A strict spread constraint needs room on
+/// particular nodes. An additional replica is a hazard only if it needs a device, such as a GPU. Any cluster that can
+/// drain a node has the CPU and memory for one more replica.
 fn more_room(model: &Model, before: &Workload, after: &Workload) -> Option<Hazard> {
     let starts_to_surge = after.needs_surge() && !before.needs_surge();
     let strict_constraints = |workload: &Workload| {

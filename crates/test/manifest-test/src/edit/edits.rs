@@ -43,7 +43,8 @@ struct FixEdits {
 }
 
 impl Edits {
-    /// Finds the edits, without changing any file. A file that was modified after the test `started` is left alone.
+    /// Finds the edits, without changing any file. `started` is the start time of the test. A file modified since then
+    /// is left alone.
     #[must_use]
     pub fn find<'a>(outcome: &'a Outcome, repository: &'a Repository, started: SystemTime) -> LocalBoxFuture<'a, Self> {
         Box::pin(async move {
@@ -134,8 +135,8 @@ impl FixEdits {
     }
 }
 
-/// Returns the file changes of all charts, overlays and manifests. If an edit of a shared base cannot be confirmed for
-/// one of them, each gets a separate edit instead.
+/// Returns the file changes of all charts, overlays and manifests. Several of these targets may share a base. If an
+/// edit of the base cannot be confirmed for one target, each target gets its own edit.
 async fn confirm_all(selections: &mut [Selection<'_>], root: &Path, files: &mut Files) -> Vec<FileChanges> {
     let mut shared = shared_fixes(selections, root, files);
     let mut confirmed = BTreeMap::new();

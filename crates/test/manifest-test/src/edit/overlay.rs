@@ -34,7 +34,7 @@ pub struct Overlay<'a> {
     shared: Vec<usize>,
     /// Whether to prefer strategic merge patches, which are easier to read than JSON patches.
     merges: bool,
-    /// Why a build with a fix did not have the expected result, by the index of the fix.
+    /// Why a fix did not produce the expected kustomize output. The key is the index of the fix.
     failures: BTreeMap<usize, String>,
 }
 
@@ -89,8 +89,8 @@ impl<'a> Overlay<'a> {
         additions
     }
 
-    /// Turns a change of `spec.replicas` into a change of the kustomization's `replicas` field, if that field would
-    /// override a patch.
+    /// Turns a change of `spec.replicas` into an edit of the object's entry under `replicas` in the kustomization. Such
+    /// an entry would override a patch. Returns `None` if there is no entry.
     fn replicas_entry(&self, change: &Change) -> Option<Change> {
         let Change::Set { document, pointer, value } = change else { return None };
         let document = &self.target.documents[*document];
@@ -125,7 +125,7 @@ impl<'a> Overlay<'a> {
         json!({"target": target, "patch": to_block_yaml(&patch).trim_end()})
     }
 
-    /// Returns the name of an object before the overlay adds its prefix and suffix, which happens after the patches.
+    /// Returns an object's name without the overlay's prefix and suffix. kustomize adds them only after the patches.
     fn own_name<'o>(&self, object: &'o Value) -> &'o str {
         let name = text(object, "/metadata/name");
         let name = name.strip_prefix(text(&self.sources.kustomization, "/namePrefix")).unwrap_or(name);
@@ -254,8 +254,8 @@ impl Translator for Overlay<'_> {
     }
 }
 
-/// Adapts a new object for the base by removing what the overlay adds, such as a name prefix. To find those additions,
-/// it compares the workload as `built` by the overlay with its `source` in the base.
+/// Adapts a new object for the base by removing what the overlay adds, such as a name prefix. The additions are found
+/// by comparing two forms of the workload: `built` is the overlay's output, and `source` is the base's manifest.
 fn for_base(object: &Value, built: &Value, source: &Value) -> Value {
     let copied = ["/metadata/name", "/metadata/namespace", "/metadata/labels", "/spec/selector"].into_iter();
     let copied = copied.filter(|field| object.pointer(field) == built.pointer(field));

@@ -61,7 +61,7 @@ fn is_printable(line: &str) -> bool {
 /// Returns hunks whose only context is the line after each change.
 ///
 /// git needs that line, because it applies a hunk without trailing context only at the end of a file. Returns `None` if
-/// the edit appends to a file of one line, because git would apply that hunk only to an empty file.
+/// the edit appends to a one-line file. git would apply such a hunk only to an empty file.
 fn minimal_hunks(old: &str, new: &str) -> Option<String> {
     let [old, new] = [old, new].map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
     let operations = capture_diff_slices(Algorithm::Myers, &old, &new);

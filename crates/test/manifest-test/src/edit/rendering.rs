@@ -54,7 +54,9 @@ impl<'a> Original<'a> {
         Rendering { counterparts, added: by_title.into_values().flatten().collect() }
     }
 
-    /// Whether a rendering has the result of `change`, which is one of `changes`.
+    /// Whether the rendered objects contain the field or the object that `change` asks for.
+    ///
+    /// `changes` includes `change`. All of `changes` determine the expected value, because several may edit one field.
     pub fn has(&self, change: &Change, changes: &[Change], rendering: &Rendering) -> bool {
         match change {
             Change::Add(wanted) => self.find_added(wanted, rendering).is_some(),
@@ -86,7 +88,8 @@ impl<'a> Original<'a> {
         })
     }
 
-    /// Describes the first difference from the original objects that is in neither `changes` nor `tolerated`.
+    /// Describes the first unexpected difference from the original objects. A difference is expected if `changes` or
+    /// `tolerated` explains it.
     pub fn side_effect(&self, changes: &[Change], tolerated: &[Change], rendering: &Rendering) -> Option<String> {
         let others = self.deviations(tolerated, rendering);
         let is_unexplained = |own: &Deviation| others.iter().any(|other| own.overlaps(other));

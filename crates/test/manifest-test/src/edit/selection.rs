@@ -25,7 +25,7 @@ pub struct Selection<'a> {
     pub obstacles: BTreeMap<usize, String>,
     /// The changes of each fix that can be made on its own.
     pub proposals: BTreeMap<usize, Vec<FileChanges>>,
-    /// The fixes that are made in a base, because every target that uses the base needs them.
+    /// The fixes that are made in a shared base. All targets of that base need them.
     shared: Vec<usize>,
 }
 
@@ -71,8 +71,7 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// Returns the fixes that would also affect another target, for which they are not verified. Each comes with a
-    /// reason.
+    /// Returns the fixes that would have an unverified effect on another target. Each comes with a reason.
     pub fn conflicts(&self, all: &[Self]) -> BTreeMap<usize, String> {
         let conflict = |own: &FileChanges| {
             let other = all.iter().filter(|other| !std::ptr::eq(*other, self)).find(|other| {
@@ -88,8 +87,8 @@ impl<'a> Selection<'a> {
         own.filter_map(|(fix, changes)| Some((*fix, changes.iter().find_map(conflict)?))).collect()
     }
 
-    /// Returns the changes of as many fixes as can be confirmed together. Records in `obstacles` why each remaining fix
-    /// is left out.
+    /// Returns the changes of as many fixes as can be confirmed together. For each other fix, records the reason in
+    /// `obstacles`.
     pub async fn confirm(&mut self, files: &mut Files) -> Vec<FileChanges> {
         let fixes = self.remaining();
         let error = match self.confirmed_changes(&fixes, files).await {

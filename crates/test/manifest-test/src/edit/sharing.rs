@@ -12,7 +12,8 @@ use squall_manifest_files::target::Input;
 
 use super::selection::Selection;
 
-/// One edit of a base. It maps the index of each target that uses the base to the index of that target's fix.
+/// One edit of a base. Each key is the index of a target that uses the base. The value is the index of that target's
+/// fix.
 pub type SharedFix = BTreeMap<usize, usize>;
 
 /// Returns the edits to make in bases. A base is edited only if all targets that use it need the edit. `root` is the

@@ -80,8 +80,9 @@ pub async fn test(
     Ok(result)
 }
 
-/// Finds the changed line that causes each new error, if the manifests alone show the error. Adds that line to the
-/// error's details, unless the error already points to it.
+/// Traces new errors to the changed lines that cause them. This covers only the errors that need no run.
+///
+/// Adds each such line to the error's details, unless the error already points to that line.
 pub async fn trace_other_errors(model: &Model, options: &Options, findings: &mut [Finding]) {
     let Some(old) = application::old_version(model).filter(|_| options.checks.contains(&Check::Application)) else {
         return;
@@ -119,8 +120,9 @@ struct Search<'a> {
     runner: &'a ApplicationRunner<'a>,
     /// The failures that the new manifests show without a simulation. Their causes are found without a simulation too.
     evident: &'a [Failure],
-    /// The failures of each trial, which tests the old version with some parts of the change applied. The key is the
-    /// last simulated event and the indexes of those parts. The event is `None` if the trial needed no simulation.
+    /// The failures of each trial. A trial tests the old version with some parts of the change applied. The key is a
+    /// pair: the last simulated event, and the indexes of those parts. The event is `None` if the trial needed no
+    /// simulation.
     trials: BTreeMap<(Option<Event>, BTreeSet<usize>), Vec<Failure>>,
 }
 

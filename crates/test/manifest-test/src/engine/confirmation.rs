@@ -61,8 +61,8 @@ pub async fn confirm_checks(target: &mut TargetOutcome, options: &Options, runne
     warnings
 }
 
-/// Returns the workloads for which `check` is repeated with real containers. If a measured workload that gets requests
-/// is left out, records the reason in `unconfirmed`.
+/// Returns the workloads for which `check` is repeated with real containers. The candidates are the measured workloads
+/// that get requests. For each skipped candidate, records the reason in `unconfirmed`.
 fn choose_workloads(target: &mut TargetOutcome, check: Check) -> BTreeSet<usize> {
     let model = &target.model;
     let is_measured = |workload: &Workload| matches!(workload.measurement, Some(Ok(_))) && !workload.runs_images;
@@ -125,7 +125,7 @@ fn compare(
     options: &Options,
 ) -> RealRun {
     let mut behaviors = target.behaviors.clone();
-    // Include the earlier real runs. The upgrade rules need them in order to skip a problem that the rollout shows too.
+    // Include the earlier real runs. With them, the upgrade rules can skip a problem that the rollout already shows.
     for earlier in &target.real_runs {
         behaviors[earlier.workload].observations.insert(earlier.check, earlier.real.clone());
     }
@@ -154,12 +154,12 @@ fn repeated(first: Result<RealRun, String>, second: RealRun) -> Result<RealRun, 
     }
 }
 
-/// Marks the findings of a real rollout that the old version has too. This needs a real run of the old version, because
-/// the simulation has missed these findings.
+/// Marks each finding of a real rollout as existing if the old version has it too. This needs a real run of the old
+/// version, because the simulation has missed these findings.
 async fn mark_existing(run: &mut RealRun, real: &Model, runner: &mut Runner<'_>) {
     let has_news = run.check == Check::Rollout && run.agreement == Agreement::RealFails;
     let Some((old, index)) = predecessor(real, run.workload).filter(|_| has_news) else { return };
-    // If the old version does not run, the findings stay new, because nothing shows that it has them too.
+    // If the old version fails to run, there is nothing to compare with. The findings then stay new.
     let Ok(observation) = run_alone(old, run.check, index, Purpose::Verification, runner).await else { return };
     let mut behaviors = vec![Behavior::default(); old.workloads.len()];
     behaviors[index].add(run.check, observation);

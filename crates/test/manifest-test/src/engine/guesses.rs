@@ -11,7 +11,7 @@ use crate::plan::Setup;
 use crate::runner::{Purpose, Runner};
 use crate::schedule::{self, Subject, merge};
 
-/// Tests workloads again with the opposite of their lenient guesses, and records the errors.
+/// Tests workloads again with each lenient guess reversed, and records the errors.
 ///
 /// A guess is *lenient* if it exempts a workload from requests, checks or rules. These runs only produce a note, so
 /// their warnings do not affect the verdict.

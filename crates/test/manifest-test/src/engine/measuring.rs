@@ -99,8 +99,9 @@ async fn measure_version(model: &mut Model, version: &str, runner: &mut Runner<'
     model.set_measurements(measurements);
     model.failed_jobs = results.failed_jobs;
     let failed = model.workloads.iter().filter(|workload| matches!(workload.measurement, Some(Err(_))));
-    // Warn about each workload that did not start, unless a finding explains why. Findings cover only the new version,
-    // so they do not explain a failed hook of the old version.
+    // Warn about each workload that did not start, unless a finding explains why. One such explanation is a failed
+    // hook. But only the new version's hooks produce findings, so a failed hook of the old version still needs the
+    // warning.
     let is_reported = |workload| {
         explains_failed_start(model, workload) && (version.is_empty() || blame::failed_hook(model).is_none())
     };

@@ -6,7 +6,7 @@ use crate::check::Check;
 pub struct CheckText {
     /// The workloads for which [`Check::applies`] holds.
     pub applies_to: &'static str,
-    /// What can go wrong in the event that the check reproduces.
+    /// What can go wrong during the check's event, such as a drain.
     pub problem: &'static str,
     /// What the check does not show.
     pub limits: &'static str,

@@ -23,7 +23,7 @@ pub fn find_rule(topic: &str) -> Option<Rule> {
     Rule::ALL.iter().copied().find(|rule| rule.id() == id).filter(|_| topic.parse::<Check>().is_err())
 }
 
-/// Returns the command that prints the page of a rule, followed by the page's path.
+/// Returns a reference to a rule's page: the command that prints the page, and the page's path.
 #[must_use]
 pub fn rule_reference(rule: Rule) -> String {
     format!("{} test --explain {} ({})", own_name(), rule_topic(rule), rule_path(rule))

@@ -192,8 +192,7 @@ fn example_model(rule: Rule) -> Model {
     }
 }
 
-/// Returns made-up check results that show the problem that `rule` looks for. For most rules, [`worst_behaviors`] is
-/// enough.
+/// Returns made-up check results that trigger `rule`. For most rules, [`worst_behaviors`] is enough.
 fn symptoms(rule: Rule, model: &Model) -> Vec<Behavior> {
     let obstacle = |blocker| Obstacle { blocker, ..Obstacle::default() };
     let stalled = |blocker| Observation { stall: Some(obstacle(blocker)), ..Observation::default() };

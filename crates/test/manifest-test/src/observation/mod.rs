@@ -35,8 +35,8 @@ pub struct Behavior {
     pub with_retries: BTreeMap<Check, Observation>,
     /// What happened in the `rollout` check with each of [`Shutdown::ALTERNATIVES`], if the app's shutdown is unknown.
     pub by_shutdown: BTreeMap<Shutdown, Observation>,
-    /// The errors that the workload would have if Squall's lenient guesses about it were wrong, as one message for each
-    /// rule. See `engine::guesses`.
+    /// The workload's errors if Squall's lenient guesses about it are reversed. There is one message for each rule. See
+    /// `engine::guesses`.
     pub errors_without_guesses: BTreeMap<&'static str, String>,
 }
 
@@ -78,7 +78,7 @@ pub struct Observation {
     pub is_concentrated: bool,
     /// The number of ready pods at the start of the check.
     pub pods: usize,
-    /// The minimum number of those original pods that were ready during the check.
+    /// How many of those original pods were still ready at the worst moment of the check.
     pub surviving_pods: usize,
     /// Whether there was a moment without any ready pod.
     pub had_no_ready_pod: bool,
@@ -86,7 +86,7 @@ pub struct Observation {
     pub shrunk: usize,
     /// The number of container restarts.
     pub restarts: usize,
-    /// The evidence that the machine or the app was overloaded while real images ran, worded to fit into a sentence.
+    /// Evidence of an overloaded machine or app in a run with real images. The text is a clause for use in messages.
     pub overload: Option<String>,
     /// The name of the first real Job that seems to break the workload: most requests failed right after it ran.
     pub harmful_job: Option<String>,

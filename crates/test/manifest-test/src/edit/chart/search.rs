@@ -19,8 +19,8 @@ use crate::edit::translator::VerifiedFix;
 
 /// The maximum number of Helm runs in the search for the values of one chart.
 const MAX_RUNS: usize = 200;
-/// The maximum number of candidates to try for one change once a usable one is known. The search keeps trying if the
-/// usable candidate needs the user's review, or renders a budget without [`EVICTION_POLICY`].
+/// The maximum number of candidates to try for one change, if an imperfect match is already known. A match is imperfect
+/// if it needs the user's review, or if its budget lacks [`EVICTION_POLICY`].
 const MAX_TRIES_WITH_MATCH: usize = 4;
 /// The number of renderings that are kept.
 const CACHE_SIZE: usize = 8;
@@ -30,7 +30,7 @@ const CACHE_SIZE: usize = 8;
 pub struct Solution {
     /// The changes of the values.
     pub values: Vec<Change>,
-    /// The changes of the fix for which no value was found.
+    /// The parts of the fix that no known chart value produces.
     pub missing: Vec<Change>,
     /// Why the user has to review the values.
     pub caveat: Option<String>,
@@ -57,7 +57,7 @@ pub struct Search<'a> {
     runs: usize,
 }
 
-/// One `Change` of a fix to find values for, with the results for the earlier changes of that fix.
+/// A `Change` that needs chart values. The task also holds the results for the earlier changes of the same fix.
 struct Task<'a> {
     change: &'a Change,
     /// The changes that the values must produce, including `change`.
@@ -135,7 +135,7 @@ impl<'a> Search<'a> {
         self.original.confirm(&self.harmonized(changes), &rendering)
     }
 
-    /// Returns changes of the values as the content of a values file. Helm merges mappings, and replaces lists.
+    /// Converts the changes in `values` to the content of a values file. Helm merges mappings, and replaces lists.
     pub fn overrides(&self, values: &[Change]) -> Value {
         merge_patch(&self.catalog.values, &change::applied(&self.catalog.values, values))
     }

@@ -1,4 +1,4 @@
-//! Tests of the values that are tried first, and of where they are written.
+//! Tests which chart values the search tries first, and where the values are written.
 
 use std::time::SystemTime;
 

@@ -63,7 +63,7 @@ impl<'a> Chart<'a> {
         let search = self.search.insert(Search::new(self.target, input, self.fixes).await?);
         let mut fixes: Vec<_> =
             self.fixes.iter().enumerate().filter(|(_, fix)| !is_plain(&self.plain, search, fix)).collect();
-        // Solve first the fixes that other fixes need. For example, many charts render a budget only if there are
+        // Solve a fix's prerequisites before the fix itself. For example, many charts render a budget only if there are
         // several replicas.
         let needs = |fix: &VerifiedFix<'_>, other: &VerifiedFix<'_>| {
             fix.finding.rule.has(Property::ChartNeeds(other.finding.rule.id))
