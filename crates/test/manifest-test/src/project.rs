@@ -189,14 +189,14 @@ impl Project {
         Ok(old)
     }
 
-    /// Marks the entries that `old` lacks as new, and returns the project with which to render the old files.
+    /// Returns the project for rendering the old files. Also marks each entry as new if `old` lacks it.
     ///
     /// If both versions have an entry for a target, the old files are rendered with the old entry.
     ///
-    /// The returned project also keeps each old entry whose path no longer exists. An entry that only the new project
-    /// has is used for both versions, because adding an entry changes what is tested, not what is deployed.
+    /// The returned project also keeps each old entry whose path no longer exists. A new entry is used for both
+    /// versions, because adding an entry changes only the test and not the deployment.
     ///
-    /// The second result lists the entries that the change removes although their paths still exist, by path and name.
+    /// The second result lists the removed entries whose paths still exist. Each is described by its path and name.
     #[must_use]
     pub fn pair_with(&mut self, old: &Self) -> (Self, Vec<String>) {
         let mut old = old.targets.clone();
@@ -204,7 +204,8 @@ impl Project {
             let is_same = |other: &TargetEntry| other.path == entry.path && other.name == entry.name && is_match(other);
             old.iter().position(is_same).map(|index| old.remove(index))
         };
-        // Match by values files first, because two entries for one path may differ in nothing else.
+        // Two entries for one path may differ only in their values files. So first pair the entries that have the same
+        // files.
         let exact: Vec<_> = self.targets.iter().map(|entry| take(entry, &|old| old.values == entry.values)).collect();
         let mut targets = Vec::new();
         for (entry, exact) in self.targets.iter_mut().zip(exact) {
@@ -316,8 +317,8 @@ pub fn locate(working_directory: &Path) -> Option<PathBuf> {
     None
 }
 
-/// Returns `text`, the content of the project file `name`, with its `cluster` block replaced. An existing
-/// `autoscaled: true` is kept, because an autoscaler is not always visible.
+/// Replaces the `cluster` block in `text`, the content of the project file `name`. An existing `autoscaled: true` is
+/// kept, because Squall cannot always detect an autoscaler.
 ///
 /// # Errors
 /// If the result would not be a valid project file, or would differ in another key.

@@ -1,5 +1,5 @@
-//! Finds the values of Secrets in text that Squall copies into its output: the logs of real containers, the fields that
-//! a finding quotes, and the lines of files around an edit.
+//! Finds the values of Secrets in text that Squall copies into its output. Such text comes from the logs of real
+//! containers, the quoted fields in a finding, and the lines around an edit.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

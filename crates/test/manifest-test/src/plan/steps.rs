@@ -2,7 +2,7 @@
 //!
 //! Steps are grouped into arms, which run in parallel. Each namespace has an arm that deploys its objects, and the
 //! first of these arms also injects the faults. Each workload has an arm that sends requests to the workload and rolls
-//! it out. All arms synchronize at a barrier before the check. Arms that depend on each other synchronize after it too.
+//! it out. All arms synchronize at a barrier before the check. Interdependent arms also synchronize after the check.
 
 use std::time::Duration;
 
@@ -35,7 +35,7 @@ const BLOCKED_DRAIN_TIMEOUT: Duration = Duration::from_secs(6);
 pub const AFTERMATH_SECONDS: u64 = 2;
 /// The time after which Kubernetes has certainly marked a dead node as not ready, in seconds.
 const DETECTION_SECONDS: u64 = 60;
-/// The longest time for which a check stops a node or a leader during a rollout, in seconds.
+/// The longest outage of a node or a leader that a check causes during a rollout, in seconds.
 const NODE_OUTAGE_SECONDS: u64 = 70;
 /// The fault of the check `node-lost`.
 const LOST_NODE: &str = "lost-node";
@@ -84,7 +84,7 @@ impl Script<'_> {
     }
 
     /// Clears the `managedFields` of the workloads, because updating them takes a tenth of a simulation's CPU time.
-    /// Only the check `autoscaler`, which applies a workload again, depends on them.
+    /// Only the check `autoscaler` needs these fields, because it applies a workload again.
     fn forget_field_owners(&self, namespace: &str) -> Option<Step> {
         let workloads = self.batch.workloads(self.model);
         let names: Vec<String> = (workloads.filter(|workload| workload.object.namespace == namespace))
@@ -176,7 +176,8 @@ impl Script<'_> {
             steps.extend(workload_steps(check, workload, self.setup.backend));
         }
         steps.push(barrier_after_workload(self.model, workload, check));
-        // These checks have already waited for their result, and the cluster is not used again.
+        // These checks need no final wait for the rollout. Their result is already known, and the cluster is not
+        // reused.
         let is_decided =
             matches!(check, Check::Rollout | Check::NoRoom | Check::Failover | Check::Webhook | Check::Quota);
         if applies && is_observed {
@@ -197,8 +198,8 @@ impl Script<'_> {
 
 /// Waits for the first version of a workload.
 ///
-/// If its pods compete for one disk, the check `rollout` waits here for only one pod. The wait for the other pods is
-/// part of the check itself, so that the check observes what blocks them.
+/// If the workload's pods compete for one disk, the check `rollout` waits here for only one pod. It waits for the other
+/// pods during the check itself, in order to observe why they are blocked.
 fn first_version(workload: &Workload, check: Check) -> Step {
     if check != Check::Rollout || workload.hang() != Some(Hang::SeveralPodsOnDisk) {
         return started(workload);
@@ -211,7 +212,7 @@ fn has_ready_pod(image: String) -> Condition {
     Condition::Pods { image: Some(image), labels: [].into(), ready: Some(Count::AtLeast(1)), active: None }
 }
 
-/// Waits for the end of a rollout without faults.
+/// Waits for a fault-free rollout to end.
 pub fn finish(workload: &Workload, finished: Condition, within: Duration) -> Step {
     // Do not give up on an unschedulable pod that may only be waiting for room. An old pod may still be removed, or the
     // rollout of another workload may free the room.

@@ -1,4 +1,4 @@
-//! Runs the Jobs and the hook Pods that have real images, in the order of the deploy tool.
+//! Runs Jobs and hook Pods if they have real images. They run in the same order as with the deploy tool.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -30,7 +30,7 @@ pub struct Task<'a> {
     pub document: &'a Document,
 }
 
-/// The round of the initial installation in which the test cluster creates an object.
+/// The test cluster installs the first version in rounds. Each object is created in one of these rounds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Round {
     /// The configuration and the data stores, which already exist in the user's cluster.
@@ -63,7 +63,7 @@ impl<'a> Task<'a> {
         images(&self.object.json).all(|name| matches!(selected(name), Some(SelectedImage::Run(_))))
     }
 
-    /// Whether the deploy fails if the task does.
+    /// Whether a failure of the task fails the deploy.
     pub fn is_awaited(&self) -> bool {
         let tool = self.model.target.tool;
         tool.is_hook(self.document) || tool.waits_for_workloads()
@@ -82,7 +82,7 @@ impl<'a> Task<'a> {
         }
     }
 
-    /// Returns the task's failure in the run that measured the real images, if it failed there.
+    /// Returns how the task failed while Squall measured the real images; `None` if it did not fail.
     pub fn failure(&self) -> Option<&'a FailedJob> {
         let mut jobs = self.model.failed_jobs.iter().filter(|_| self.is_real());
         jobs.find(|job| job.name == self.name() && job.namespace == self.object.namespace)
@@ -106,7 +106,8 @@ impl<'a> Task<'a> {
         installed.map(Round::Installation).or_else(|| self.stage().map(Round::Upgrade))
     }
 
-    /// Whether the task may need a workload: a data store, or a workload whose Service address appears in the task.
+    /// Whether the task may need a workload. Any task may need a data store. Another workload counts only if the task
+    /// mentions its Service address.
     fn may_need(&self, workload: &Workload) -> bool {
         let job = self.job();
         let containers = items(&job, "/spec/template/spec/containers");
@@ -177,7 +178,7 @@ pub fn run(
     steps
 }
 
-/// Returns the steps that install the `objects` of a namespace and its tasks; `None` if no task runs. The names of the
+/// Returns the steps that install a namespace's `objects` and run its tasks; `None` if no task runs. The names of the
 /// new files start with `prefix`.
 pub fn install<'a>(
     model: &Model,

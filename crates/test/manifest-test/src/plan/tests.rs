@@ -13,7 +13,7 @@ use super::*;
 use crate::check::Check;
 use crate::fixtures::{DATABASE, GOOD, edited, model, target, yaml};
 
-/// Returns the objects that a drain deploys in the namespace `default`, after checking that they are valid.
+/// Returns the objects that the check `drain` deploys in the namespace `default`. Also validates them.
 fn deployed(edits: &[[&str; 2]]) -> Vec<Value> {
     let user = model(&edited(edits));
     let text = &Plan::new(&user, &batches(&user)[0], Check::Drain, Setup::default()).files["drain-in-default.yaml"];

@@ -12,10 +12,12 @@ use super::size::{ADDED_REPLICAS, tested_replicas};
 
 /// The maximum number of steps of an Argo Rollout that are run. Each of them costs simulated time.
 pub const MAX_STEPS: usize = 40;
-/// The margin of [`scale_down_delay`]. It is added to the time that the old pods need to finish their requests.
+/// The extra time that [`scale_down_delay`] allows after the old pods have finished their requests.
 const SCALE_DOWN_MARGIN: Duration = Duration::from_secs(30);
-/// The longest hook, grace period, readiness delay, readiness period and `minReadySeconds` of a simulated pod, in
-/// seconds. Every simulated second costs CPU, so an absurd value must not be waited for.
+/// The limit for each delay of a simulated pod, in seconds.
+///
+/// It applies to hooks, the grace period, the readiness delay, the readiness period and `minReadySeconds`. Every
+/// simulated second costs CPU, so the test must not wait for an absurdly long delay.
 pub const MAX_DELAY_SECONDS: i32 = 600;
 /// [`MAX_DELAY_SECONDS`] as a duration.
 pub const MAX_DELAY: Duration = Duration::from_secs(MAX_DELAY_SECONDS.unsigned_abs() as u64);
@@ -87,7 +89,7 @@ fn start_time(workload: &Workload) -> Duration {
     waits.fold(probes, Duration::saturating_add).saturating_add(POD_OVERHEAD)
 }
 
-/// Returns how long one pod may take to terminate with any shutdown behavior.
+/// Returns the longest time that one pod can take to terminate, whatever its shutdown behavior.
 fn longest_stop_time(workload: &Workload) -> Duration {
     let grace = seconds(workload.grace_seconds());
     if workload.is_real() { grace } else { grace.min(MAX_DELAY) + POD_OVERHEAD }
@@ -120,8 +122,8 @@ pub fn rollout_timeout(workload: &Workload) -> Duration {
     one_pod.saturating_mul(pods).saturating_add(MARGIN + argo_waiting_time(workload)).min(MAX_TIMEOUT)
 }
 
-/// Returns the time after which a rollout without faults counts as stuck. A simulation can afford to wait for
-/// Kubernetes' default progress deadline.
+/// Returns the time after which a fault-free rollout counts as stuck. A simulation can afford to wait for Kubernetes'
+/// default progress deadline.
 pub fn stuck_timeout(workload: &Workload, backend: Backend) -> Duration {
     match backend {
         Backend::Simulation => rollout_timeout(workload).max(DEFAULT_DEADLINE),
@@ -129,13 +131,13 @@ pub fn stuck_timeout(workload: &Workload, backend: Backend) -> Duration {
     }
 }
 
-/// Returns the timeout for the first new pod, in checks where timing out is the expected result.
+/// Returns a short timeout for the first new pod. It is meant for checks that expect the wait to time out.
 pub fn first_pod_timeout(workload: &Workload) -> Duration {
     start_time(workload).saturating_add(first_stop_time(workload)).saturating_add(SHORT_MARGIN).min(MAX_TIMEOUT)
 }
 
-/// Returns how long to wait for the replacement of a pod whose node is marked as not ready. A toleration that is longer
-/// than Kubernetes' default is not waited for.
+/// Returns how long to wait for the replacement of a pod whose node is marked as not ready. The wait covers the pod's
+/// toleration only up to Kubernetes' default.
 pub fn replacement_timeout(workload: &Workload, backend: Backend) -> Duration {
     let waited = match backend {
         Backend::Simulation => toleration(workload).min(DEFAULT_TOLERATION),
@@ -145,7 +147,7 @@ pub fn replacement_timeout(workload: &Workload, backend: Backend) -> Duration {
 }
 
 /// Returns by how much the test shortens a pod's toleration of a dead node. The result is zero in a simulation. It is
-/// also zero for a toleration above Kubernetes' default, which the test never waits for.
+/// also zero if the toleration exceeds Kubernetes' default, because the test never waits that long.
 #[must_use]
 pub fn skipped_toleration(workload: &Workload, backend: Backend) -> Duration {
     let toleration = toleration(workload);

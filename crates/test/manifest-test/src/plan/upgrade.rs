@@ -156,8 +156,8 @@ impl Builder<'_> {
                 steps.extend(deploy.run_hooks(stage, namespace));
                 let file = format!("{}.{}-{number}-in-{namespace}.tasks.yaml", self.check, deploy.check);
                 steps.extend(deploy.run_tasks(stage, namespace, file, &mut self.files));
-                // Do not wait for a workload whose replicas the deploy resets. The workload's arm scales it up again
-                // later, as an autoscaler would.
+                // Do not wait for a workload if the deploy resets its replica count. The workload's arm restores the
+                // count later, as an autoscaler would.
                 let awaited = updates()
                     .filter(|it| deploy.transition.tool.waits_for_workloads() && deploy.reset(&it.origin).is_none());
                 steps.extend(awaited.filter_map(|object| deploy.wait_for(&object.origin)));
@@ -183,7 +183,7 @@ impl Builder<'_> {
                 steps.extend([pause(AUTOSCALER_SECONDS), allow_failure(scale(to, tested_replicas(to)))]);
             }
             steps.extend(rollout);
-            // Wait for the old pods to exit. While they serve, they would hide an outage in the rollback.
+            // Wait for the old pods to exit before the rollback. Otherwise they would keep serving, and hide an outage.
             if has_new_pods && deploy.check != self.check {
                 let key = &deploy.transition.old.of(from).key;
                 let old_pods = deploy.from.iter().filter(|object| object.origin == *key);
@@ -217,7 +217,7 @@ impl Deploy<'_> {
         self.transition.tool.stages(object, operation).first().copied()
     }
 
-    /// Returns the number of pods that an autoscaled workload has after the deploy, if the deploy scales it down.
+    /// If the deploy scales an autoscaled workload down, returns the new number of pods.
     fn reset(&self, key: &ObjectId) -> Option<i32> {
         let (_, old, new) = self.transition.pairs().find(|(.., new)| self.transition.new.of(new).key == *key)?;
         self.transition.resets_replicas(old, new).filter(|count| *count < tested_replicas(new))
@@ -254,8 +254,8 @@ impl Deploy<'_> {
     fn deletion_stage(&self, object: &Adapted) -> Option<Stage> {
         let transition = self.transition;
         let item = transition.old.get(&object.origin).filter(|item| transition.fate(item) == Fate::Deleted)?;
-        // Do not delete an object if the new version has a placeholder for it. The rules decide whether it is still
-        // needed.
+        // Squall may have made a placeholder for this object in the new version. In that case, keep the object. The
+        // rules decide whether the real object is still needed.
         let is_replaced = self.to.iter().any(|new| new.key() == object.key());
         let stage = transition.tool.deletion_stage(item);
         (!is_replaced && transition.failing_stage().is_none_or(|failing| stage < failing)).then_some(stage)
@@ -303,7 +303,8 @@ impl Deploy<'_> {
     }
 
     fn run_hooks(&self, stage: Stage, namespace: &str) -> Vec<Step> {
-        // Skip the hooks in a namespace with a quota, which may reject their pods for having no resource requests.
+        // Skip the hooks if the namespace has a quota. The simulated hook pods have no resource requests, so the quota
+        // may reject them.
         let is_admitted = [&self.transition.old, &self.transition.new]
             .iter()
             .all(|release| !release.model.quota_namespaces.contains(namespace));

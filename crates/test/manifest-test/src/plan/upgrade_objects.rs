@@ -50,7 +50,8 @@ impl Adapted {
 }
 
 impl Versions {
-    /// Adapts the new workloads that share a test cluster (`batch`), and the old workloads that they update or replace.
+    /// Adapts the new workloads in `batch`, which share a test cluster. Also adapts their predecessors in the old
+    /// version.
     pub fn new(transition: &Transition<'_>, batch: &Batch, check: Check) -> Self {
         let predecessors = |new: &BTreeSet<usize>| -> BTreeSet<usize> {
             new.iter().filter_map(|index| transition.predecessors.get(index).copied()).collect()
@@ -105,7 +106,8 @@ impl Versions {
         self.old.push(Adapted { json, origin });
     }
 
-    /// Adds the Services that select nothing in the new version, and that therefore belong to no new workload.
+    /// Adds the Services that select nothing in the new version. They would be missing otherwise, because they belong
+    /// to no new workload.
     fn add_emptied_services(&mut self, transition: &Transition<'_>) {
         for Adapted { origin, .. } in &self.old {
             let is_missing = self.new.iter().all(|new| new.origin != *origin);
@@ -124,8 +126,8 @@ impl Versions {
         }
     }
 
-    /// Copies immutable fields from the old version. Adapting the two versions could otherwise make such a field
-    /// differ, although it is the same in the manifests.
+    /// Copies immutable fields from the old version. Such a field may be equal in both manifests, but differ after
+    /// Squall has adapted them.
     fn keep_immutable_fields(&mut self) {
         for new in &mut self.new {
             let Some(old) = self.old.iter().find(|old| old.origin == new.origin) else { continue };
@@ -164,8 +166,8 @@ fn adapt(release: &Release<'_>, batch: &Batch, check: Check) -> Vec<Adapted> {
         others.into_iter().map(|json| Adapted { origin: ObjectId::of(&json, ""), json }).collect();
     objects.retain(|object| !AUTOMATIC.contains(&[&object.origin.kind, &object.origin.name]));
     for object in objects.iter_mut().filter(|object| object.origin.is("Secret") || object.origin.is("ConfigMap")) {
-        // Remove `type` and `immutable`. One version may have only a placeholder for this object, and the other version
-        // must be able to replace it.
+        // One version may have only a placeholder for this object. Remove `type` and `immutable`, so that the
+        // placeholder and the real object can replace each other.
         object
             .json
             .as_object_mut()

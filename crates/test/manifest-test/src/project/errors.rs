@@ -20,7 +20,7 @@ const EXPECTED_VALUES: [(&[&str], &str); 6] = [
 /// The prefix that distinguishes the error of a [`FailingKey`] from a syntax error.
 const KEY_MARK: &str = "key ";
 
-/// Fails to deserialize wherever `T` does, with the path of the key as its error.
+/// Finds the key at which `T` fails to deserialize. The error message is the path of that key.
 struct FailingKey<T>(PhantomData<T>);
 
 impl<'de, T: Deserialize<'de>> Deserialize<'de> for FailingKey<T> {

@@ -15,8 +15,8 @@ pub struct FailedHook<'a> {
     pub excuse: Option<String>,
 }
 
-/// Returns the failure of a workload whose old version works. Returns `None` if the test cluster may be at fault,
-/// because it lacks something that only the new version needs.
+/// Returns the failure of a workload whose old version works. Returns `None` if the test cluster may be at fault. That
+/// happens if the cluster lacks something that only the new version needs.
 pub fn regression<'a>(model: &Model, workload: &'a Workload) -> Option<&'a Failure> {
     let failure = workload.measurement.as_ref()?.as_ref().err()?;
     let old = model.predecessor(workload).filter(|old| works(old))?;

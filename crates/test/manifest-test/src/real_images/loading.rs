@@ -26,7 +26,7 @@ pub struct ImageRequest {
     pub settings: RealImages,
     /// What the manifests use.
     pub used: UsedImages,
-    /// Whether no registry may be asked.
+    /// Whether access to registries is forbidden.
     pub is_offline: bool,
     /// Whether the flags and the host let images run.
     pub may_run: bool,
@@ -44,7 +44,8 @@ pub struct LoadedImages {
 }
 
 impl UsedImages {
-    /// Lists the images of the workloads and the Jobs of both versions. A Job may prepare what an app needs.
+    /// Lists the images of the workloads and the Jobs of both versions. Jobs count because an app may depend on their
+    /// work.
     #[must_use]
     pub fn of(models: &[Model]) -> Self {
         let mut used = BTreeMap::new();
@@ -131,7 +132,7 @@ impl ImageRequest {
         Ok(loaded)
     }
 
-    /// Reads a source, and returns the images in it that the manifests use. The keys are the names in the manifests.
+    /// Reads a source, and returns only the images that the manifests use. The keys are the names in the manifests.
     fn read(
         &self,
         store: &Store,

@@ -44,7 +44,7 @@ impl RealImages {
         self.run.is_empty() && self.facts.is_empty() && self.sources.is_empty()
     }
 
-    /// Whether the settings may ask for an image to run, rather than only to be read.
+    /// Whether these settings may cause an image to run. Reading an image does not count.
     #[must_use]
     pub fn wants_to_run(&self) -> bool {
         !self.run.is_empty() || (!self.sources.is_empty() && self.facts != Selection::all())

@@ -147,7 +147,7 @@ fn diff(page: &mut Page, lines: impl IntoIterator<Item = impl AsRef<str>>) {
     }
 }
 
-/// Names the errors that the old version has too. They do not fail the test, but this deploy exposes them again.
+/// Names the errors that the old version has too. They do not fail the test, but they still affect this deploy.
 fn existing_errors(page: &mut Page, report: &Report) {
     let is_existing = |it: &&FindingReport| it.status == FindingStatus::Existing && it.severity == Severity::Error;
     let mut errors = Vec::from_iter(report.findings.iter().filter(is_existing));
@@ -169,7 +169,7 @@ fn advice_line(page: &mut Page, report: &Report, advice: &[Problem<'_>]) {
     remark(page, YELLOW, "ADVICE", &format!("{rules}; --verbose explains {all}"));
 }
 
-/// Names the rules of `findings`. The first finding also gets its message, if it is urgent.
+/// Names the rules of `findings`. If the first finding is urgent, its message is included too.
 fn outline(mut findings: Vec<&FindingReport>, is_urgent: impl Fn(&FindingReport) -> bool) -> String {
     let mut seen = BTreeSet::new();
     findings.retain(|finding| seen.insert(finding.rule));

@@ -41,8 +41,8 @@ pub fn change_report(outcome: &Outcome, skipped_inputs: &[Skipped]) -> Option<Ch
             objects: deploy.survivors.iter().map(|key| visible(&key.to_string())).collect(),
         }));
     }
-    // In a comparison with a live cluster, a skipped workload may well be unchanged. So it does not count as an
-    // untested part of the change, provided that some target was tested.
+    // In a comparison with a live cluster, a skipped workload may well be unchanged. So report it as an untested part
+    // of the change only if no target was tested at all.
     if !(base.is_cluster && outcome.targets.iter().any(is_tested)) {
         report.untested = Vec::from_iter(untested.iter().map(skipped_report).collect::<BTreeSet<_>>());
     }
@@ -93,7 +93,8 @@ fn changed_but_skipped(model: &Model) -> Vec<&Skipped> {
     model.skipped.iter().filter(is_touched).collect()
 }
 
-/// Names the workloads that a change removes, and the other changed objects that took part in no check.
+/// Names the untested parts of a change. These are the removed workloads, and any other changed objects that took part
+/// in no check.
 pub fn untested_changes(outcome: &Outcome) -> Vec<String> {
     let Some(base) = &outcome.base else { return Vec::new() };
     let identity = |document: &Document| (document.file.clone(), document.title());

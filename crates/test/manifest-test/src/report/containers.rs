@@ -59,8 +59,8 @@ pub fn summarize(report: &Report) -> Option<String> {
     new().next().map(|_| format!("{real} of {} real", count(new().count(), "container")))
 }
 
-/// Describes the Jobs whose effect is missing from a test with real containers. Either the Job's image did not run, or
-/// the Job failed and the deploy tool does not wait for it.
+/// Describes the Jobs whose work is missing from a test with real containers. A Job is listed if its image did not run.
+/// A failed Job is listed too, unless the deploy tool waits for it.
 pub fn failed_jobs(model: &Model) -> Vec<String> {
     let describe = |task: Task<'_>| match (task.failure(), task.is_awaited()) {
         (Some(job), false) => {

@@ -208,7 +208,7 @@ impl Report {
         self.targets.iter().map(|target| target.application.len()).sum()
     }
 
-    /// Returns whether the test lacks a result that it needs in order to pass.
+    /// Returns whether a missing result keeps the test from passing.
     #[must_use]
     pub fn is_incomplete(&self) -> bool {
         let lacks_change = self.change.as_ref().is_some_and(|change| !change.untested.is_empty());

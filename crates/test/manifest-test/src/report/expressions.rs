@@ -1,5 +1,4 @@
-//! Restores the expressions that the user wrote, such as `${APP}` or `{{ .Release.Name }}-web`, in place of the values
-//! that Squall substituted for them.
+//! Turns substituted values back into the user's expressions, such as `${APP}` or `{{ .Release.Name }}-web`.
 //!
 //! A fix often copies values, such as labels, from a workload. With the substituted values, the fix would match nothing
 //! on the user's cluster.
@@ -53,7 +52,7 @@ impl Expressions {
         }
     }
 
-    /// Returns a change with expressions in place of the values that it copied.
+    /// Returns `change` with each copied value replaced by its original expression.
     pub fn restore(&self, change: &Change) -> Change {
         match change {
             Change::Add(object) => Change::Add(self.restore_value("", object)),

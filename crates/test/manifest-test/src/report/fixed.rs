@@ -9,7 +9,8 @@ use crate::engine::{Outcome, TargetOutcome};
 
 /// Returns one YAML file with every object that was read and every object that a fix adds. Only verified fixes are
 /// applied, not the changes that need the user's decision. Charts are rendered, and `${NAME}` placeholders stay as the
-/// user wrote them. A `HelmRelease` or an `Application` is written as it is, in place of its chart.
+/// user wrote them. A `HelmRelease` or an `Application` is written unchanged, and the objects of its chart are left
+/// out.
 #[must_use]
 pub fn fixed_manifests(outcome: &Outcome) -> String {
     let documents = outcome.targets.iter().flat_map(fixed_documents);

@@ -193,7 +193,7 @@ fn causes(why: &str, causes: &[Cause]) -> Markup {
     }
 }
 
-/// Renders each timeline collapsed. A browser expands a timeline when it follows a link into it.
+/// Renders each timeline collapsed. The browser expands a timeline when the user follows a link to it.
 fn runs(report: &Report, timelines: &BTreeMap<usize, String>) -> Markup {
     let mut rows_by_run: BTreeMap<usize, Vec<(&WorkloadReport, &Row)>> = BTreeMap::new();
     for workload in &report.workloads {

@@ -29,8 +29,8 @@ pub struct Impact {
     pub timeline: Timeline,
     /// Who is affected, when, and for how long.
     pub sentence: Option<String>,
-    /// The workload name to list under `availability` in the project file, so that `mayBeDown` accepts the finding.
-    /// `None` if `mayBeDown` cannot accept the finding, or if an entry already covers the workload.
+    /// The workload's name for a `mayBeDown` entry under `availability` in the project file. Such an entry would accept
+    /// the finding. `None` if `mayBeDown` cannot accept the finding, or if an entry already covers the workload.
     pub acceptable_as: Option<String>,
 }
 

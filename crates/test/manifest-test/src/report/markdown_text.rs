@@ -39,8 +39,8 @@ pub fn code_block(language: &str, text: &str) -> String {
     format!("{fence}{language}\n{}\n{fence}{note}", shown.trim_end_matches('\n'))
 }
 
-/// Appends `word`, as code if GitHub might turn it into a mention, a reference, a link, a formula or an emoji. Escaping
-/// is not enough, because GitHub looks for those after it has resolved escapes.
+/// Appends `word`. If GitHub might turn the word into a mention, a reference, a link, a formula or an emoji, it is
+/// formatted as code. Escaping is not enough, because GitHub resolves escapes first.
 fn push_word(markdown: &mut String, word: &str) {
     let has_marker = ["@", "#", "$", "://", "www."].iter().any(|marker| word.contains(marker));
     if has_marker || word.matches(':').count() > 1 {

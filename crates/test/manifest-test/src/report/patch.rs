@@ -39,8 +39,8 @@ pub fn excerpt(target: &Target, changes: &[Change]) -> String {
     format!("{patches}{header}{objects}")
 }
 
-/// Descends into a patch while each level has exactly one field, and that field already exists. Returns the path and
-/// the rest of the patch.
+/// Shortens a patch for display. Returns the path of the innermost existing field that contains all changes, and the
+/// part of the patch below that field.
 fn innermost(patch: Value, original: &Value) -> (String, Value) {
     let only = patch.as_object().filter(|fields| fields.len() == 1).and_then(|fields| fields.iter().next());
     let step = only.and_then(|(key, field)| match (field, &original[key]) {

@@ -1,7 +1,8 @@
 //! Groups findings into *problems*, one for each cause, and ranks the problems by their harm.
 //!
-//! First, a finding that follows from another one of the same workload becomes its *consequence*. Then the findings
-//! that differ only in their workload or their target become the *occurrences* of one problem.
+//! Grouping has two steps. First, if one finding of a workload causes another, the caused finding becomes a
+//! *consequence*. Second, findings become *occurrences* of one problem if they differ only in their workload or their
+//! target.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,8 +29,8 @@ pub fn problems(report: &Report) -> Vec<Problem<'_>> {
     for finding in open.iter().filter(|finding| finding.workload.is_some()) {
         by_workload.entry((&finding.target, &finding.workload, finding.severity)).or_default().push(finding);
     }
-    // Treat a workload as internal only if some workload with a finding is reachable from outside the cluster.
-    // Otherwise, the manifests give no way to tell internal workloads from public ones.
+    // If no finding is about a public workload, there is no way to tell internal workloads from public ones. In that
+    // case, treat no workload as internal.
     let has_public = report.findings.iter().any(|finding| finding.impact.reach.is_public);
     let cause_of = |finding: &FindingReport| {
         let siblings = by_workload.get(&(&finding.target, &finding.workload, finding.severity))?;
@@ -125,7 +126,8 @@ impl<'a> Problem<'a> {
         sentences.collect()
     }
 
-    /// If the problem is often intended, returns a line that the user can add to the project file to accept it.
+    /// Returns the line that the user can add to the project file to accept the problem. The line is offered only if
+    /// the problem is often intended.
     pub fn accepting_line(&self) -> Option<String> {
         let names: BTreeSet<&str> = self.occurrences().filter_map(|it| it.impact.acceptable_as.as_deref()).collect();
         (self.first.rule.has(Property::OftenIntended) && !names.is_empty())

@@ -31,7 +31,8 @@ fn app(name: &str, replicas: u32, host: &str) -> String {
     text.replace("NAME", name).replace("REPLICAS", &replicas.to_string()).replace("HOST", host)
 }
 
-/// Returns the report of a test in which each workload is down for 1 s in a rollout, and for 1 s + 12 s in a drain.
+/// Returns the report of a made-up test. Each workload is down for 1 s in a rollout. In a drain, it is down for 1 s
+/// from the same cause, and for 12 s from another.
 fn report(manifests: &str, project: &str) -> Report {
     let project: Project = squall_api::manifest::typed(project).unwrap();
     let model = Model::new(target(manifests), &Context { availability: project.availability, ..Context::default() });

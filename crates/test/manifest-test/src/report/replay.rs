@@ -1,4 +1,4 @@
-//! Chooses the run, and the moment in it, that shows a finding best.
+//! Chooses the best run and the best moment for showing a finding.
 
 use std::iter::repeat_n;
 use std::time::Duration;
@@ -43,7 +43,8 @@ impl Report {
         Some(Replay { row, revision, time: trace.start + at, requests })
     }
 
-    /// Returns the check in which a finding's loss was measured, or else the first one that exposed the finding.
+    /// Returns the row of the check that measured a finding's failed requests. Falls back to the first check that
+    /// exposed the finding.
     pub(super) fn row_showing(&self, finding: &FindingReport) -> Option<&Row> {
         let title = finding.workload.as_ref()?;
         let rows = &self.workloads.iter().find(|it| it.title == *title && it.target == finding.target)?.rows;
