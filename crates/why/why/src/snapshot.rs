@@ -1,8 +1,8 @@
 //! The objects that were read from a cluster.
 //!
-//! The analysis looks objects up without waiting. A lookup that the snapshot cannot answer returns `None`, and is
-//! recorded. The `reader` module then fetches what was recorded, and runs the analysis again. So a diagnosis reads only
-//! what its own chain of causes needs.
+//! A lookup never waits for the cluster. If the snapshot has no answer, it returns `None` and records the query. The
+//! `reader` module then sends the recorded queries, and runs the analysis again. So a diagnosis reads only what its own
+//! chain of causes needs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
@@ -159,7 +159,7 @@ impl Snapshot {
         Some(listing.objects.iter().find(|object| is_target(object.meta())))
     }
 
-    /// Looks for an object in all earlier responses. If it is not there and its kind is built in, requests the object.
+    /// Looks for an object in all earlier responses. A built-in object is requested if no response has it.
     pub(crate) fn known(&self, target: &Target) -> Option<&Object> {
         let listings = self.responses.values().filter_map(Response::listing).map(|listing| &listing.objects);
         let mut all = listings.filter(|objects| objects.first().is_some_and(|it| it.kind() == target.kind)).flatten();
@@ -171,7 +171,8 @@ impl Snapshot {
         self.named == Some(object.into())
     }
 
-    /// Returns the objects with these labels in all namespaces, or only in `namespace` if the user may not read all.
+    /// Returns the objects with these labels in all namespaces. If the user may not read all namespaces, searches only
+    /// `namespace`.
     pub(crate) fn labeled(&self, kind: Kind, namespace: &str, labels: &str) -> &[Object] {
         match self.lookup(Query::list(kind, "", labels, "")) {
             Some(Response::Objects(listing)) => &listing.objects,

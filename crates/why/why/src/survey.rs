@@ -43,8 +43,8 @@ pub fn explainable_kinds() -> impl Iterator<Item = Kind> {
     .into_iter()
 }
 
-/// Returns the built-in objects to diagnose. An object is left out if the diagnosis of another one, such as its owner,
-/// covers it. An empty `namespace` means all namespaces.
+/// Returns the built-in objects to diagnose. An object is left out if another diagnosis covers it. For example, a
+/// workload's diagnosis covers its pods. An empty `namespace` means all namespaces.
 pub fn built_in_objects<'a>(snapshot: &'a Snapshot, namespace: &str) -> Vec<&'a Object> {
     // One list of events is cheaper than a request for each blocked pod.
     snapshot.list(Kind::Event, namespace);
@@ -71,7 +71,7 @@ pub fn built_in_objects<'a>(snapshot: &'a Snapshot, namespace: &str) -> Vec<&'a 
                 meta.deletion_timestamp.is_some()
                     || !used_claims.contains(&(meta.namespace.as_str(), meta.name.clone()))
             }
-            // Always examine an active Job, because the diagnosis of a CronJob covers only its finished Jobs.
+            // Always examine an active Job, because its CronJob can count as complete while the Job is still running.
             Object::Kept(job) if object.kind() == Job::kind() && job.at(".status.active").is_some() => true,
             _ => meta::controller_of(meta).is_none_or(|owner| !owners.contains(owner.uid.as_str())),
         }

@@ -59,14 +59,15 @@ pub fn inventory<'a>(snapshot: &'a Snapshot, object: &Object) -> Vec<&'a Object>
     listed.chain(labeled).filter(|it| seen.insert(Target::from(*it))).collect()
 }
 
-/// Finds an applied object that holds up a Kustomization whose status says `message`.
+/// Finds which of its applied objects a Kustomization waits for. `message` is from the Kustomization's status.
 pub fn applied(snapshot: &Snapshot, object: &Object, message: &str) -> Option<Finding> {
     let waits = object.to_json()["spec"]["wait"] == true || mentions(message, &["health", "progress", "timeout"]);
     let awaited = inventory(snapshot, object).into_iter().filter(|it| waits || it.meta().deletion_timestamp.is_some());
     graph::worst(awaited.filter_map(|it| graph::related(snapshot, it)))
 }
 
-/// Diagnoses the Helm release of a Flux HelmRelease, if that says more than the HelmRelease's own conditions.
+/// Diagnoses the Helm release that a Flux HelmRelease manages. Returns `None` if the diagnosis adds nothing to the
+/// HelmRelease's own conditions.
 pub fn helm_release(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     let json =
         Some(object.to_json()).filter(|it| object.kind().info().plural_group() == HELM_RELEASES && !is_remote(it))?;
@@ -92,7 +93,7 @@ pub fn helm_release(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
         .then_some(found)
 }
 
-/// Finds what keeps the Helm release of a deleted HelmRelease from being uninstalled.
+/// For a deleted HelmRelease, finds what blocks the uninstallation of its Helm release.
 pub fn uninstallation(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     let is_involved =
         |it: &Object| it.meta().deletion_timestamp.is_some() || it.meta().annotations.contains_key(release::HOOK);

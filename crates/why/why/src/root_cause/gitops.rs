@@ -55,7 +55,7 @@ pub fn deployers<'a>(snapshot: &'a Snapshot, target: &str) -> Vec<&'a Object> {
     kinds.filter_map(|kind| snapshot.list(kind, "")).flatten().filter(deploys_there).collect()
 }
 
-/// Finds what a deleted Application waits for besides its objects: a running sync or a hook.
+/// Finds a running sync or a hook that delays the deletion of an Application.
 pub fn deletion(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     let json = (object.kind().info().plural_group() == APPLICATIONS).then(|| object.to_json())?;
     if json["status"]["operationState"]["phase"] == "Running" {

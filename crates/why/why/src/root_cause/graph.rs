@@ -1,7 +1,8 @@
 //! Walks the graph of who waits for whom.
 //!
-//! The nodes are objects. The module for a kind knows only that kind's own edges, and calls [`blocker`] for the object
-//! at the other end. This module finds cycles, bounds the walk, and chooses among several blockers.
+//! The nodes are objects. An edge leads from a waiting object to the object that it waits for. Each kind has a module
+//! that finds the edges of that kind, and follows them with [`blocker`]. This module finds cycles, bounds the walk, and
+//! chooses among several blockers.
 
 use std::cmp::Reverse;
 
@@ -20,7 +21,7 @@ const MAX_VISITS: usize = 2_000;
 /// The maximum number of similar objects to follow from one object, such as the remaining pods of a namespace.
 pub const MAX_FOLLOWED: usize = 20;
 
-/// Diagnoses an object, which is the last link of the chain.
+/// Diagnoses an object. The finding's chain leads from the root cause to this object.
 pub fn visit(snapshot: &Snapshot, object: &Object) -> Finding {
     let found = enter(snapshot, object.into(), || Some(dispatch::by_kind(snapshot, object)));
     found.unwrap_or_else(|| Finding::complete(object, "is waiting for nothing"))
@@ -48,8 +49,8 @@ pub fn related(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     found.filter(|found| found.reason != Reason::Unspecified)
 }
 
-/// Adds `target` to the walk's path while `diagnose` runs. If that would close a cycle or exceed a limit, returns a
-/// finding that says so instead.
+/// Adds `target` to the walk's path while `diagnose` runs. If the step would close a cycle or exceed a limit, reports
+/// that problem and does not call `diagnose`.
 pub fn enter(snapshot: &Snapshot, target: Target, diagnose: impl FnOnce() -> Option<Finding>) -> Option<Finding> {
     let mut walk = snapshot.walk();
     if walk.path.contains(&target) {

@@ -13,7 +13,7 @@ use crate::snapshot::{Snapshot, as_pod, typed};
 use crate::symptom::claims_of;
 use crate::text::mentions;
 
-/// Words that by convention mark a volume's name as scratch space, whose files a new pod recreates.
+/// Words that are common in the names of scratch volumes. A new pod recreates the files of such a volume.
 const SCRATCH_WORDS: [&str; 11] =
     ["tmp", "temp", "cache", "scratch", "logs", "shm", "sock", "conf", "cert", "istio", "linkerd"];
 /// The fields, in lower case, that protect a workload or its neighbors.

@@ -61,7 +61,7 @@ pub fn diagnose(workload: &Workload<'_>, job: &Job, own: Finding) -> Finding {
             None => cause.so(object, "is waiting for this pod").also(last_failure()),
         };
     }
-    // The controller counts a finished pod only once it has removed its finalizer from the pod.
+    // The Job controller does not count a finished pod until the pod's finalizer is removed.
     let tracked = workload.pods().filter(|pod| !pod.metadata.finalizers.is_empty()).take(1).find_map(|pod| {
         let cause =
             super::deletion::blocked_controller(snapshot, &pod.clone().into(), pod.metadata.finalizers.first()?)?;
@@ -82,7 +82,7 @@ pub fn diagnose(workload: &Workload<'_>, job: &Job, own: Finding) -> Finding {
     }
 }
 
-/// Diagnoses a Job that Kueue keeps suspended until it admits the Job's Workload.
+/// Diagnoses a Job in a Kueue queue. The Job stays suspended until Kueue admits the Job's Workload.
 fn queued(snapshot: &Snapshot, job: &Object) -> Option<Finding> {
     let queue = job.meta().labels.get("kueue.x-k8s.io/queue-name")?;
     let owned = snapshot.kind("workloads.kueue.x-k8s.io").and_then(|kind| snapshot.owned(kind, job.meta(), ""));
@@ -108,7 +108,7 @@ pub fn failed_pod(workload: &Workload<'_>, pod: &Pod) -> Finding {
     connection::follow(workload, pod, own.because(output::known_cause(workload, pod, log)).with_log(log))
 }
 
-/// Diagnoses a pod that is meant to end, and whose containers have all started.
+/// Diagnoses a pod that should run to completion but is still running. All of its containers must have started.
 pub fn unfinished_pod(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
     let snapshot = workload.snapshot;
     let statuses = &pod.status.container_statuses;

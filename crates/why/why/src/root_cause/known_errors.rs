@@ -26,11 +26,11 @@ struct KnownError {
     meaning: String,
 }
 
-/// Adds the meaning of a finding's error as its first advice, unless the finding already has a fix.
+/// Explains a finding's error in the first advice. Does nothing if the finding has a remedy other than a rollback.
 pub fn explain(mut finding: Finding) -> Finding {
     use Reason::{BackOff, BackoffLimit, Condition, CrashLoop, Failed, Init, Probe, ProbeKills, Running, Sync};
-    // Search the later links and the log only if the root cause is vague, like a crash loop. Otherwise their errors are
-    // just effects of the root cause.
+    // Search the later links and the log only if the root cause is vague, like a crash loop. If the root cause is
+    // specific, the errors in those places are just its effects.
     let is_symptom = matches!(
         finding.reason,
         BackOff | BackoffLimit | Condition | CrashLoop | Failed | Init | Probe | ProbeKills | Running | Sync

@@ -1,4 +1,4 @@
-//! Diagnoses pods that a LimitRange rejects, or makes invalid with its defaults.
+//! Diagnoses pods that a LimitRange rejects. This includes pods that become invalid through the LimitRange's defaults.
 
 use serde_json::Value;
 use squall_api::core::v1::{PodSpec, ResourceRequirements};

@@ -1,12 +1,12 @@
-//! Follows what blocks an object to its root cause, and proposes remedies.
+//! Finds the root cause of a blocked object, and proposes remedies.
 //!
-//! `graph` walks from an object to those that it waits for, and `dispatch` selects the module that knows the edges of a
-//! kind. The modules for workloads find the pod that the controller waits for, and `pod` selects a module by that pod's
-//! stage. Each returns a `Finding`, to which its caller appends the next link.
+//! `graph` walks from an object to the objects that it waits for. At each object, `dispatch` selects the module for its
+//! kind. The modules for workloads find the pod that the controller waits for. `pod` then selects a module by that
+//! pod's stage. Each module returns a `Finding` with a chain of causes, and the caller appends the next link.
 //!
 //! A remedy never adds a new toleration, binds a volume that belongs to another claim, or disables an admission or
 //! security control. Where only such a change would help, the finding has advice instead. `harm` then judges each
-//! remedy by what it would lose, and `observation` adds what looks wrong if no definite cause was found.
+//! remedy by what the user would lose. If no definite cause was found, `observation` lists anything suspicious.
 
 mod dispatch;
 mod finding;

@@ -1,4 +1,4 @@
-//! Collects what looks wrong when no definite cause was found, so that the user does not assume that all is well.
+//! Collects signs of trouble when no definite cause was found. Otherwise the user might assume that all is well.
 
 use squall_api::core::v1::{Event, Pod};
 use squall_api::kinds::{is_pod_ready, is_pod_terminal};
@@ -16,7 +16,7 @@ use crate::snapshot::{Snapshot, as_event, as_pod, event_time};
 use crate::text::{counted, mentions, string, trimmed};
 
 const MAX_SHOWN: usize = 10;
-/// The kinds that a namespace's survey reads only if it has found no problem, and the user may list the nodes.
+/// Further kinds to read if the survey of a namespace finds no problem. They are read only if the user may list nodes.
 const FURTHER_KINDS: [&str; 6] =
     ["namespaces", "customresourcedefinitions", "horizontalpodautoscalers", "networkpolicies", "roles", "rolebindings"];
 
@@ -78,7 +78,7 @@ pub fn in_namespace(snapshot: &Snapshot, namespace: &str) -> Vec<Link> {
     blocked.chain(workloads).chain(tasks).flat_map(|found| found.chain).chain(warnings).take(MAX_SHOWN).collect()
 }
 
-/// Returns whether a healthy status proves that the earlier warnings of an object are resolved.
+/// Returns whether the status of this kind can be trusted. If so, a healthy status supersedes earlier warnings.
 fn has_reliable_status(kind: Kind) -> bool {
     crate::survey::explainable_kinds().any(|known| known == kind) && kind.info().kind != "CronJob"
 }

@@ -1,7 +1,8 @@
 //! A finalizer or a custom object waits for its controller.
 //!
-//! Kubernetes does not record which workload is a controller. The workload is guessed from the words that its name,
-//! namespace and images share with the finalizer or the API group, and the output says that it is a guess.
+//! Kubernetes does not record which workload is a controller. This module therefore guesses. It takes the words of the
+//! finalizer or the API group, and looks for them in each workload's name, namespace and images. The output marks the
+//! result as a guess.
 
 use std::collections::BTreeSet;
 
@@ -31,7 +32,7 @@ pub fn workloads<'a>(snapshot: &'a Snapshot, namespace: &str) -> Vec<&'a Object>
     ["deployments", "statefulsets", "daemonsets"].into_iter().flat_map(|kind| snapshot.all(kind, namespace)).collect()
 }
 
-/// Finds why a workload that others depend on is unavailable: it is scaled to zero, or blocked.
+/// Finds why a needed workload is unavailable: it is scaled to zero, or blocked.
 pub fn unavailable(snapshot: &Snapshot, workload: &Object) -> Option<Finding> {
     stopped(workload).or_else(|| graph::blocker(snapshot, workload))
 }
@@ -129,7 +130,7 @@ pub fn blocker(snapshot: &Snapshot, object: &Object, duty: &str) -> Option<Findi
     let subjects =
         [object.kind().info().singular, "finalizer", "forbidden", "unauthorized", "leader", "no matches for"];
     // An error that does not name the object may be about another one. Use such an error only if the object is being
-    // deleted, or its own status reports no failure.
+    // deleted, or if the object's status reports no failure.
     let is_silent =
         meta.deletion_timestamp.is_some() || !mentions(&object.to_json()["status"].to_string(), &["fail", "error"]);
     let general = || lines().find(|line| is_silent && mentions(line, &subjects) && mentions(line, &output::TROUBLE));
@@ -152,7 +153,7 @@ pub fn blocker(snapshot: &Snapshot, object: &Object, duty: &str) -> Option<Findi
     })
 }
 
-/// Finds why the operator that owns an object makes no progress with it.
+/// For an object that an operator owns, finds why the operator makes no progress.
 pub fn of_operand(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     let reference = serde_json::json!(super::drain::operator_of(object)?);
     let owner = snapshot.find(&reference::target(snapshot, &reference, "", &object.meta().namespace)?)??;

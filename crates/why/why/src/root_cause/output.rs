@@ -28,7 +28,7 @@ pub const TROUBLE: [&str; 11] = [
     "unauthorized",
 ];
 
-/// Diagnoses an unready pod by the last line of its log that names a known cause.
+/// Searches the log of an unready pod for a known cause, starting from the last line.
 pub fn known_cause(workload: &Workload<'_>, pod: &Pod, log: Option<&Log>) -> Option<Finding> {
     log?.lines.iter().rev().find_map(|line| {
         missing_permission(workload, pod, line)
@@ -69,8 +69,8 @@ fn missing_permission(workload: &Workload<'_>, pod: &Pod, line: &str) -> Option<
     Some(finding.advise("if the app should have this permission, add it to the role of its service account"))
 }
 
-/// Recognizes a pod that waits for the endpoints of a Service that selects the pod itself. A failed lookup counts too,
-/// because a headless Service has no DNS records until one of its pods is ready.
+/// Recognizes a pod that waits for the endpoints of its own Service. A failed lookup counts too, because a headless
+/// Service has no DNS records until one of its pods is ready.
 fn own_service(workload: &Workload<'_>, pod: &Pod, line: &str) -> Option<Finding> {
     let lacks_endpoints = mentions(line, &["no endpoints", "no ready endpoints", "waiting for endpoints"]);
     let fails_lookup = mentions(line, &["no such host", "unknownhost", "nxdomain", "not known", "enotfound"]);

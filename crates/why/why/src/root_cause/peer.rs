@@ -25,8 +25,8 @@ pub fn with_difference(workload: &Workload<'_>, pod: &Pod, container: &Container
     own.because(inputs).also(node)
 }
 
-/// If the log says that something is missing, finds a ready workload that runs the same image with additional variables
-/// or mounts.
+/// Finds a ready workload that runs the same image with additional variables or mounts. Searches only if the log
+/// reports something as missing.
 fn missing_inputs(workload: &Workload<'_>, container: &Container, own: &Finding) -> Option<Finding> {
     own.log.as_ref()?.newest_first().find(|line| mentions(line, &ABSENCE))?;
     let (snapshot, present) = (workload.snapshot, inputs(container));
@@ -59,8 +59,8 @@ fn inputs(container: &Container) -> BTreeSet<String> {
         .collect()
 }
 
-/// Recognizes a revision that fails on only one node. StatefulSets are skipped, because a member may fail because of
-/// its data and not its node.
+/// Recognizes a revision that fails on only one node. StatefulSets are skipped, because the cause may be the member's
+/// data and not its node.
 fn only_node(workload: &Workload<'_>, pod: &Pod, own: &Finding) -> Option<Finding> {
     let peers = || workload.active_pods().filter(|it| workload.is_old(it) == workload.is_old(pod));
     let node = &pod.spec.node_name;

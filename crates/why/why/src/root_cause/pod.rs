@@ -56,8 +56,8 @@ pub fn diagnose(workload: &Workload<'_>, pod: &Pod) -> Finding {
     connection::follow(workload, pod, own)
 }
 
-/// Returns whether a live kubelet reports a failing container in `pod`. Such a pod, for example a broken network
-/// plugin, may be why its node is not ready.
+/// Returns whether a live kubelet reports a failing container in `pod`. Such a pod can make its node unready, as a
+/// broken network plugin does.
 pub fn reports_failure(workload: &Workload<'_>, pod: &Pod) -> bool {
     let mut conditions =
         workload.snapshot.node(&pod.spec.node_name).into_iter().flat_map(|node| &node.status.conditions);
@@ -66,7 +66,8 @@ pub fn reports_failure(workload: &Workload<'_>, pod: &Pod) -> bool {
         && waiting.any(|state| !is_starting(&state.reason))
 }
 
-/// Recognizes a container that has started, but that the kubelet does not report as started until its hook returns.
+/// Recognizes a container whose postStart hook is still running. The kubelet reports the container as started only
+/// after the hook returns.
 pub fn post_start_hook(snapshot: &Snapshot, pod: &Pod) -> Option<Finding> {
     let mut hooked =
         containers(&pod.spec).filter(|it| it.lifecycle.as_ref().is_some_and(|all| all.post_start.is_some()));
@@ -88,7 +89,7 @@ pub fn post_start_hook(snapshot: &Snapshot, pod: &Pod) -> Option<Finding> {
     Some(Finding::stuck(Reason::Hook, Target::of(pod), message).advise(advice).external())
 }
 
-/// Recognizes a pod that was marked as unready during an outage of its node, and whose kubelet has not corrected that.
+/// Recognizes an outdated `Ready=False` condition. It was set during a node outage, and the kubelet has not reset it.
 fn outdated_condition(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
     let statuses = &pod.status.container_statuses;
     let since = pod_condition(pod, "Ready")?.last_transition_time.timestamp();
@@ -121,7 +122,7 @@ pub fn last_output<'a>(snapshot: &'a Snapshot, pod: &Pod) -> Option<&'a Log> {
     log(snapshot, pod, container_statuses(pod).find(has_failed)?)
 }
 
-/// Returns the log of a container's last finished run, or of its current run if it is not crashing.
+/// For a crashing container, returns the log of the last finished run. Otherwise returns the log of the current run.
 pub fn log<'a>(snapshot: &'a Snapshot, pod: &Pod, status: &ContainerStatus) -> Option<&'a Log> {
     let is_previous = status.state.terminated.is_none() && crash::last_exit(snapshot, status).is_some();
     let query = Query::Log { pod: Target::of(pod), container: status.name.clone(), is_previous };
@@ -231,8 +232,8 @@ fn starting(workload: &Workload<'_>, pod: &Pod) -> Finding {
     let current = events
         .iter()
         .take_while(|event| !matches!(event.reason.as_str(), "Pulling" | "Pulled" | "Created" | "Started"));
-    // Squall's kubelet may pull before the volumes are attached, so a failed attachment counts until a later one
-    // succeeds.
+    // Squall's kubelet is an exception: it may pull before the volumes are attached. A failed attachment therefore
+    // counts until a later attachment succeeds.
     let last_attachment =
         events.iter().find(|event| event.reason.ends_with("AttachVolume") || event.reason == "Started");
     let current = current.chain(last_attachment);

@@ -13,7 +13,7 @@ use crate::remedy::{Remedy, Target};
 use crate::snapshot::Log;
 use crate::text::{mentions, trimmed};
 
-/// How long a probe may fail before its pod counts as stuck, if the probe itself seems to be misconfigured.
+/// How long an apparently misconfigured probe may fail before its pod counts as stuck.
 const MISCONFIGURED_SECONDS: i64 = 60;
 /// The time that a proposed startup probe allows.
 const STARTUP_SECONDS: i32 = 600;
@@ -57,7 +57,7 @@ pub fn unready(workload: &Workload<'_>, pod: &Pod, container: &Container, status
     finding.remedies(workload.rollback()).with_log(log)
 }
 
-/// Diagnoses a container that its liveness or startup probe restarts. Returns `None` if no probe does.
+/// Diagnoses restarts by a liveness or startup probe. Returns `None` if no probe has restarted the container.
 pub fn killed(workload: &Workload<'_>, pod: &Pod, container: &Container, log: Option<&Log>) -> Option<Finding> {
     let name = &container.name;
     let events = workload.snapshot.events(&pod.metadata);
@@ -143,7 +143,7 @@ impl Failure<'_> {
         mentions(self.message, phrases)
     }
 
-    /// Restores the previous revision's probes, if the image is unchanged and those probes made a different check.
+    /// Proposes the previous revision's probes. This applies if the failing probe has changed but the image has not.
     fn restore(&self) -> Option<Remedy> {
         let old =
             self.workload.previous_container(&self.container.name).filter(|old| old.image == self.container.image)?;

@@ -49,7 +49,7 @@ pub fn profile(workload: &Workload<'_>, pod: &Pod, container: &Container) -> Opt
     snapshot.unanswered().is_empty().then(|| profiler(&request))?
 }
 
-/// Adds what the rules of `squall test` say about a failing container.
+/// Adds the problems that the rules of `squall test` find in a failing container.
 pub fn with_concerns(workload: &Workload<'_>, pod: &Pod, own: Finding) -> Finding {
     let Some(container) = suspect(pod, &own) else { return own };
     let Some(profile) = profile(workload, pod, container) else { return own };

@@ -58,7 +58,8 @@ fn called_service(snapshot: &Snapshot, text: &str) -> Option<Finding> {
     super::service::unreachable(snapshot, &snapshot.get(Kind::Service, namespace, name)?.into(), None)
 }
 
-/// Returns what a text names as `job/NAME`, `Job/NAMESPACE/NAME`, `batch/Job/NAME` or `jobs.batch "NAME"`.
+/// Returns the objects that a text names in a form such as `job/NAME`, `Job/NAMESPACE/NAME`, `batch/Job/NAME` or
+/// `jobs.batch "NAME"`.
 pub fn named_in(snapshot: &Snapshot, namespace: &str, text: &str) -> BTreeSet<Target> {
     let text = text.replace(" \"", "/").replace(" '", "/").replace(" job ", " job/");
     let words = text.split(|letter: char| !letter.is_alphanumeric() && !"/.-".contains(letter));
@@ -92,7 +93,8 @@ pub fn last_warning(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     Some(finding.because(in_text(snapshot, &meta.namespace, &event.message)).external())
 }
 
-/// Reports a warning event, at most `age_seconds` old, about a deleted object whose name starts with that of `owner`.
+/// Reports a warning event about a deleted child of `owner`. A child is recognized by its name, which starts with the
+/// owner's name. Events older than `age_seconds` are ignored.
 pub fn deleted_child(snapshot: &Snapshot, owner: &Target, age_seconds: i64) -> Option<Finding> {
     let warnings = snapshot.selected(Kind::Event, &owner.namespace, "", "type=Warning")?.iter().filter_map(as_event);
     let recent = warnings.filter(|it| snapshot.seconds_since(event_time(it)) <= age_seconds.saturating_add(1));
@@ -107,7 +109,8 @@ pub fn deleted_child(snapshot: &Snapshot, owner: &Target, age_seconds: i64) -> O
     })
 }
 
-/// Starts a chain with an object that does not exist. If a blocked custom object should create it, that is the cause.
+/// Starts a chain with an object that does not exist. If a blocked custom object should create the missing object, the
+/// custom object becomes the cause.
 pub fn absent(snapshot: &Snapshot, target: Target) -> Finding {
     let cause = producer(snapshot, &target);
     let namespace = snapshot.known(&Target::new(Kind::Namespace, "", &target.namespace));
@@ -143,7 +146,7 @@ pub fn objects<'a>(snapshot: &'a Snapshot, object: &Object) -> Vec<&'a Object> {
     targets.iter().take(MAX_REFERENCES).filter_map(|target| snapshot.find(target)?).collect()
 }
 
-/// Finds an object that the spec of a custom object refers to, and that does not exist.
+/// Finds a reference to a missing object in the spec of a custom object.
 pub fn missing(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     let targets = object.kind().is_custom().then(|| in_fields(snapshot, object, &["spec"]))?;
     // A reference may also name an object that is yet to be created. So report a missing object only if:
@@ -157,7 +160,7 @@ pub fn missing(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     Some(absent(snapshot, missed.find(|target| snapshot.find(target) == Some(None))?))
 }
 
-/// Finds a custom object whose spec names `object`, because many finalizers wait until no such reference is left.
+/// Finds a custom object whose spec names `object`. Many finalizers wait until no such reference is left.
 ///
 /// Searches the API group of `object`, and the groups that share a word with `finalizer`.
 pub fn user(snapshot: &Snapshot, object: &Object, finalizer: &str) -> Option<Finding> {

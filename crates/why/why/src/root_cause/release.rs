@@ -40,7 +40,7 @@ pub fn diagnose(snapshot: &Snapshot, release: &Object, namespace: &str) -> Findi
             it.kind().is_custom() || it.meta().deletion_timestamp.is_some() || it.meta().annotations.contains_key(HOOK)
         }));
     }
-    // Helm does not mark a hook with its release. So match a hook by its name if it lacks the usual labels.
+    // Helm does not record a hook's release on the hook. If the usual labels are missing, use the hook's name.
     let belongs = |object: &&Object| {
         let meta = object.meta();
         let label = meta.labels.get("app.kubernetes.io/instance").or(meta.labels.get("release"));
@@ -58,8 +58,8 @@ pub fn diagnose(snapshot: &Snapshot, release: &Object, namespace: &str) -> Findi
     };
     objects.retain(belongs);
     if let Some(record) = record.filter(|_| status.starts_with("pending")) {
-        // Skip the hooks of earlier operations, which Helm does not wait for. They are older than the release's Secret.
-        // The apiserver rounds the age of a Secret down, so allow twice that age.
+        // Skip the hooks of earlier operations, which Helm does not wait for. Such hooks are older than the release's
+        // Secret. The apiserver rounds the Secret's age down, so keep hooks of up to twice that age.
         let limit = snapshot.age(record.secret).saturating_mul(2).saturating_add(CLOCK_SKEW_SECONDS);
         objects.retain(|it| {
             !it.meta().annotations.contains_key(HOOK)
@@ -105,7 +105,7 @@ fn in_other_namespaces<'a>(snapshot: &'a Snapshot, namespace: &str) -> Vec<&'a O
     all.filter(|it| it.meta().namespace != namespace && is_from_here(it)).collect()
 }
 
-/// Describes the revision before the deployed one, if it failed recently. An `--atomic` rollback leaves such a history.
+/// Reports a recent failure of the revision before the deployed one. An `--atomic` rollback leaves such a history.
 fn rolled_back(snapshot: &Snapshot, release: &Object, record: &Record<'_>) -> Option<Finding> {
     let (meta, before) = (release.meta(), record.revision.saturating_sub(1));
     let failed = (snapshot.age(record.secret) < RECENT_SECONDS && before > 0)
@@ -153,7 +153,7 @@ pub fn may_lack_setup(cause: &Finding) -> bool {
             || lines.any(|line| mentions(line, &SETUP_PHRASES)))
 }
 
-/// Returns whether a hook for these events belongs to the operation that left a release in `status`.
+/// Returns whether a hook is relevant to a release in `status`. `events` is the hook's `helm.sh/hook` annotation.
 fn runs_in(events: &str, status: &str) -> bool {
     match status.strip_prefix("pending-") {
         Some(operation) => events.contains(operation),
@@ -327,7 +327,7 @@ pub fn with_role(snapshot: &Snapshot, workload: &Object, mut finding: Finding) -
         }
         return finding;
     };
-    // A simulation cannot reproduce this, because it lacks the objects that the release applies after the hook.
+    // A simulation cannot reproduce a blocked hook. It lacks the objects that the release applies after the hook.
     let finding = finding.external();
     let role = format!("is a {events} hook of {tool}");
     let is_early = ["pre-install", "pre-upgrade", "PreSync"].iter().any(|event| events.contains(event));

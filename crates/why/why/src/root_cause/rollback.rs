@@ -13,7 +13,7 @@ use crate::remedy::{Action, Remedy};
 use crate::symptom::claims_of;
 use crate::text::mentions;
 
-/// A failure this long after a completed rollout is not blamed on that rollout.
+/// Once a rollout has been complete for this long, failures are not blamed on it.
 const PROVEN_SECONDS: i64 = 3600;
 const MAX_CHANGES: usize = 8;
 

@@ -2,7 +2,7 @@
 //!
 //! The scheduler's message only counts nodes. `fit` therefore evaluates the scheduler's filters again, to name the node
 //! and the pod that are in the way. `scheduling_cause` selects and describes the obstacle. `scheduling_edits` proposes
-//! changes of the template, and `scheduling_remedies` keeps those after which the pods fit.
+//! changes of the template, and `scheduling_remedies` keeps the changes that make the pods fit.
 
 use std::collections::BTreeSet;
 
@@ -57,8 +57,8 @@ pub fn diagnose(workload: &Workload<'_>, pod: &Pod) -> Finding {
         let cluster = read_cluster(workload, pod, nodes, message);
         let fit = Fit::new(&cluster, pod, |_| true);
         let finding = scheduling_cause::find(workload, &fit)?.so(Target::of(pod), &effect);
-        // If the pod in the way is stuck terminating, its remedies come first. They are less invasive than changing
-        // this workload.
+        // The obstacle may be a pod that is stuck terminating. The remedies for that pod come first, because they are
+        // less invasive than changing this workload.
         Some(finding.remedies(scheduling_remedies::that_fit(workload, &fit)))
     });
     let finding = computed.unwrap_or_else(|| {

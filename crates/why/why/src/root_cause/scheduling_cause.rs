@@ -25,7 +25,7 @@ pub fn find(workload: &Workload<'_>, fit: &Fit<'_>) -> Option<Finding> {
     let weigh = |obstacle: &Obstacle<'_>| weight(workload, obstacle);
     let is_unread = |node: &Node| fit.cluster.unread_nodes.contains(node.metadata.name.as_str());
     let evaluated = fit.cluster.nodes.values().map(|node| (*node, fit.obstacles(node)));
-    // A node whose pods were not read may have an unknown obstacle, so it does not prove that the pod fits.
+    // If a node's pods were not read, the node may have an unknown obstacle. Do not assume that the pod fits there.
     let (node, obstacles) = evaluated
         .filter(|(node, obstacles)| {
             !obstacles.is_empty() || !is_unread(node) || fit.cluster.pods.iter().all(|pod| workload.owns(pod))
@@ -47,7 +47,7 @@ fn weight(workload: &Workload<'_>, obstacle: &Obstacle<'_>) -> usize {
         Obstacle::AntiAffinity { holder, .. } | Obstacle::HostPort { holder, .. } => match () {
             () if holder.metadata.deletion_timestamp.is_some() => 1,
             () if workload.is_old(holder) => 2,
-            // Prefer to describe a node that cannot get a replica, rather than one that already has one.
+            // This node already runs a replica. Prefer to explain why another node cannot run one.
             () if workload.owns(holder) => 45,
             () => 5,
         },

@@ -160,8 +160,8 @@ pub fn correct_node_labels(spec: &mut PodSpec, nodes: &[&Node]) {
     rules.filter(|rule| rule.operator == "In").for_each(|rule| correct(&mut rule.key, &mut rule.values));
 }
 
-/// Relaxes the requirements that no node meets. Those for the operating system and the architecture stay, because the
-/// image needs them.
+/// Relaxes the requirements that no node meets. The required operating system and architecture stay, because the image
+/// needs them.
 fn prefer_nodes(spec: &mut PodSpec, nodes: &[&Node]) {
     let is_platform = |key: &str| key.ends_with("kubernetes.io/os") || key.ends_with("kubernetes.io/arch");
     spec.node_selector

@@ -1,4 +1,4 @@
-//! Selects the remedies after which an unscheduled pod, and the rest of its workload, fit on the nodes.
+//! Selects the remedies that make an unscheduled pod fit on a node. The rest of its workload must fit too.
 
 use squall_api::core::v1::{Node, Pod};
 use squall_api::node_affinity;
@@ -37,7 +37,7 @@ pub fn that_fit(workload: &Workload<'_>, fit: &Fit<'_>) -> Vec<Remedy> {
     }
     found.push(uncordon(fit));
 
-    // These remedies give up some of its requirements.
+    // These remedies give up some requirements of the template.
     if let Some(old) = previous.as_ref().map(|revision| &revision.template.spec) {
         found.extend([Edit::RestoreResources(old), Edit::RestorePlacement(old)].map(|edit| trial.edit(edit)));
     }
@@ -59,7 +59,8 @@ pub fn that_fit(workload: &Workload<'_>, fit: &Fit<'_>) -> Vec<Remedy> {
     found.into_iter().flatten().collect()
 }
 
-/// Adds the remedies that the scheduler's message suggests, for when the nodes or their pods cannot be read.
+/// Adds the remedies that the scheduler's message suggests. This is the fallback if the nodes or their pods cannot be
+/// read.
 pub fn by_message(workload: &Workload<'_>, message: &str, mut finding: Finding) -> Finding {
     let says = |phrases: &[&str]| mentions(message, phrases);
     let edit = |phrase, edit| says(&[phrase]).then(|| remedy(workload, edit)).flatten();
@@ -158,7 +159,8 @@ impl Trial<'_> {
         }
         match &workload.controller {
             Controller::Deployment(_) => Some(workload.stop_old_pod_first().into_iter().fold(remedy, Remedy::and)),
-            // A StatefulSet replaces no running pod while another pod is pending. The remedy must delete one itself.
+            // A StatefulSet replaces no running pod while another pod is pending. The remedy must therefore delete a
+            // running pod.
             Controller::StatefulSet(set) => {
                 let running = workload.active_pods().filter(|pod| !pod.spec.node_name.is_empty()).last()?;
                 let restart = super::stateful_set::replace_pods(set, &[running]);
@@ -191,7 +193,7 @@ fn remedy(workload: &Workload<'_>, edit: Edit<'_>) -> Option<Remedy> {
     Some(workload.edit(edit.summary(), |spec| edit.apply(spec))?.but(edit.trade_off()))
 }
 
-/// Uncordons the worker nodes that nothing else excludes.
+/// Proposes to uncordon the worker nodes on which the cordon is the only obstacle.
 fn uncordon(fit: &Fit<'_>) -> Option<Remedy> {
     let is_worker = |node: &Node| {
         ["control-plane", "master"].iter().all(|role| label(node, &format!("node-role.kubernetes.io/{role}")).is_none())

@@ -1,4 +1,4 @@
-//! Recognizes a status that the live objects contradict. Its controller has then missed a change, or is down.
+//! Recognizes a status that the live objects contradict. The responsible controller has missed a change, or is down.
 
 use serde_json::json;
 use squall_api::Object;
@@ -20,7 +20,7 @@ use crate::text::{counted, mentions};
 const WAITS: [&str; 6] = ["not ready", "notready", "waiting", "not found", "in progress", "health check"];
 const CHECK_CONTROLLER: &str = "if this lasts, check that the controller-manager runs, and restart it";
 
-/// Diagnoses a custom object whose `message` says that it waits for objects that are all ready.
+/// Diagnoses a custom object with an outdated `message`. The message reports a wait, but all awaited objects are ready.
 pub fn of_custom(snapshot: &Snapshot, object: &Object, message: &str) -> Option<Finding> {
     if !mentions(message, &WAITS) || super::gitops::is_remote(&object.to_json()) {
         return None;
@@ -68,7 +68,7 @@ pub fn of_cron_job(snapshot: &Snapshot, cron_job: &CronJob) -> Option<Finding> {
     })
 }
 
-/// Diagnoses a budget that would allow an eviction if it counted all of its ready `pods`.
+/// Diagnoses a budget that counts too few of its ready `pods`. With the right count, it would allow an eviction.
 pub fn of_budget(budget: &PodDisruptionBudget, pods: &[Object]) -> Option<Finding> {
     let status = &budget.status;
     let ready = count(pods.iter().filter_map(as_pod).filter(|pod| is_pod_ready(pod) && is_pod_active(pod)));

@@ -42,8 +42,8 @@ pub fn diagnose(workload: &Workload<'_>, set: &StatefulSet) -> Finding {
     let first = if is_ordered {
         blocked.min_by_key(|pod| ordinal(pod))
     } else {
-        // Members often need a majority to become ready. If at least half are unscheduled, diagnose one of those,
-        // because the running members may only be waiting for them.
+        // Members often need a majority to become ready. If at least half are unscheduled, diagnose an unscheduled
+        // member. The running members may just be waiting for the majority.
         let is_unscheduled = |pod: &&Pod| pod.spec.node_name.is_empty();
         let lacks_majority = count(workload.pods().filter(is_unscheduled)).saturating_mul(2) >= workload.desired;
         blocked.max_by_key(|pod| (lacks_majority && is_unscheduled(pod), !workload.is_old(pod), urgency(pod)))
@@ -62,7 +62,7 @@ pub fn diagnose(workload: &Workload<'_>, set: &StatefulSet) -> Finding {
         let remedies = std::mem::take(&mut cause.remedies);
         let for_peers = peer_remedy(workload, set, &cause);
         if for_peers.is_some() {
-            // Drop the advice about the probe and the log, which only show that the member waits for its peers.
+            // Drop the advice about the probe and the log. Their errors only mean that the member waits for its peers.
             cause.advice.clear();
         }
         cause = cause.remedies(for_peers).remedies(remedies);
@@ -76,7 +76,7 @@ pub fn diagnose(workload: &Workload<'_>, set: &StatefulSet) -> Finding {
     cause.so(workload.object, effect)
 }
 
-/// Diagnoses a StatefulSet whose pods are all available, if its partition keeps some of them on an earlier template.
+/// Reports a partition that keeps some pods on an earlier template. All pods of the StatefulSet must be available.
 pub fn held_by_partition(set: &StatefulSet) -> Option<Finding> {
     let old = set.spec.replicas.unwrap_or(1).saturating_sub(set.status.updated_replicas);
     let partition = partition(set).filter(|partition| *partition > 0 && old > 0)?;
@@ -117,7 +117,7 @@ fn set_partition(set: &StatefulSet, partition: i32) -> Action {
     Action::merge(Target::of(set), json!({"spec": {"updateStrategy": {"rollingUpdate": {"partition": partition}}}}))
 }
 
-/// Returns whether the newest template differs from a pod's template in a way that bears on the pod's problem.
+/// Returns whether the newest template changes any field that is relevant to the pod's problem.
 fn template_may_fix(workload: &Workload<'_>, pod: &Pod, reason: Reason) -> bool {
     let revisions = workload.revisions();
     let own =

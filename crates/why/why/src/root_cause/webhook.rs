@@ -29,7 +29,7 @@ pub enum Write {
     Evict,
 }
 
-/// Diagnoses the rejection of a workload's pods. Returns `None` if no unreachable webhook caused it.
+/// Diagnoses the rejection of a workload's pods. Returns `None` unless the cause is a failed call to a webhook.
 pub fn diagnose(workload: &Workload<'_>, rejection: &str) -> Option<Finding> {
     let name = between(rejection, "failed calling webhook \"", "\"")?;
     let finding = in_error(workload.snapshot, rejection).unwrap_or_else(|| {

@@ -17,7 +17,7 @@ use crate::snapshot::{Snapshot, as_pod, event_time, typed};
 /// The namespace of the node Leases.
 const NODE_LEASE_NAMESPACE: &str = "kube-node-lease";
 
-/// An object's related objects.
+/// The objects that help to explain the state of one object.
 #[derive(Debug, Default)]
 pub struct Facts {
     /// The ReplicaSets of a Deployment.
@@ -27,7 +27,7 @@ pub struct Facts {
     pub pods: Vec<Pod>,
     /// The events of the blocking pod and its claims, or else of the object itself.
     pub events: Vec<Event>,
-    /// A node, which shows how fast the cluster's time runs. Any node will do.
+    /// Any one node. It shows the speed of the cluster's clock, which may run fast in a Squall cluster.
     pub node: Option<Node>,
     /// All nodes, if the object is a DaemonSet.
     pub nodes: Vec<Node>,
@@ -76,8 +76,8 @@ impl<'a> Children<'a> {
 }
 
 impl Facts {
-    /// Collects what shows whether an object is blocked, and by which pod. Returns `None` if the children of a workload
-    /// could not be read.
+    /// Collects enough facts to tell whether an object is blocked, and by which pod. Returns `None` if the children of
+    /// a workload could not be read.
     pub fn gather(snapshot: &Snapshot, object: &Object) -> Option<Self> {
         let meta = object.meta();
         let mut facts = Self::default();
@@ -108,8 +108,8 @@ impl Facts {
         Some(facts)
     }
 
-    /// Adds the events, storage and node that refine a first explanation. It skips the events of pods that the
-    /// explanation does not name, because each request makes the apiserver scan all events of the namespace.
+    /// Adds the events, storage and node that refine a first explanation. Pod events are read only for the pod that the
+    /// explanation names. Each such request makes the apiserver scan all events of the namespace.
     pub fn add_details(&mut self, snapshot: &Snapshot, object: &Object, first: &Explanation) {
         let meta = object.meta();
         let pod = self.pods.iter().find(|pod| first.pod() == Some(&pod.metadata.name));

@@ -83,8 +83,8 @@ pub fn explain_pod(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timest
 
 /// Returns a key that is greatest for the pod that most likely blocks its workload.
 ///
-/// An unscheduled pod ranks below a starting pod, because it often just needs the room of an old pod. That old pod
-/// stops once the starting pod is available.
+/// An unscheduled pod ranks below a starting pod. The unscheduled pod often just needs the room of an old pod. That old
+/// pod stops once the starting pod is available.
 pub fn urgency(pod: &Pod) -> impl Ord + use<> {
     let is_failing = |status: &ContainerStatus| {
         let is_starting = |reason: &str| matches!(reason, "ContainerCreating" | "PodInitializing");

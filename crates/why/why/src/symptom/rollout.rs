@@ -15,7 +15,7 @@ use crate::explanation::{Evidence, Explanation};
 use crate::reason::Reason;
 use crate::text::format_duration;
 
-/// The replicas of a ReplicaSet or ReplicationController.
+/// The replicas of a ReplicaSet, a ReplicationController or a DaemonSet.
 pub struct Replicas {
     pub desired: i32,
     pub current: i32,
@@ -37,7 +37,7 @@ pub fn failure_of_controller(controller: &ReplicationController) -> Option<Strin
     conditions.find(|c| c.r#type == "ReplicaFailure" && c.status == "True").map(|condition| condition.message.clone())
 }
 
-/// Explains the state of a ReplicaSet or ReplicationController.
+/// Explains the state of a ReplicaSet, a ReplicationController or a DaemonSet.
 pub fn explain_replicas(object: &Object, replicas: &Replicas, facts: &Facts, now: Timestamp) -> Explanation {
     let own_evidence = Evidence::about(
         object.clone(),

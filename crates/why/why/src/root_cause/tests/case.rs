@@ -1,4 +1,4 @@
-//! Expands a case of `cases.yaml`, which describes its format, into the objects of a cluster.
+//! Expands a case of `cases.yaml` into the objects of a cluster. That file documents the format of a case.
 
 use serde_json::{Value, json};
 use squall_api::kinds::CustomName;
