@@ -49,7 +49,7 @@ const UPGRADE: CheckText = CheckText {
 };
 
 const ROLLBACK: CheckText = CheckText {
-    applies_to: "the workloads of the check `upgrade`, if a cluster accepts both directions",
+    applies_to: "the workloads of the check `upgrade`, if a cluster accepts both the upgrade and its rollback",
     problem: "A rollback is needed when something is already wrong, so it must not cause a second outage.",
     limits: "Helm's rollback hooks do not run, and a database migration is not undone. `--only rollout` includes this \
         check.",
@@ -74,14 +74,14 @@ const CRASH: CheckText = CheckText {
     applies_to: "all workloads except data stores and StatefulSets",
     problem: "A release that crashes soon after it becomes ready can replace working pods before the first \
         crash is visible.",
-    limits: "Squall chose the eight seconds. A version that crashes later than `minReadySeconds` still \
+    limits: "The eight seconds are an arbitrary example. A version that crashes later than `minReadySeconds` still \
         replaces working pods.",
 };
 
 const ERRORS: CheckText = CheckText {
     applies_to: "workloads with users, except data stores",
-    problem: "Kubernetes rolls out any version that passes its probes. The check shows how many requests \
-        such a version fails before it is undone.",
+    problem: "Kubernetes rolls out any version that passes its probes, even a broken one. The check counts the \
+        requests that fail until the rollout is undone.",
     limits: "No manifest prevents the error responses, so they produce only a note.",
 };
 
@@ -96,15 +96,16 @@ const SLOW_START: CheckText = CheckText {
     applies_to: "all workloads except data stores",
     problem: "An app sometimes starts slowly, for example with a cold cache. Its probes and its progress \
         deadline must allow for that.",
-    limits: "Squall chose the 40 seconds, so the findings of `startup` and `deadline` in this check are \
-        advice.",
+    limits: "The 40 seconds are an arbitrary example, and your app may never start so slowly. In this check, the rules \
+        `startup` and `deadline` therefore give only advice.",
 };
 
 const UNDO: CheckText = CheckText {
     applies_to: "all workloads except data stores",
     problem: "An undo deletes new pods that have only just started, and recreates old ones. It should not \
         fail any request.",
-    limits: "Both versions work. The check does not cover data that the new version has already migrated.",
+    limits: "The check assumes that both versions work. It does not cover data that the new version has already \
+        migrated.",
 };
 
 const SCALE: CheckText = CheckText {
@@ -118,16 +119,17 @@ const DRAIN: CheckText = CheckText {
     applies_to: "all workloads",
     problem: "Node upgrades evict pods. A workload must stay available during the evictions, and must not \
         block them forever.",
-    limits: "No node is added while another is drained. If `cluster.nodes` leaves a workload only one node, the \
-        check does not run for it.",
+    limits: "The check adds no node during a drain. It skips a workload that can run on only one of the nodes in \
+        `cluster.nodes`.",
 };
 
 const NO_ROOM: CheckText = CheckText {
     applies_to: "rolling updates with a surge pod that needs CPU, memory, a host port or a node of its own",
     problem: "With fewer than four replicas, the default strategy removes no old pod until an additional pod is \
         ready. The rollout never starts if no node can take that pod.",
-    limits: "Squall takes the room away itself, so a stall is no error by default. If you state `cluster.nodes`, \
-        the check runs only for the workloads for which they have too little free capacity. It sends no requests.",
+    limits: "The check fills the cluster artificially, so by default a stalled rollout is not an error. You can \
+        describe your real nodes in `cluster.nodes`. The check then runs only if those nodes have no room for the \
+        surge pod. The check sends no requests.",
 };
 
 const FAILOVER: CheckText = CheckText {
@@ -142,16 +144,17 @@ const NODE_DIES: CheckText = CheckText {
     applies_to: "all workloads",
     problem: "A node can fail without a drain. The workload stays available only if it has ready pods on \
         other nodes.",
-    limits: "Requests to the dead node fail until it is marked as not ready. No manifest prevents that, \
-        so they produce only a note.",
+    limits: "Requests to the dead node fail until the node is marked as not ready. No manifest prevents these \
+        failures, so they produce only a note.",
 };
 
 const NODE_LOST: CheckText = CheckText {
-    applies_to: "workloads with users and a single pod, and Deployments with their own toleration for a dead node",
+    applies_to: "single-pod workloads that have users, and Deployments that set their own toleration for a dead node",
     problem: "Pods on a dead node are replaced only when their toleration expires. Until then, \
         the workload has fewer pods, and a workload with a single pod is down.",
-    limits: "The node returns if a pod is not replaced after the default toleration of 300 seconds, so a longer \
-        outage is cut short. On real processes, Squall skips most of the toleration and adds it to the outage.",
+    limits: "The check waits for a toleration to expire, but no longer than the default of 300 seconds. If the pod is \
+        still not replaced, the node returns. A real outage can therefore last longer. On real processes, Squall \
+        shortens the toleration to 5 seconds. It adds the skipped time to the reported outage.",
 };
 
 const ZONE: CheckText = CheckText {
@@ -165,14 +168,14 @@ const BACK_END: CheckText = CheckText {
     applies_to: "workloads whose configuration names a database or a queue",
     problem: "If a probe depends on a back end, an outage of the back end restarts all pods or removes \
         them from the Service.",
-    limits: "Squall assumes that a simulated app and its HTTP probes respond without their back ends. If \
-        the probes do not, set the fact `probesNeed`.",
+    limits: "Squall assumes that a simulated app and its HTTP probes respond without their back ends. If your HTTP \
+        probes need a back end, list it under `probesNeed` in `squall.yaml`.",
 };
 
 const WEBHOOK: CheckText = CheckText {
     applies_to: "workloads that an admission webhook intercepts",
     problem: "An admission webhook that fails closed blocks the creation of pods while it is down.",
-    limits: "Only webhooks that the tested manifests configure are considered.",
+    limits: "The check covers only the webhooks in the tested manifests.",
 };
 
 const QUOTA: CheckText = CheckText {
@@ -189,7 +192,8 @@ const AUTOSCALER: CheckText = CheckText {
 };
 
 const APPLICATION: CheckText = CheckText {
-    applies_to: "each changed target, and each target with calls, scripts, Jobs, data, tasks or a quorum",
+    applies_to: "each changed target, and each target that has network calls, scripts, Jobs, stored data, background \
+        tasks or a quorum",
     problem: "Workloads that each work alone can fail together: an address is wrong, a wait never ends, or data is \
         not where a new pod looks for it. See [the application](../../concepts/application.md).",
     limits: "The check always runs in the simulation, and has no scenario to export. It does not run for a target with \
@@ -199,9 +203,10 @@ const APPLICATION: CheckText = CheckText {
 const COLD_START: CheckText = CheckText {
     applies_to: "the targets of the check `application`",
     problem: "A rollout starts each pod while the others run. Pods that wait for each other therefore go unnoticed, \
-        until a cluster is restored or a namespace is scaled up from zero. The same holds for a Service or a ConfigMap \
-        that is still in use after a change has removed it: `kubectl apply` leaves it in the cluster, but a new \
-        cluster lacks it. The check therefore starts the pods once more without those objects.",
-    limits: "The check sees only the waits in scripts, and those of a well-known store or of `readyWhen`. It assumes \
-        that a removed Secret, claim or ServiceAccount now comes from somewhere else.",
+        until a cluster is restored or a namespace is scaled up from zero. A change may also remove a Service or a \
+        ConfigMap that is still in use. `kubectl apply` leaves that object in the cluster, but a new cluster lacks it. \
+        The check therefore starts the pods once more without such objects.",
+    limits: "Squall knows what a pod waits for only from three sources: scripts, the image of a well-known data store, \
+        and the setting `readyWhen`. If a change removes a Secret, a claim or a ServiceAccount, the check assumes that \
+        another tool provides it.",
 };
