@@ -9,8 +9,8 @@ use serde::Deserialize;
 use crate::durations::{duration_schema, read_duration};
 use crate::workload::Workload;
 
-/// How much downtime some workloads may have. A workload must match each of `namespaces`, `labels` and `workloads` that
-/// is given.
+/// How much downtime some workloads may have. If several of `namespaces`, `labels` and `workloads` are set, a workload
+/// must match all of them.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "camelCase", deny_unknown_fields)]
 pub struct Availability {
