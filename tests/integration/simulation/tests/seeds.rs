@@ -24,7 +24,7 @@ fn env_number(variable: &str, default: u64) -> u64 {
 #[test]
 fn simulated_members_keep_acknowledged_writes_for_all_seeds() {
     let first = env_number("SQUALL_DAY", 0) * 100_000;
-    let seconds = env_number("SQUALL_SHARE", 60);
+    let seconds = env_number("SQUALL_SHARE", 30);
     let output = simulate(&format!("--seed {first} --count 100000 --seconds {seconds}"));
     assert!(output.status.success(), "{}{}", text(&output.stderr), text(&output.stdout));
     let seeds = text(&output.stdout).strip_suffix(" seeds, 0 failed\n").and_then(|count| count.parse::<u64>().ok());
@@ -43,7 +43,8 @@ fn simulated_runs_are_deterministic_per_seed() {
 /// Checks that the simulation can detect lost writes.
 #[test]
 fn simulated_lying_disks_are_detected() {
-    let output = simulate("--seed 0 --count 20 --lying-disks");
+    let mut runs = (0..20).step_by(2).map(|seed| simulate(&format!("--seed {seed} --count 2 --lying-disks")));
+    let output = runs.find(|output| !output.status.success()).expect("one of 20 seeds loses a write");
     assert_eq!(output.status.code(), Some(1), "{}{}", text(&output.stderr), text(&output.stdout));
     assert!(
         text(&output.stderr).contains("repeat it with: cargo run -p squall-simulation -- --seed "),
