@@ -23,8 +23,8 @@ const TEMPORARY_SUFFIXES: [&str; 5] = ["~", ".swp", ".swo", ".swx", ".tmp"];
 pub struct Stamps(BTreeMap<PathBuf, (Option<SystemTime>, u64)>);
 
 impl Stamps {
-    /// Reads the stamps of the files that `boundary` lets a test read, except for `outputs`. A file that git ignores
-    /// counts only if the command line names it.
+    /// Reads the stamps of the files within `boundary`, except for `outputs`. A git-ignored file is included only if
+    /// the command line names it.
     ///
     /// # Errors
     /// If the project has too many files.

@@ -24,10 +24,11 @@ pub const DEFAULT_RELEASE: &str = "test";
 pub struct Target {
     /// The path by which the user knows the target, such as `charts/web`.
     pub name: String,
-    /// The names that the target would have without the settings of Flux or Argo CD. A baseline file of known errors
-    /// may refer to the target by these names.
+    /// The names that the target would have without the settings of Flux or Argo CD. A baseline file, which lists known
+    /// errors, may refer to the target by these names.
     pub former_names: Vec<String>,
-    /// The names and namespaces that depend on Flux variables. Each maps to its value without those variables.
+    /// The names and namespaces that contain a substituted Flux variable. Each maps to the name that Squall would make
+    /// up if the variable were unknown.
     pub names_without_variables: HashMap<String, String>,
     /// How the documents were produced.
     pub kind: TargetKind,
@@ -60,7 +61,7 @@ pub struct Target {
     pub keeps_values: bool,
     /// Whether the chart calls `lookup` for something that only the user's cluster knows.
     pub has_unknown_lookups: bool,
-    /// The Secrets of other targets whose values were substituted into the documents.
+    /// The Secrets whose values were substituted into the documents. These Secrets belong to other targets.
     pub substituted_secrets: Vec<Document>,
     /// The files and servers that rendering the target may reach.
     pub boundary: Boundary,
@@ -85,12 +86,12 @@ impl Target {
         self.documents.iter().map(|document| document.id(&self.namespace))
     }
 
-    /// Returns the documents, except those that are borrowed from other targets.
+    /// Returns the documents, except those that were copied from other targets.
     pub fn own_documents(&self) -> impl Iterator<Item = &Document> {
         self.documents.iter().filter(|document| document.lender.is_none())
     }
 
-    /// Returns the documents together with the delegated ones.
+    /// Returns the documents, followed by those in [`Self::delegated`].
     pub fn all_documents(&self) -> impl Iterator<Item = &Document> {
         self.documents.iter().chain(&self.delegated)
     }

@@ -33,7 +33,7 @@ pub struct Model {
     pub workloads: Vec<Workload>,
     /// The Services that select their pods by label.
     pub services: Vec<Service>,
-    /// The route backends that name a Service that the target lacks.
+    /// The route backends whose Service is missing from the target.
     pub dangling_backends: Vec<DanglingBackend>,
     /// The PodDisruptionBudgets.
     pub budgets: Vec<Budget>,
@@ -41,7 +41,7 @@ pub struct Model {
     pub quota_namespaces: BTreeSet<String>,
     /// The Pod Security policies, by namespace.
     pub pod_security: BTreeMap<String, NamespacePolicy>,
-    /// The real images; `None` unless the user has asked for some.
+    /// The real container images; `None` if the user has not asked to use real images.
     pub images: Option<Arc<ImageSet>>,
     /// The Jobs that did not succeed while the workloads were measured.
     pub failed_jobs: Vec<FailedJob>,
@@ -55,8 +55,8 @@ pub struct Model {
     pub upgrade: Option<Upgrade>,
 }
 
-/// The other version of a target, and the workloads that an upgrade between the two versions affects. Workloads are
-/// identified by their [titles](crate::WorkloadSpec::title).
+/// The other version of a target, and the workloads that the upgrade affects. Workloads are identified by their
+/// [titles](crate::WorkloadSpec::title).
 #[derive(Debug, Clone, Default)]
 pub struct Upgrade {
     /// The model of the other version.
@@ -116,8 +116,10 @@ impl Model {
         }
     }
 
-    /// Returns a model with each [lenient guess](crate::Profile::lenient_guesses) reversed, and the indexes of the
-    /// affected workloads. Returns `None` if there are no such guesses.
+    /// Returns a model that assumes the opposite of each [lenient guess](crate::Profile::lenient_guesses), and the
+    /// indexes of the affected workloads.
+    ///
+    /// A lenient guess could hide a failure if it were wrong. The result is `None` if there are no such guesses.
     #[must_use]
     pub fn without_lenient_guesses(&self, context: &Context) -> Option<(Self, BTreeSet<usize>)> {
         let mut context = context.clone();

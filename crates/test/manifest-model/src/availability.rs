@@ -1,4 +1,4 @@
-//! How much downtime the project file allows each workload.
+//! The downtime limits that the project file sets for each workload.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -63,7 +63,7 @@ impl Availability {
             && self.labels.iter().all(|(key, value)| has_label(workload, key, value))
     }
 
-    /// Describes the entry's namespaces and labels that match no workload.
+    /// Describes each value in `namespaces` and `labels` that matches no workload.
     #[must_use]
     pub fn unknown_selectors(&self, workloads: &[&Workload]) -> Vec<String> {
         let namespaces =

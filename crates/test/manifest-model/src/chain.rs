@@ -10,7 +10,7 @@ use super::mesh::Mesh;
 use super::profile::known_shutdown::KnownShutdown;
 use super::spec::WorkloadSpec;
 
-/// The containers that run as long as a pod, and the path of a request through them.
+/// The containers that run for a pod's whole lifetime, and the path of a request through them.
 #[derive(Debug, Clone, Default)]
 pub struct Chain {
     /// The containers that a request passes through, in order: the proxies, the app, and the app's back ends. The main
@@ -18,8 +18,8 @@ pub struct Chain {
     pub path: Vec<Member>,
     /// The containers that no request passes through.
     pub bystanders: Vec<Member>,
-    /// The names of the `bystanders` that may belong in `path` after all. The first container of `path` may forward
-    /// requests to them. A bystander is listed only if it stops before that container.
+    /// The names of the `bystanders` that may belong in `path` after all. Each of them stops before the first container
+    /// of `path`, and may receive requests from that container.
     pub doubtful: Vec<String>,
     /// The proxy that a service mesh injects in front of `path`.
     pub mesh: Option<Mesh>,
@@ -40,15 +40,16 @@ pub struct Member {
     pub is_main: bool,
     /// Its role in a request.
     pub role: ContainerRole,
-    /// The port on which it receives requests, if it seems to listen on the pod's address and not only on localhost.
+    /// The port on which it receives requests. This is set only if the container seems to listen on the pod's address,
+    /// rather than just on localhost.
     pub reachable_port: Option<i32>,
     /// Whether it is a well-known proxy for a database.
     pub is_database_proxy: bool,
     /// What it does on its stop signal; `None` if that is unknown.
     pub shutdown: Option<KnownShutdown>,
-    /// The shutdown behavior that the user has stated, if a measurement contradicts it.
+    /// The shutdown behavior that the user stated but a measurement disproved.
     pub overruled: Option<Shutdown>,
-    /// Whether its command runs in a shell that may not forward the stop signal to the program.
+    /// Whether its command runs in a shell that might keep the stop signal from reaching the program.
     pub is_behind_shell: bool,
     /// Whether a measurement has shown that it still runs when the grace period ends.
     pub outlasts_grace: bool,
@@ -60,8 +61,8 @@ pub struct Member {
     pub has_shell: Option<bool>,
     /// The shell or the standard utility that its `preStop` hook starts.
     pub hook_program: Option<String>,
-    /// Its `preStop` hook, as it is written. A malformed `sleep` command is recorded as the sleep that its author
-    /// intended, if that is evident.
+    /// Its `preStop` hook, as it is written. If a malformed `sleep` command has an evident intent, the intended sleep
+    /// is recorded.
     pub hook: PreStop,
     /// The hooks that fail at once, because the image lacks their program or because their `sleep` command is
     /// malformed.
@@ -89,7 +90,7 @@ impl Chain {
         self.path.iter().find(|member| member.role == ContainerRole::App)
     }
 
-    /// Returns the injected proxy, if the simulated pod has it.
+    /// Returns the proxy that a service mesh injects; `None` if the simulation includes no such proxy.
     #[must_use]
     pub fn simulated_mesh(&self) -> Option<&Mesh> {
         self.mesh.as_ref().filter(|mesh| mesh.is_simulated)

@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 use crate::sources::workload;
 use crate::target::Document;
 
-/// Words in the name of a setting whose value is a host name.
+/// If the name of a setting contains one of these words, its value may be a host name.
 const HOST_WORDS: [&str; 8] = ["HOST", "ADDR", "SERVER", "SERVICE", "ENDPOINT", "URL", "BACKEND", "UPSTREAM"];
 
 /// A reference to an object by name.

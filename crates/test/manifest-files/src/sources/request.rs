@@ -30,11 +30,11 @@ pub struct Request {
     pub variables: BTreeMap<String, String>,
     /// What to leave out of directories, as patterns in the syntax of `.gitignore`.
     pub exclude: Vec<String>,
-    /// What `exclude` is relative to, if that is not the working directory of the process.
+    /// The directory that `exclude` is relative to; `None` for the working directory of the process.
     pub working_directory: Option<PathBuf>,
     /// The paths to skip, because another request covers them.
     pub left_out: Vec<PathBuf>,
-    /// The absolute paths of the version that this one is compared with. The search skips them.
+    /// The absolute paths of the other version of the manifests, when two versions are compared. The search skips them.
     pub other_version: Vec<PathBuf>,
     /// A word that is added to the names of the targets.
     pub label: Option<String>,
@@ -44,12 +44,12 @@ pub struct Request {
     pub boundary: Boundary,
     /// Whether `.gitignore` files are disregarded, because git tracks every file below the paths.
     pub is_tracked: bool,
-    /// Whether the targets are tested even if a change leaves their objects the same. It is true if the change adds
-    /// this request to the project file, or if the user names the old version of the chart.
+    /// Whether unchanged targets are tested too. This is true when the tested change adds the request to the project
+    /// file. It is also true when the user names the old version of a chart.
     pub is_new: bool,
 }
 
-/// A shell command in the project file (`squall.yaml`) that prints manifests.
+/// A shell command that prints manifests. It comes from the project file (`squall.yaml`).
 #[derive(Debug, Clone)]
 pub struct Command {
     /// The text for `sh`.
@@ -58,12 +58,12 @@ pub struct Command {
     pub file: PathBuf,
 }
 
-/// The role of one version of the manifests in a test. It decides how often a chart is rendered.
+/// The role of one version of the manifests in a test. The role decides how many times a chart is rendered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
     /// There is no other version. To test an upgrade, each chart is also rendered with higher version numbers.
     Only,
-    /// The version that is tested, and that fixes apply to.
+    /// The version under test. Fixes edit this version.
     New,
     /// The version that is replaced.
     Old,
@@ -76,9 +76,10 @@ pub struct Discovery {
     pub targets: Vec<Target>,
     /// The files, charts and overlays that may contain workloads but cannot be tested.
     pub skipped: Vec<Skipped>,
-    /// What became of each file that looks like a manifest. A test of a change lists each changed file instead.
+    /// What became of each file that looks like a manifest. When two versions are compared, this lists the changed
+    /// files instead.
     pub files: FileUses,
-    /// What the targets were compared with, if the test is about a change.
+    /// What the targets were compared with; `None` if there is only one version.
     pub base: Option<Base>,
     /// The temporary files that the targets refer to. The workspace must be kept until the test ends.
     pub workspace: Workspace,

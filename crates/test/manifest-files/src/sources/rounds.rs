@@ -1,9 +1,9 @@
 //! Finds the Flux and Argo CD objects in the rendered [`Target`]s, and queues the manifests that they deploy. Those
 //! manifests may contain further Flux and Argo CD objects, so this repeats in rounds.
 //!
-//! Such an object may build a directory with its own *settings*, such as patches. These directories come first, because
-//! the settings may change the Flux and Argo CD objects in them. `ApplicationSet` objects and charts follow. The old
-//! and the new version go through the rounds together, so that they get the same kinds of targets.
+//! Such an object may build a directory with its own *settings*, such as patches. Directories with settings are built
+//! first, because the settings may change the Flux and Argo CD objects inside. `ApplicationSet` objects and charts
+//! follow. The old and the new version go through the rounds together, so that they get the same kinds of targets.
 
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -71,7 +71,7 @@ struct Candidate {
     holder: Option<PathBuf>,
 }
 
-/// Queues a build for a directory in any of these cases:
+/// Queues a kustomize build for each directory that meets one of these conditions:
 ///
 /// - Its Flux or Argo CD object has settings.
 /// - An overlay includes it, so it has no target of its own.
@@ -92,8 +92,8 @@ fn queue_builds(versions: &mut [&mut Version], canonical: Canonical<'_>) {
     destinations.retain(|_, all| matches!(&all[..], [new, old] if new != old && !new.is_empty() && !old.is_empty()));
     let mut wanted: HashSet<PathBuf> = versions.iter().flat_map(|it| &it.built_inputs).cloned().collect();
     let mut candidates: Vec<Vec<Candidate>> = versions.iter().map(|_| Vec::new()).collect();
-    // Make two passes. If the first pass chooses to build a directory, the second finds the other objects that apply
-    // it.
+    // Make two passes. The first pass chooses directories to build. The second finds the other Flux and Argo CD objects
+    // that deploy those directories.
     for index in (0..versions.len()).chain(0..versions.len()) {
         let tested: HashSet<&Path> = versions[index].plain_overlays().collect();
         let is_wanted = |it: &mut Synced| {
@@ -109,7 +109,8 @@ fn queue_builds(versions: &mut [&mut Version], canonical: Canonical<'_>) {
         candidates[index].extend(chosen);
     }
     for (version, candidates) in versions.iter_mut().zip(candidates) {
-        // Skip a Flux or Argo CD object that another build may change. It is read again from the result of that build.
+        // Skip a Flux or Argo CD object if another build may change it. The object is read again from the result of
+        // that build.
         let is_final = |own: &Candidate| {
             !own.holder.as_ref().is_some_and(|holder| version.built_inputs.contains(holder))
                 && !candidates.iter().any(|other| other.contains(own) && !own.contains(other))
@@ -160,7 +161,7 @@ impl Candidate {
     }
 }
 
-/// Drops the overlays and plain manifests that are built with Flux or Argo CD settings instead.
+/// Drops the overlays and plain files that are tested only with Flux or Argo CD settings.
 ///
 /// The old version keeps an input if the new version still tests it without settings. Otherwise the change would seem
 /// to add that input.
@@ -178,7 +179,7 @@ fn drop_built_inputs(versions: &mut [&mut Version], canonical: Canonical<'_>) {
     }
 }
 
-/// Replaces each `ApplicationSet` by a target with its `Application` objects.
+/// Replaces each `ApplicationSet` with a target that holds the generated `Application` objects.
 async fn expand_sets(version: &mut Version, workspace: &Workspace) {
     let mut sets: Vec<(String, String, Document)> = Vec::new();
     for target in &mut version.targets {
@@ -187,8 +188,8 @@ async fn expand_sets(version: &mut Version, workspace: &Workspace) {
         let indexes = own().map(|(index, _)| index).collect();
         target.delegate(&indexes);
     }
-    // Skip a set that was already expanded. Otherwise a set that deploys itself through a generated Application would
-    // be expanded in every round.
+    // Skip a set that was already expanded. A set may deploy itself through a generated Application, and would then be
+    // expanded in every round.
     sets.retain(|(.., set)| !version.sets.values().any(|earlier| *earlier == set.json));
     for (parent, namespace, set) in sets {
         let Some(request) = version.requests.get(&parent).cloned() else { continue };

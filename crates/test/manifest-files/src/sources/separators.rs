@@ -7,7 +7,7 @@ use squall_api::manifest::SyntaxError;
 /// The top-level keys that start the description of an object.
 const HEADER_KEYS: [&str; 3] = ["apiVersion", "kind", "metadata"];
 
-/// Returns an error for each object that starts in the document of another object.
+/// Returns an error for each missing `---` between two objects.
 pub fn missing(text: &str) -> Vec<SyntaxError> {
     let mut errors = Vec::new();
     // For each header key, the lines of its first and its second occurrence in this document.

@@ -1,5 +1,7 @@
-//! Lets each [`Target`] borrow the objects that it needs from other targets. Examples are a NetworkPolicy that selects
-//! its pods, its Namespace, a ConfigMap that it mounts, and the definitions of its custom kinds.
+//! Lets each [`Target`] *borrow* objects: the target gets a copy of the objects that it needs from other targets.
+//!
+//! Examples are the target's Namespace, the definitions of its custom kinds, a mounted ConfigMap, and a NetworkPolicy
+//! that selects the target's pods.
 //!
 //! The files do not say which targets share a cluster. Targets that define the same workload count as different
 //! environments. An object goes to the environment with the most similar path: a policy in `policies/dev` goes to
@@ -13,7 +15,7 @@ use super::references::{self, Reference};
 use super::workload;
 use crate::target::{DEFAULT_NAMESPACE, Document, Target, TargetKind};
 
-/// The kinds that apply to all pods of their namespace, or to those that they select.
+/// The kinds that affect all pods in a namespace, or the pods that match a selector.
 const NAMESPACE_WIDE_KINDS: [&str; 3] = ["LimitRange", "NetworkPolicy", "ResourceQuota"];
 /// The kinds that a workload refers to by name.
 const NAMED_KINDS: [&str; 6] =
@@ -21,15 +23,15 @@ const NAMED_KINDS: [&str; 6] =
 /// The kinds that attach to a workload or a Service, through a selector or by name.
 const ATTACHED_KINDS: [&str; 7] =
     ["GRPCRoute", "HTTPRoute", "HorizontalPodAutoscaler", "Ingress", "PodDisruptionBudget", "ScaledObject", "Service"];
-/// The kinds that every target offers to the others, even if the target is a chart with workloads.
+/// The kinds that can be borrowed from any target, even from a chart with workloads.
 pub const CLUSTER_KINDS: [&str; 2] = ["CustomResourceDefinition", "Namespace"];
 /// At most this many definitions of one object are compared. The same limit applies to a workload's environments.
 const MAX_ALTERNATIVES: usize = 64;
 
-/// The objects that the targets of one version offer to each other.
+/// The objects that targets can borrow from each other, within one version of the manifests.
 pub struct Offers {
     by_key: HashMap<Key, Vec<Offer>>,
-    /// The names of the targets that define each workload, whatever its namespace.
+    /// Maps the kind and name of a workload to the names of the targets that define it. Namespaces are ignored.
     environments: HashMap<String, Vec<String>>,
 }
 
@@ -46,9 +48,9 @@ enum Key {
     Namespace(String),
     /// The target has an object of this group and kind.
     Kind(String, String),
-    /// The target names an object, given by its namespace and title.
+    /// The target refers to the object with this namespace and title.
     Names(String, String),
-    /// The target has an object, given by its namespace and title.
+    /// The target contains the object with this namespace and title.
     Has(String, String),
 }
 
@@ -72,8 +74,8 @@ impl Offers {
         offers
     }
 
-    /// Adds to `target` the offered objects that apply to either of its versions. `other` holds the documents of its
-    /// other version.
+    /// Copies into `target` the offered objects that its old or new version needs. `other` holds the documents of the
+    /// target's other version.
     pub fn lend(&self, target: &mut Target, other: &[Document]) {
         let own: HashSet<ObjectId> = target.ids().collect();
         let documents: Vec<&Document> = target.documents.iter().chain(other).collect();
@@ -122,11 +124,11 @@ pub fn share(targets: &mut [Target]) {
     targets.iter_mut().for_each(|target| offers.lend(target, &[]));
 }
 
-/// Returns the objects of a target that may apply to other targets.
+/// Returns the objects that other targets may borrow from `target`.
 ///
-/// A target with workloads is an app, and offers less. It offers its policies, ConfigMaps and similar objects only
-/// outside the default namespace. Unrelated apps often end up in the default namespace, because they specify no
-/// namespace. A chart with workloads never offers such objects, because they are meant for the chart's own pods.
+/// A target with workloads is an app, and offers less. An app offers no policies, ConfigMaps or similar objects from
+/// the default namespace, because unrelated apps often end up there. A chart with workloads offers no such objects from
+/// any namespace, because they are meant for the chart's own pods.
 pub fn offered(target: &Target) -> impl Iterator<Item = &Document> {
     let is_app = target.documents.iter().any(workload::is_workload);
     let is_chart = matches!(target.kind, TargetKind::Chart { .. });
@@ -232,7 +234,7 @@ mod tests {
                 "config",
             ),
             ("{apiVersion: a.b/v1, kind: Foo}".to_owned(), vec![("operator", api_with(&definition))], "operator"),
-            // The objects of another app apply only if they specify their namespace.
+            // Only objects with an explicit namespace are borrowed from another app.
             (web.clone(), vec![("api", api_with(&deny))], ""),
             (in_shop(&web), vec![("api", api_with(&in_shop(&deny)))], "api"),
             // Each environment gets its own objects.

@@ -1,4 +1,4 @@
-//! Reads Go and Jinja templates without rendering them, to find the lines of the objects in them.
+//! Finds the line numbers of the objects in a Go or Jinja template, without rendering the template.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use squall_api::manifest;
 
 /// The character that stands for the output of a directive while [`without_directives`] converts a template.
 const OUTPUT: char = '\u{1}';
-/// The keywords that start a directive that produces no output.
+/// A directive that starts with one of these keywords produces no output.
 const CONTROL_WORDS: [&str; 6] = ["if", "else", "end", "range", "with", "define"];
 
 /// The maximum number of times that a template is parsed.
@@ -65,7 +65,7 @@ fn parse_approximately(text: &str) -> Vec<(Value, SourceLocation)> {
     parsed
 }
 
-/// Returns the value of a line such as `kind: Deployment`, if the line has this key and is not indented.
+/// Returns the value of an unindented line such as `kind: Deployment`; `None` if the line does not set `key`.
 pub fn top_level_value<'a>(line: &'a str, key: &str) -> Option<&'a str> {
     let value = line.strip_prefix(key)?.strip_prefix(':')?.split_whitespace().next()?;
     Some(value.trim_matches(['"', '\'']))

@@ -24,8 +24,8 @@ use crate::target::{Document, Input, Skipped, Target, TargetKind};
 pub struct Version {
     /// What is still to be rendered.
     pub jobs: Vec<Job>,
-    /// The overlays that wait, because a Flux or Argo CD object may build them with settings such as patches. An
-    /// overlay that gets no such build is rendered later, as it is.
+    /// The overlays that are not rendered yet. A Flux or Argo CD object may still build them with settings such as
+    /// patches. An overlay that gets no such build is rendered later, as it is.
     pub postponed: Vec<Job>,
     /// What has been read or rendered.
     pub targets: Vec<Target>,
@@ -33,7 +33,7 @@ pub struct Version {
     pub requests: HashMap<String, Arc<Request>>,
     /// The files that cannot be tested.
     pub skipped: Vec<Skipped>,
-    /// The jobs that cannot be rendered here, by name.
+    /// The jobs that cannot be rendered in this environment, by name.
     pub unrendered: HashMap<String, Skipped>,
     /// What became of each file.
     pub files: FileUses,
@@ -54,11 +54,11 @@ pub struct Version {
     searches: Vec<Arc<Request>>,
     /// The directory of each overlay that the search found, by the name of its target.
     overlays: HashMap<String, PathBuf>,
-    /// The names of the overlays that are built with Flux or Argo CD settings instead.
+    /// The names of the overlays that are tested only with Flux or Argo CD settings.
     replaced_overlays: HashSet<String>,
     /// The absolute path of each chart that the user did not name, by the name of its target.
     unnamed_charts: HashMap<String, PathBuf>,
-    /// The absolute paths of the charts that a release installs.
+    /// The absolute paths of the charts that are installed by a release, such as a Flux `HelmRelease`.
     installed_charts: HashSet<PathBuf>,
     /// The releases that were queued in earlier rounds, each as the JSON of its Flux or Argo CD object. They are not
     /// queued again, because an `Application` may install itself.
@@ -118,8 +118,8 @@ impl Version {
         Ok(version)
     }
 
-    /// Returns the tracked files that match `.gitignore`, together with their parent directories. Looks in the
-    /// repository of each directory in `request`.
+    /// Returns the tracked files that match `.gitignore`, together with their parent directories. The search covers the
+    /// git repository of each directory in `request`.
     async fn tracked_but_ignored(&mut self, request: &Request) -> HashSet<PathBuf> {
         let directories = request.paths.iter().filter(|path| path.is_dir() && !request.is_tracked);
         let roots: BTreeSet<PathBuf> = directories.filter_map(|path| Some(Git::containing(path).ok()?.root)).collect();
@@ -167,8 +167,8 @@ impl Version {
         Ok(())
     }
 
-    /// Returns a name for the target that `object` deploys, and records its origin. `parent` is the target that
-    /// contains `object`.
+    /// Returns a name for the target that `object` deploys, and records that target's [`Origin`]. `parent` is the
+    /// target that contains `object`.
     pub fn adopt(
         &mut self,
         parent: &str,
@@ -212,7 +212,7 @@ impl Version {
         self.searches.iter().find(|request| request.covers(&directory) && !leaves_out(request)).cloned()
     }
 
-    /// Takes the objects that install a chart out of their targets, and adds a job for each.
+    /// Queues a job for each Flux or Argo CD object that installs a chart. The object is removed from its target.
     pub fn queue_releases(&mut self) {
         let mut releases = gitops::take_releases(&mut self.targets, &self.requests);
         releases.retain(|release| !self.earlier_releases.contains(&release.object.json.to_string()));
@@ -237,7 +237,7 @@ impl Version {
         self.drop_replaced();
     }
 
-    /// Drops the overlays and plain files whose paths `is_dropped` selects.
+    /// Drops each overlay and plain file for which `is_dropped` returns true.
     pub fn drop_inputs(&mut self, is_dropped: impl Fn(&Path) -> bool) {
         let overlays = self.overlays.iter().filter(|(_, directory)| is_dropped(directory));
         self.replaced_overlays.extend(overlays.map(|(name, _)| name.clone()));
@@ -292,7 +292,7 @@ impl Version {
             }
         }
         for skipped in &self.skipped {
-            // Do not resolve the path. It may be a link to a file that the test may not read, and the report must not
+            // Do not resolve the path. It may link to a file outside the test's boundary, and the report must not
             // reveal that file's path.
             let file = paths::absolute(Path::new(&skipped.location.file));
             self.files.insert(file, FileUse::Skipped(skipped.reason.clone()));

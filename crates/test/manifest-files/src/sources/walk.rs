@@ -38,7 +38,7 @@ pub struct Found {
     pub kustomizations: Vec<Entry>,
     /// The files that may be manifests. The files that the user named come first, in the user's order.
     pub files: Vec<Entry>,
-    /// The directories that the user named and that are neither charts nor kustomizations.
+    /// The directories that the user named, except for charts and kustomizations.
     pub plain_directories: Vec<PathBuf>,
     /// What could not be listed.
     pub skipped: Vec<Skipped>,
@@ -46,7 +46,7 @@ pub struct Found {
     pub left_out: FileUses,
 }
 
-/// Fails if the manifests at a path or a URL may not be read.
+/// Fails if `boundary` forbids reading from `path`, which can also be a URL.
 pub fn check_source(path: &Path, boundary: &Boundary) -> anyhow::Result<()> {
     if path.to_str().is_some_and(download::is_url) {
         ensure!(!boundary.is_offline, "{} is not downloaded, because --offline is set", path.display());
@@ -58,8 +58,8 @@ pub fn check_source(path: &Path, boundary: &Boundary) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Walks the paths of a request. `tracked` holds the files that git tracks although they match `.gitignore`, plus their
-/// parent directories, all as canonical paths.
+/// Walks the paths of a request. `tracked` holds the tracked files that match `.gitignore`, and their parent
+/// directories. The paths in `tracked` are canonical.
 pub fn walk(request: &Request, tracked: &HashSet<PathBuf>) -> anyhow::Result<Found> {
     let visited = request.other_version.iter().filter_map(|path| path.canonicalize().ok()).collect();
     let mut walker =
@@ -154,8 +154,8 @@ impl Walker<'_> {
         let skipped_before = self.found.skipped.len();
         let directories =
             self.walk_tree(start((!self.request.is_tracked).then(|| ignores_above(&root.real))), exclusions)?;
-        // If nothing was found, walk the directory again without the `.gitignore` files. The user may have named a
-        // directory of generated manifests, which a pattern such as `build/*` ignores.
+        // If nothing was found, walk the directory again without the `.gitignore` files. A pattern such as `build/*`
+        // may hide the generated manifests that the user wants to test.
         if self.count() == count_before && !root.real.join(".git").exists() {
             for directory in &directories {
                 self.visited.remove(directory);
@@ -166,8 +166,8 @@ impl Walker<'_> {
         Ok(())
     }
 
-    /// Walks depth first and returns the visited directories. Symbolic links are visited last, so that a file in the
-    /// tree is reported under its own path, and not under the path of a link to it.
+    /// Walks depth first and returns the visited directories. Symbolic links are visited last, so that each file in the
+    /// tree is reported under its own path rather than a link's path.
     fn walk_tree(&mut self, root: Pending, exclusions: &Exclusions) -> anyhow::Result<Vec<PathBuf>> {
         let mut directories = Vec::new();
         let mut queue = VecDeque::from([root]);
@@ -189,8 +189,8 @@ impl Walker<'_> {
         Ok(directories)
     }
 
-    /// Records whether a directory is a chart or a kustomization, and returns its entries that still have to be
-    /// visited.
+    /// Returns the entries of a directory that are still to be visited. If the directory is a chart or a kustomization,
+    /// it is added to `found`.
     fn visit(&mut self, pending: &Pending, exclusions: &Exclusions) -> anyhow::Result<Vec<Pending>> {
         let is_named = self.named_directories.contains(&pending.entry.real);
         let directory = Entry { is_named, ..pending.entry.clone() };

@@ -10,8 +10,8 @@ use super::syntax::{Entry, Node, NodeKind, column, line_end, line_start};
 
 const MERGE_KEY: &str = "<<";
 
-/// An object in the text of a document. Each method returns the whole new text. It returns `None` if the field is not
-/// written out in the object, for example because it comes from a YAML alias.
+/// An object in the text of a document. Each method returns the whole new text. A method returns `None` if the field is
+/// not written out in the object. For example, the field may come from a YAML alias.
 pub struct Editor<'a> {
     pub text: &'a str,
     pub object: &'a Node,
@@ -83,7 +83,7 @@ impl Editor<'_> {
         Some(self.splice(range, ""))
     }
 
-    /// Replaces the last item of the block sequence `to` by the text of the item `from`, including its comments.
+    /// Copies the text and comments of the item `from`. The copy replaces the last item of the block sequence `to`.
     pub fn copy_text(&self, from: &str, to: &str) -> Option<String> {
         let source = self.object.find(&segments(from)).filter(|source| source.is_block())?;
         let copy = &self.object.find(&segments(to)).filter(|list| list.is_block())?.entries.last()?.value;
@@ -116,7 +116,7 @@ impl Editor<'_> {
         if other_lines.is_empty() && !old.is_empty() && range.start < key_line_end {
             return self.splice(range, first_line.trim_start());
         }
-        // The comments around the old value stay, and the first of them stays on the line of the key.
+        // Keep the comments around the old value. The first comment goes on the key's line.
         let key = &self.text[entry.start..range.start.min(key_line_end)];
         let key_end = entry.start + key.split(" #").next().unwrap_or(key).trim_end().len();
         let end = line_end(self.text, range.end);

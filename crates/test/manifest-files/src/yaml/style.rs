@@ -21,7 +21,7 @@ pub struct Style<'a> {
     pub is_json: bool,
 }
 
-/// Returns a mapping or a list of mappings in block style.
+/// Formats a mapping, or a list of mappings, as block-style YAML.
 pub fn to_block_yaml(value: &Value) -> String {
     Style::default().document(value)
 }
@@ -94,7 +94,7 @@ impl<'a> Style<'a> {
         format!("{value:#}").lines().map(reindent).collect::<Vec<_>>().join("\n")
     }
 
-    /// Returns a key or a string.
+    /// Formats a key or a string value, with quotes where needed.
     pub fn string(self, text: &str) -> String {
         // Keep the user's quoting of a placeholder. After substitution, `${PORT}` is a number, but `"${PORT}"` is a
         // string.
@@ -124,7 +124,7 @@ pub fn indent(text: &str, prefix: &str) -> String {
     text.split('\n').enumerate().map(line).collect::<Vec<_>>().join("\n")
 }
 
-/// Returns a string of several lines as a literal block, if that form can represent it.
+/// Formats a multi-line string as a literal block (`|`); `None` if such a block cannot represent the string.
 fn literal(text: &str) -> Option<String> {
     let lines = text.strip_suffix('\n').unwrap_or(text);
     let is_printable = !lines.chars().any(|character| character != '\n' && is_invisible(character));

@@ -1,4 +1,4 @@
-//! A file of YAML or JSON documents that changes are applied to.
+//! Applies changes to a file of YAML or JSON documents.
 
 use std::ops::Range;
 
@@ -19,7 +19,7 @@ const BYTE_ORDER_MARK: &str = "\u{feff}";
 #[derive(Debug)]
 pub struct YamlText {
     pub text: String,
-    /// The objects, with their placeholders. Each item of a `List` is an object.
+    /// The objects, with their `${VAR}` placeholders still in place. Each item of a `List` is an object.
     pub objects: Vec<Value>,
     sections: Vec<Section>,
 }
@@ -52,7 +52,8 @@ impl YamlText {
     }
 
     /// Returns the text with `changes` applied. Each change refers to one of [`Self::objects`] by index. A file without
-    /// objects counts as one empty mapping. Fails unless the new text parses to exactly the changed objects.
+    /// objects counts as one empty mapping. The new text is parsed again, and any difference from the intended objects
+    /// is an error.
     pub fn apply(&self, changes: &[Change]) -> Result<String> {
         let mut text = self.text.clone();
         for section in self.sections.iter().rev() {

@@ -56,7 +56,7 @@ impl WorkloadSpec {
         keys.iter().any(|key| is_zone_label(key)).then_some(Pin::Zone)
     }
 
-    /// Returns whether the workload is limited to one pod per node or per zone; `None` if it has no such limit.
+    /// Returns the workload's limit of one pod per node or per zone; `None` if it has no such limit.
     #[must_use]
     pub fn exclusion(&self) -> Option<Exclusion> {
         if self.self_anti_affinity().any(|(_, term)| is_zone_label(&term.topology_key)) {
@@ -116,7 +116,7 @@ impl WorkloadSpec {
             .or_else(|| self.host_port().map(SurgeConflict::HostPort))
     }
 
-    /// Whether a rollout removes no old pod until a new pod is available.
+    /// Whether a rollout waits for a new pod to be available before it removes any old pod.
     #[must_use]
     pub fn needs_surge(&self) -> bool {
         if self.kind == WorkloadKind::DaemonSet && self.strategy == Strategy::InPlace {
@@ -137,7 +137,7 @@ impl WorkloadSpec {
     }
 }
 
-/// Whether a node label names a zone, in its current or its deprecated form.
+/// Whether `key` is the current or the deprecated node label for zones.
 #[must_use]
 pub fn is_zone_label(key: &str) -> bool {
     key.ends_with("/zone")

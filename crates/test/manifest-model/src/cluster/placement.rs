@@ -19,7 +19,7 @@ use super::volumes::{Disk, Storage};
 use crate::manifests::Manifests;
 use crate::spec::WorkloadSpec;
 
-/// The maximum number of pods that a workload is tested with, unless it needs a pod on every test node.
+/// The maximum number of pods that a workload is tested with. A workload that needs a pod on every test node is exempt.
 pub const MAX_REPLICAS: i32 = 8;
 
 /// Where the pods of a workload can run in the user's cluster, and how many of them fit.
@@ -37,11 +37,11 @@ pub struct Placement {
     pub capacity: Option<i32>,
     /// Whether the stated nodes have no room for a surge pod.
     pub is_full: bool,
-    /// The number of stated nodes or zones, if the workload can run only one pod in each.
+    /// How many nodes or zones the workload can use. This is set only if the workload is limited to one pod in each.
     pub(crate) domains: Option<Domains>,
 }
 
-/// How many nodes or zones a workload can use, if it can run only one pod in each.
+/// The number of usable nodes or zones, for a workload that is limited to one pod in each.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Domains {
     /// The number in the user's cluster; `None` if it is unknown.
@@ -53,13 +53,13 @@ pub struct Domains {
 /// Why no rollout of a workload can finish.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Hang {
-    /// Its pods share a volume that only one of them can use, so not even the first version becomes available.
+    /// Several pods need a volume that only one pod can use. Not even the first version becomes available.
     SeveralPodsOnDisk,
     /// The new pod needs a volume that the old pod holds.
     DiskInUse,
     /// Each node or zone has an old pod that keeps the new pod away.
     NoSpareDomain,
-    /// The old pods use up the nodes.
+    /// The old pods leave no room on the nodes.
     NoCapacity,
 }
 
@@ -188,7 +188,7 @@ pub fn without_node_names(pod: &mut PodSpec) {
     }));
 }
 
-/// Returns the indexes of the node pools in which an empty node could run a pod of the workload.
+/// Returns the indexes of the node pools that could run a pod of the workload if their nodes were empty.
 fn eligible_pools(workload: &WorkloadSpec, pools: &[Pool]) -> BTreeSet<usize> {
     let mut pod = workload.pod().clone();
     without_node_names(&mut pod);
@@ -239,7 +239,7 @@ fn on_stated_nodes(
             let tested = i32::try_from(nodes.len()).unwrap_or(i32::MAX);
             return Some(Domains { real: Some(real).filter(|_| is_pinned || !may_grow), tested });
         }
-        // Nodes without the label are in no domain, and take any number of pods.
+        // A node without the label is in no topology domain, so it can run any number of pods.
         let real: BTreeSet<&str> = pools.iter().map(|pool| pool.template.label(key)).collect::<Option<_>>()?;
         let tested: BTreeSet<_> = nodes.iter().map(|node| cluster.test_nodes()[*node].label(key)).collect();
         Some(Domains { real: i32::try_from(real.len()).ok(), tested: i32::try_from(tested.len()).ok()? })

@@ -24,7 +24,7 @@ pub struct Unit {
     pub files: Vec<ManifestFile>,
     /// Whether these are the files that the user named.
     pub is_named: bool,
-    /// Whether this is a file that repeats the objects of another file in its directory.
+    /// Whether the unit is one of several alternative files that define the same objects.
     pub is_alternative: bool,
     /// Whether any of the objects runs pods.
     pub has_workloads: bool,
@@ -70,8 +70,8 @@ pub fn divide(named: Vec<ManifestFile>, found: Vec<ManifestFile>) -> Vec<Unit> {
     units
 }
 
-/// Returns the ID of a document, if it has a name. The namespace of a workload is left out, because its copies for
-/// several environments often differ only in their namespace.
+/// Returns the ID of a document, if it has a name. A workload's ID has no namespace, because each environment often
+/// runs the same workload in a different namespace.
 pub fn identity(document: &Document, default_namespace: &str) -> Option<ObjectId> {
     let mut id = document.id(default_namespace);
     if workload::is_workload(document) {

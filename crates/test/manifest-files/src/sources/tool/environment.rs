@@ -6,17 +6,18 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 
-/// The variable in which the user lists more variables to allow, separated by commas. `VAULT_*` matches a prefix.
+/// The user can extend the allowlist by setting this variable to a comma-separated list. An entry such as `VAULT_*`
+/// matches by prefix.
 const EXTRA_VARIABLES: &str = "SQUALL_TOOL_ENV";
 
-/// The variables that any program needs in order to start, even behind the shim of a version manager.
+/// The variables that any program needs in order to start. They include those of version managers such as asdf.
 const BASIC: &str = "HOME,LOGNAME,PATH,TMPDIR,TZ,USER,XDG_*,LD_LIBRARY_PATH,NIX_*,SNAP*,CONDA_PREFIX,PYENV_*,PYTHONPATH,\
                      AQUA_*,ASDF_*,HERMIT_*,MISE_*,PROTO_*,DEVELOPER_DIR";
 /// The variables that locate Helm's configuration. Helm's other variables are left out, because they select a cluster
 /// or change the output.
 const HELM: &str = "HELM_CACHE_HOME,HELM_CONFIG_HOME,HELM_CONTENT_CACHE,HELM_DATA_HOME,HELM_PLUGINS,HELM_REGISTRY_*,\
                     HELM_REPOSITORY_*,HELMFILE_*";
-/// The user's configuration of git, as opposed to the variables that select a repository.
+/// The variables that configure git. Those that select a repository are left out.
 const GIT: &str = "GIT_ASKPASS,GIT_CONFIG_COUNT,GIT_CONFIG_GLOBAL,GIT_CONFIG_KEY_*,GIT_CONFIG_NOSYSTEM,GIT_CONFIG_SYSTEM,\
                    GIT_CONFIG_VALUE_*,GIT_EXEC_PATH,GIT_SSH*,GIT_SSL_*,SUDO_UID";
 /// The variables for proxies, certificates, common credential helpers and decryption filters.
@@ -59,7 +60,7 @@ impl Tool {
 }
 
 impl Network {
-    /// Returns the access for a test with or without `--offline`.
+    /// Returns `Denied` for a test with `--offline`, and `Allowed` otherwise.
     pub const fn unless_offline(is_offline: bool) -> Self {
         if is_offline { Self::Denied } else { Self::Allowed }
     }

@@ -81,7 +81,7 @@ impl Invocation {
         Self { directory: Some(directory.to_owned()), ..self }
     }
 
-    /// Runs a tool that has to succeed, and returns its standard output. An error message is joined into one line.
+    /// Runs the tool, and returns its standard output. Any failure becomes an error with a one-line message.
     pub async fn output(self) -> anyhow::Result<String> {
         let program = self.tool.name();
         match self.run().await {

@@ -1,8 +1,8 @@
 //! Starts a program that cannot open network connections.
 //!
-//! The callers refuse the URLs that they find in charts and kustomizations. That search cannot be complete: kustomize
-//! can assemble a URL from patches, for example. On Linux, this module therefore makes the kernel block the
-//! connections.
+//! The callers search charts and kustomizations for URLs, and refuse any that they find. That search cannot be
+//! complete: kustomize can assemble a URL from patches, for example. On Linux, this module therefore makes the kernel
+//! block the connections.
 
 use std::io;
 
@@ -27,7 +27,7 @@ pub fn spawn(command: &mut Command) -> io::Result<Child> {
     })
 }
 
-/// Returns whether the program is a snap. Its launcher is setuid, and cannot run under a filter.
+/// Returns whether the program is a snap. The snap launcher is setuid, and cannot run under a seccomp filter.
 fn is_snap(command: &Command) -> bool {
     let directories = std::env::var_os("PATH").unwrap_or_default();
     let mut candidates = std::env::split_paths(&directories).map(|it| it.join(command.as_std().get_program()));

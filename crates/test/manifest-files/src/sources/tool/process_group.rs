@@ -1,4 +1,4 @@
-//! Kills a tool and all its children when this process stops waiting for them, even if this process gets SIGKILL.
+//! Kills a tool and all its children when Squall stops waiting for them. This works even if Squall gets SIGKILL.
 
 use std::io;
 use std::process::Stdio;
@@ -6,8 +6,8 @@ use std::process::Stdio;
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::process::{Child, Command};
 
-/// The script of the group's leader. It kills the group when its standard input closes, which happens whenever this
-/// process exits.
+/// The script of the group's leader. The leader kills the group when its standard input closes. That input closes
+/// whenever Squall exits.
 const WATCHDOG: &str = "read -r _; kill -s KILL 0";
 
 /// A process group that is killed on drop.
