@@ -123,7 +123,7 @@ impl Project {
     /// Reads the closest project file in the working directory or above it, up to the root of the repository.
     ///
     /// # Errors
-    /// If the file cannot be read, is invalid, or names something outside the boundary.
+    /// If the file cannot be read, is invalid, or names a path or URL that `boundary` forbids.
     pub fn find(working_directory: &Path, boundary: &Boundary) -> anyhow::Result<Option<Self>> {
         let Some(directory) = locate(working_directory) else { return Ok(None) };
         let name = directory.join(FILE_NAME).display().to_string();
@@ -134,7 +134,7 @@ impl Project {
         Ok(Some(project))
     }
 
-    /// Fails if the file names a path or a URL that may not be read.
+    /// Fails if the project file names a path or URL that `boundary` forbids.
     fn check_sources(&self, boundary: &Boundary) -> anyhow::Result<()> {
         for entry in &self.targets {
             let request = self.request(entry, &Request { boundary: boundary.clone(), ..Request::default() });
@@ -152,7 +152,7 @@ impl Project {
         Ok(())
     }
 
-    /// Parses a project file. Returns `None` for a manifest or a scenario that happens to be named `squall.yaml`.
+    /// Parses a project file. Returns `None` if the file is really a manifest or a scenario.
     fn parse(text: &str, name: &str) -> anyhow::Result<Option<Self>> {
         let documents = manifest::documents(text);
         match documents.as_ref().map(|documents| documents.first()) {
@@ -172,10 +172,10 @@ impl Project {
         }
     }
 
-    /// Reads the old version of the project file. Without one, the old project is empty.
+    /// Reads the old version of the project file. If the old revision has no such file, the result is an empty project.
     ///
     /// # Errors
-    /// If the old project file is invalid, or names something outside the boundary.
+    /// If the old project file is invalid, or names a path or URL that `tree.boundary` forbids.
     pub fn read_old(&self, tree: &OldTree) -> anyhow::Result<Self> {
         let Some(file) = tree.to_old(&self.resolve(FILE_NAME.as_ref())) else { return Ok(self.clone()) };
         let name = tree.describe(&file.to_string_lossy());
@@ -189,12 +189,12 @@ impl Project {
         Ok(old)
     }
 
-    /// Returns the project for rendering the old files. Also marks each entry as new if `old` lacks it.
+    /// Returns the project for rendering the old files. Also marks the entries that `old` lacks as new.
     ///
     /// If both versions have an entry for a target, the old files are rendered with the old entry.
     ///
     /// The returned project also keeps each old entry whose path no longer exists. A new entry is used for both
-    /// versions, because adding an entry changes only the test and not the deployment.
+    /// versions. Adding an entry changes only the test, not the deployment.
     ///
     /// The second result lists the removed entries whose paths still exist. Each is described by its path and name.
     #[must_use]
@@ -224,8 +224,8 @@ impl Project {
         (Self { targets, ..self.clone() }, dropped.into_iter().map(describe).collect())
     }
 
-    /// Returns a request for each entry to test. If `request` has paths, they replace the paths in the project file.
-    /// The options of `request` override the options in the project file.
+    /// Returns a [`Request`] for each selected entry under `targets`. If `request` has paths, they replace the paths in
+    /// the project file. The options of `request` override the options in the project file.
     #[must_use]
     pub fn requests(&self, request: &Request, repository: &Repository) -> Vec<Request> {
         let key = |path: &Path| repository.relative(&path.to_string_lossy());
@@ -257,8 +257,8 @@ impl Project {
         requests
     }
 
-    /// Describes the workloads, namespaces and labels that appear in the project file but in none of the models. They are
-    /// probably misspelled.
+    /// Describes the project file's unknown workloads, namespaces and labels. They appear in none of the `models`, so
+    /// they are probably misspelled.
     #[must_use]
     pub fn unknown_names(&self, models: &[Model]) -> Vec<String> {
         let objects = models.iter().flat_map(|model| &model.objects);
@@ -317,11 +317,11 @@ pub fn locate(working_directory: &Path) -> Option<PathBuf> {
     None
 }
 
-/// Replaces the `cluster` block in `text`, the content of the project file `name`. An existing `autoscaled: true` is
-/// kept, because Squall cannot always detect an autoscaler.
+/// Replaces the `cluster` block in the `text` of a project file. `name` is the file name for error messages. An
+/// existing `autoscaled: true` is kept, because Squall cannot always detect an autoscaler.
 ///
 /// # Errors
-/// If the result would not be a valid project file, or would differ in another key.
+/// If the result would not be a valid project file, or if any key other than `cluster` would change.
 pub fn with_cluster(text: &str, name: &str, mut cluster: ClusterShape) -> anyhow::Result<String> {
     let keys = |text: &str| {
         let first = manifest::documents(text).ok()?.into_iter().next();

@@ -9,15 +9,16 @@ use squall_lab::runner::measurement::Measurements;
 use squall_manifest_files::quoted_input::REDACTED;
 use squall_manifest_model::{Model, Pods, secret_forms};
 
-/// The minimum length of a value that is redacted. Shorter values, such as `true` or a port, occur in any text.
+/// Only values of at least this length are redacted. Shorter values, such as `true` or a port, occur in any text.
 const MIN_VALUE_LEN: usize = 6;
 
-/// The values of the Secrets of some targets, longest first.
+/// The Secret values in the tested manifests, longest first.
 #[derive(Debug, Default)]
 pub struct SecretValues(Vec<String>);
 
 impl SecretValues {
-    /// Collects each line of each value, and its base64 form, from both versions of the targets.
+    /// Collects the Secret values from the old and new manifests, both as plain text and in base64. A value with
+    /// several lines is collected line by line.
     pub fn of<'a>(models: impl IntoIterator<Item = &'a Model>) -> Self {
         let versions = |model: &'a Model| [Some(model), model.upgrade.as_ref().map(|upgrade| &*upgrade.other)];
         let mut all = BTreeSet::new();
@@ -48,7 +49,7 @@ impl SecretValues {
         self.0.iter().any(|value| text.contains(value))
     }
 
-    /// Redacts the parts of a run's record that may quote the output of a container.
+    /// Redacts a run's record wherever it may quote a container's output.
     pub fn redact_record(&self, record: &mut Record) {
         let mut texts: Vec<&mut String> = Vec::new();
         texts.extend(record.logs.iter_mut().flat_map(|log| &mut log.lines).map(|line| &mut line.text));
@@ -66,7 +67,7 @@ impl SecretValues {
         texts.into_iter().for_each(|text| self.redact(text));
     }
 
-    /// Redacts the parts of measurements that may repeat the output of a container.
+    /// Redacts the measurements wherever they may quote a container's output.
     pub fn redact_measurements(&self, measurements: &mut Measurements) {
         let failures = measurements.workloads.iter_mut().filter_map(|result| result.as_mut().err());
         let texts = failures.flat_map(|failure| failure.log.iter_mut().chain([&mut failure.reason]));

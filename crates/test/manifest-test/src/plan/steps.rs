@@ -1,8 +1,9 @@
 //! The steps of each check: what happens to the cluster, and what happens to each workload meanwhile.
 //!
 //! Steps are grouped into arms, which run in parallel. Each namespace has an arm that deploys its objects, and the
-//! first of these arms also injects the faults. Each workload has an arm that sends requests to the workload and rolls
-//! it out. All arms synchronize at a barrier before the check. Interdependent arms also synchronize after the check.
+//! first of these arms also injects the faults. Each workload also has an arm, which sends the requests and starts the
+//! rollout. All arms synchronize at a barrier before the check. Arms that depend on each other also synchronize after
+//! the check.
 
 use std::time::Duration;
 
@@ -27,17 +28,17 @@ use super::step::{
 use super::{argo, clients, images, nodes, timing};
 use crate::check::Check;
 
-/// How long a version that never works stays deployed, in seconds.
+/// How long a check keeps a broken version deployed, in seconds.
 pub const BROKEN_VERSION_SECONDS: u64 = 20;
-/// The timeout of a drain if Squall already knows that a budget blocks it.
+/// The timeout for draining a node when a PodDisruptionBudget is known to block the drain.
 const BLOCKED_DRAIN_TIMEOUT: Duration = Duration::from_secs(6);
 /// How long requests continue after a workload has recovered. By then, every node has dropped the old endpoints.
 pub const AFTERMATH_SECONDS: u64 = 2;
 /// The time after which Kubernetes has certainly marked a dead node as not ready, in seconds.
 const DETECTION_SECONDS: u64 = 60;
-/// The longest outage of a node or a leader that a check causes during a rollout, in seconds.
+/// How long the check `node-dies` keeps a node down, in seconds. The leader outages in `failover` are shorter.
 const NODE_OUTAGE_SECONDS: u64 = 70;
-/// The fault of the check `node-lost`.
+/// The name of the fault that the check `node-lost` injects.
 const LOST_NODE: &str = "lost-node";
 /// The ResourceQuota of the check `quota`.
 const FULL_QUOTA: &str = "squall-test-full";
@@ -99,7 +100,7 @@ impl Script<'_> {
         self.batch.observed.iter().map(|index| &self.model.workloads[*index])
     }
 
-    /// Returns the steps of the check that run in each namespace.
+    /// Returns the check's steps for one namespace.
     fn in_namespace(&self, namespace: &str) -> Vec<Step> {
         let workloads = self.batch.workloads(self.model);
         match self.check {
@@ -123,7 +124,7 @@ impl Script<'_> {
         }
     }
 
-    /// Returns the steps of the check that run once for the whole cluster.
+    /// Returns the check's cluster-wide steps, which run only once.
     fn in_cluster(&self) -> Vec<Step> {
         let check = self.check;
         match check {
@@ -156,7 +157,7 @@ impl Script<'_> {
         }
     }
 
-    /// Returns the arm of a workload, which will have the index `position` in the scenario.
+    /// Returns the arm of a workload. `position` is the arm's index in the scenario.
     pub fn workload_arm(&self, index: usize, position: usize) -> (Arm, WorkloadArm) {
         let workload = &self.model.workloads[index];
         let timeout = timing::rollout_timeout(workload);
@@ -198,8 +199,8 @@ impl Script<'_> {
 
 /// Waits for the first version of a workload.
 ///
-/// If the workload's pods compete for one disk, the check `rollout` waits here for only one pod. It waits for the other
-/// pods during the check itself, in order to observe why they are blocked.
+/// If the workload's pods compete for one disk, the check `rollout` waits here for only one pod. The wait for the other
+/// pods is part of the check itself, so that the check can observe why they are blocked.
 fn first_version(workload: &Workload, check: Check) -> Step {
     if check != Check::Rollout || workload.hang() != Some(Hang::SeveralPodsOnDisk) {
         return started(workload);
@@ -236,8 +237,8 @@ fn workload_steps(check: Check, workload: &Workload, backend: Backend) -> Vec<St
     // Wait for the first new pod. If an Argo Rollout pauses before it creates that pod, wait for the pause instead.
     let first_pod = if argo::starts_paused(workload) { argo::paused(workload) } else { has_ready_pod(image.clone()) };
     let first_pod_timeout = timing::first_pod_timeout(workload);
-    // With `Recreate`, the Deployment records the new revision only after the old pods are gone. An undo before that
-    // would fail or skip a revision, so wait for a new pod first.
+    // With `Recreate`, the Deployment records the new revision only after the old pods are gone. An earlier undo would
+    // fail or skip a revision, so wait for a new pod first.
     let created =
         Condition::Pods { image: Some(image), labels: [].into(), ready: None, active: Some(Count::AtLeast(1)) };
     let recorded = (workload.strategy == Strategy::Recreate).then(|| wait(created, first_pod_timeout));
@@ -254,7 +255,7 @@ fn workload_steps(check: Check, workload: &Workload, backend: Backend) -> Vec<St
         Check::Failover | Check::NodeDies => {
             vec![roll, wait(finished, timeout + Duration::from_secs(NODE_OUTAGE_SECONDS))]
         }
-        // The pauses of a Rollout begin when its first new pods are available.
+        // An Argo Rollout starts to pause only when its first new pods are available.
         Check::Errors if workload.rollout().is_some() => then_undo(vec![
             roll,
             wait(first_pod, first_pod_timeout),
@@ -318,8 +319,8 @@ fn workload_steps(check: Check, workload: &Workload, backend: Backend) -> Vec<St
     steps
 }
 
-/// Drains each node in turn, and then all nodes at once. Barriers keep one namespace's arm from uncordoning a node that
-/// another arm is still draining.
+/// Drains each node in turn, and then all nodes at once. Each namespace's arm runs these steps. The barriers ensure
+/// that all arms have drained a node before any arm uncordons it.
 fn drains(nodes: usize, within: Duration) -> Vec<Step> {
     let drain = |node: &str, within| {
         Step::Drain(Drain { node: node.to_owned(), within, name: node.to_owned(), optional: true })

@@ -1,4 +1,4 @@
-//! Runs Jobs and hook Pods if they have real images. They run in the same order as with the deploy tool.
+//! Runs the Jobs and hook Pods that have real images. Both are called *tasks*. Tasks run in the deploy tool's order.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,9 +16,9 @@ use super::step::{allow_failure, apply, barrier, ctl, rolled_out, wait_unless_bl
 
 /// How long a hook may run. This is the default of Helm's `--timeout`.
 const HOOK_TIMEOUT: Duration = Duration::from_secs(5 * 60);
-/// How long to wait for a Job or a workload that the deploy tool itself would not wait for.
+/// How long to wait for a workload, or for an optional Job. A Job is optional if its failure does not fail the deploy.
 const OPTIONAL_TIMEOUT: Duration = Duration::from_secs(60);
-/// The fields of a pod that refer to the user's nodes, or to classes that only the user's cluster has.
+/// These pod fields refer to nodes or classes in the user's cluster. The test cluster lacks those nodes and classes.
 const PLACEMENT_FIELDS: [&str; 6] =
     ["affinity", "nodeName", "nodeSelector", "priorityClassName", "runtimeClassName", "schedulerName"];
 
@@ -88,8 +88,8 @@ impl<'a> Task<'a> {
         jobs.find(|job| job.name == self.name() && job.namespace == self.object.namespace)
     }
 
-    /// Whether `other`, a task of another version, has the same purpose. The last part of the name may differ, because
-    /// the name of a Job often contains its version.
+    /// Whether this task and `other` have the same purpose. `other` belongs to a different version of the manifests.
+    /// The last part of the name may differ, because the name of a Job often contains its version.
     pub fn resembles(&self, other: &Task<'_>) -> bool {
         let stem = |task: &Task<'_>| task.name().rsplit_once('-').map(|(stem, _)| stem.to_owned());
         let is_renamed = Task::all(other.model).all(|task| task.name() != self.name())
@@ -106,8 +106,8 @@ impl<'a> Task<'a> {
         installed.map(Round::Installation).or_else(|| self.stage().map(Round::Upgrade))
     }
 
-    /// Whether the task may need a workload. Any task may need a data store. Another workload counts only if the task
-    /// mentions its Service address.
+    /// Whether the task may need a workload. Any task may need a data store. A task may need any other workload only if
+    /// the task mentions that workload's Service address.
     fn may_need(&self, workload: &Workload) -> bool {
         let job = self.job();
         let containers = items(&job, "/spec/template/spec/containers");

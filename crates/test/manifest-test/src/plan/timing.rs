@@ -10,7 +10,7 @@ use squall_manifest_model::{PreStop, Rollout, Shutdown, Workload};
 
 use super::size::{ADDED_REPLICAS, tested_replicas};
 
-/// The maximum number of steps of an Argo Rollout that are run. Each of them costs simulated time.
+/// The test runs at most this many steps of an Argo Rollout. Each step costs simulated time.
 pub const MAX_STEPS: usize = 40;
 /// The extra time that [`scale_down_delay`] allows after the old pods have finished their requests.
 const SCALE_DOWN_MARGIN: Duration = Duration::from_secs(30);
@@ -33,7 +33,7 @@ const ASSUMED_HOOK: Duration = Duration::from_secs(5);
 const POD_OVERHEAD: Duration = Duration::from_secs(10);
 /// The margin of a rollout's timeout. It allows for restart delays, and for the start of a real program.
 const MARGIN: Duration = Duration::from_secs(90);
-/// The margin of a timeout that is expected to expire.
+/// The margin for a wait that is expected to time out.
 const SHORT_MARGIN: Duration = Duration::from_secs(20);
 /// The maximum timeout of a step.
 const MAX_TIMEOUT: Duration = Duration::from_secs(3 * 60 * 60);
@@ -43,7 +43,8 @@ pub fn capped_delay(workload: &Workload, seconds: i32) -> i32 {
     if workload.is_real() { seconds } else { seconds.min(MAX_DELAY_SECONDS) }
 }
 
-/// Whether the test shortens a delay that the workload would really wait for.
+/// Whether the test shortens one of the workload's delays. A long grace period counts only if the pod ignores the stop
+/// signal.
 pub fn is_capped(workload: &Workload) -> bool {
     let has_long_delay = workload.running_containers().any(|container| {
         let mut probes = container.readiness_probe.iter();
@@ -136,8 +137,8 @@ pub fn first_pod_timeout(workload: &Workload) -> Duration {
     start_time(workload).saturating_add(first_stop_time(workload)).saturating_add(SHORT_MARGIN).min(MAX_TIMEOUT)
 }
 
-/// Returns how long to wait for the replacement of a pod whose node is marked as not ready. The wait covers the pod's
-/// toleration only up to Kubernetes' default.
+/// Returns how long to wait for a replacement pod after a node is marked as not ready. The wait includes the pod's
+/// toleration of a dead node, up to Kubernetes' default.
 pub fn replacement_timeout(workload: &Workload, backend: Backend) -> Duration {
     let waited = match backend {
         Backend::Simulation => toleration(workload).min(DEFAULT_TOLERATION),

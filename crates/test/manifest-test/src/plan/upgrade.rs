@@ -35,7 +35,7 @@ const HOOK_SECONDS: u64 = 10;
 const AUTOSCALER_SECONDS: u64 = 15;
 /// How long to pause after a Job or a hook with real images, in seconds. Requests continue during the pause.
 const AFTER_TASK_SECONDS: u64 = 3;
-/// How long to keep sending requests to a workload if the upgrade does not replace its pods, in seconds.
+/// If an upgrade replaces none of a workload's pods, requests continue for this many seconds.
 const OBSERVATION_SECONDS: u64 = 10;
 
 /// One run of the deploy tool.
@@ -112,7 +112,7 @@ fn delete(object: &Value) -> Step {
 }
 
 impl Builder<'_> {
-    /// Returns the steps that apply objects from new files.
+    /// Writes `objects` to new files, and returns the steps that apply those files.
     fn apply<'a>(&mut self, name: &str, objects: impl Iterator<Item = &'a Adapted>) -> Vec<Step> {
         let [services, others] = [".services", ""].map(|part| format!("{}.{name}{part}.yaml", self.check));
         // With an Argo Rollout, apply Services client-side. Server-side apply replaces a selector as a whole, and would
@@ -141,8 +141,8 @@ impl Builder<'_> {
                 let updates =
                     || in_namespace(deploy.to, namespace).filter(|object| deploy.update_stage(object) == Some(stage));
                 let recreated = updates().filter(|object| deploy.transition.recreated.contains(&object.origin));
-                // Update a Service in place instead of recreating it, where possible. Real clients would look up the
-                // new address, but the test's clients would keep the old address.
+                // Update a Service in place instead of recreating it, where possible. A recreated Service gets a new
+                // address. Real clients would look it up, but the test's clients would keep the old address.
                 let keeps_service = |new: &Adapted| {
                     let is_alike = |old: &Adapted| old.json["spec"]["clusterIP"] == new.json["spec"]["clusterIP"];
                     new.origin.is("Service") && deploy.from.iter().any(|old| old.origin == new.origin && is_alike(old))
@@ -211,7 +211,7 @@ impl Deploy<'_> {
         updates.chain(deletions).chain(tasks).chain(self.hooks().map(|(stage, _)| stage)).collect()
     }
 
-    /// Returns the first stage of this deploy that applies an object.
+    /// Returns the first stage in which this deploy applies `object`.
     fn stage_of(&self, object: &Document) -> Option<Stage> {
         let operation = if self.check == Check::Rollback { Operation::Rollback } else { Operation::Upgrade };
         self.transition.tool.stages(object, operation).first().copied()
@@ -233,7 +233,7 @@ impl Deploy<'_> {
         self.transition.failing_stage().is_none_or(|failing| stage <= failing)
     }
 
-    /// Returns the stage that applies an object. Returns `None` if the object is unchanged or rejected, or if an
+    /// Returns the stage in which `object` is applied. Returns `None` if the object is unchanged or rejected, or if an
     /// earlier stage fails.
     fn update_stage(&self, object: &Adapted) -> Option<Stage> {
         let transition = self.transition;
@@ -254,14 +254,14 @@ impl Deploy<'_> {
     fn deletion_stage(&self, object: &Adapted) -> Option<Stage> {
         let transition = self.transition;
         let item = transition.old.get(&object.origin).filter(|item| transition.fate(item) == Fate::Deleted)?;
-        // Squall may have made a placeholder for this object in the new version. In that case, keep the object. The
-        // rules decide whether the real object is still needed.
+        // The new version may refer to this object without defining it. Squall then adds a placeholder, so keep the
+        // object. The rules decide whether the real object is still needed.
         let is_replaced = self.to.iter().any(|new| new.key() == object.key());
         let stage = transition.tool.deletion_stage(item);
         (!is_replaced && transition.failing_stage().is_none_or(|failing| stage < failing)).then_some(stage)
     }
 
-    /// Returns the pods of the hooks that can affect requests.
+    /// Returns a simulated pod for each hook that can affect requests.
     fn hooks(&self) -> impl Iterator<Item = (Stage, Value)> {
         let tool = self.transition.tool;
 
@@ -272,7 +272,7 @@ impl Deploy<'_> {
         pods.filter(|(stage, _)| self.is_reached(*stage))
     }
 
-    /// Returns the tasks with real images that this deploy starts.
+    /// Returns the Jobs and hook Pods that this deploy starts. Only those with real images are included.
     fn tasks(&self) -> impl Iterator<Item = Task<'_>> {
         let Transition { old, new, tool, .. } = self.transition;
         Task::running(new.model).into_iter().filter(move |task| {

@@ -22,7 +22,8 @@ const OLD_SUFFIX: &str = "-old";
 #[derive(Debug, Clone)]
 pub struct Adapted {
     pub json: Value,
-    /// The object in the manifests from which this one was made. The kinds differ for a workload of a custom kind.
+    /// The original object in the manifests. If the original is a workload of a custom kind, `json` has a different
+    /// kind.
     pub origin: ObjectId,
 }
 
@@ -30,7 +31,7 @@ pub struct Adapted {
 pub struct Versions {
     pub old: Vec<Adapted>,
     pub new: Vec<Adapted>,
-    /// The workloads of the old version that are deployed.
+    /// The deployed workloads of the old version.
     pub old_batch: Batch,
     pub images: Vec<Map<String, Value>>,
     /// The Secrets that have their real values.
@@ -89,8 +90,8 @@ impl Versions {
         versions
     }
 
-    /// Gives the old version the Service address of the new one. The test sends all requests to that one address. This
-    /// models clients that follow a new name or port at once, as an Ingress does.
+    /// Makes the old pods reachable at the new version's Service address. The test sends all requests to that one
+    /// address. This models clients that follow a new name or port at once, as an Ingress does.
     fn let_clients_follow(&mut self, transition: &Transition<'_>, old: &Workload, new: &Workload) {
         let Some((before, after)) = old.entry.as_ref().zip(new.entry.as_ref()) else { return };
         let old_service = &transition.old.model.services[before.service];
@@ -106,8 +107,8 @@ impl Versions {
         self.old.push(Adapted { json, origin });
     }
 
-    /// Adds the Services that select nothing in the new version. They would be missing otherwise, because they belong
-    /// to no new workload.
+    /// Adds the Services that select nothing in the new version. These Services would otherwise be missing, because
+    /// they belong to no new workload.
     fn add_emptied_services(&mut self, transition: &Transition<'_>) {
         for Adapted { origin, .. } in &self.old {
             let is_missing = self.new.iter().all(|new| new.origin != *origin);
@@ -118,7 +119,7 @@ impl Versions {
         }
     }
 
-    /// Gives a workload the same simulated pods in both versions, so that the upgrade restarts none.
+    /// Gives a workload the same simulated pods in both versions, so that the upgrade restarts no pod.
     fn keep_pods(&mut self, key: &ObjectId) {
         let new = self.new.iter().find(|object| object.origin == *key);
         if let Some((old, new)) = self.old.iter_mut().find(|object| object.origin == *key).zip(new) {
@@ -126,8 +127,8 @@ impl Versions {
         }
     }
 
-    /// Copies immutable fields from the old version. Such a field may be equal in both manifests, but differ after
-    /// Squall has adapted them.
+    /// Copies immutable fields from the old version. Such a field may be equal in both manifests, but differ in the
+    /// adapted objects.
     fn keep_immutable_fields(&mut self) {
         for new in &mut self.new {
             let Some(old) = self.old.iter().find(|old| old.origin == new.origin) else { continue };
@@ -142,8 +143,8 @@ impl Versions {
     }
 }
 
-/// Whether the new version keeps the Service port through which users reach `old`. The port must lead only to workloads
-/// of `batch`.
+/// Whether the new version keeps the Service port through which users reach `old`. Returns `false` if that Service
+/// selects a workload outside `batch`.
 pub fn keeps_address(transition: &Transition<'_>, batch: &Batch, old: &Workload) -> bool {
     old.entry.as_ref().is_some_and(|entry| {
         let key = &transition.old.item(transition.old.model.services[entry.service].object.document).key;
@@ -155,7 +156,7 @@ pub fn keeps_address(transition: &Transition<'_>, batch: &Batch, old: &Workload)
     })
 }
 
-/// Returns the objects of one version: first those that Squall adds, and then the user's in document order.
+/// Returns the objects of one version: first Squall's own objects, and then the user's objects in document order.
 fn adapt(release: &Release<'_>, batch: &Batch, check: Check) -> Vec<Adapted> {
     let model = release.model;
     let workloads: Vec<Value> =
@@ -180,7 +181,7 @@ fn adapt(release: &Release<'_>, batch: &Batch, check: Check) -> Vec<Adapted> {
     objects
 }
 
-/// Returns a workload with the image of a new version, which has to be pulled and started.
+/// Returns the adapted workload with a new image. The test cluster has to pull and start that image.
 fn rolled_workload(model: &Model, workload: &Workload, check: Check) -> Value {
     let mut object = adapted_workload(model, workload, check);
     let current = images::name(workload, images::CURRENT);
@@ -204,7 +205,7 @@ fn mark_as_old(image: &mut Value) {
     }
 }
 
-/// Returns a pod that imitates a running hook, and refuses all requests. Returns `None` unless a Service would send
+/// Returns a pod that imitates a running hook. The pod refuses all requests. Returns `None` if no Service would send
 /// requests to the hook.
 pub fn hook_pod(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Value> {
     let labels = hook.pod_labels()?;

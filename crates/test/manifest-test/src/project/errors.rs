@@ -1,11 +1,11 @@
-//! Reads a YAML file of settings, with errors that name the key and the expected value.
+//! Reads a YAML file of settings. Each error names the key and the expected value.
 
 use std::marker::PhantomData;
 
 use serde::de::{self, Deserialize, DeserializeOwned, Deserializer};
 use squall_api::manifest::{self, ParseError};
 
-/// Maps the YAML parser's name for each type to a description of what the user has to write.
+/// Translates the type names in the YAML parser's errors into descriptions for the user.
 const EXPECTED_VALUES: [(&[&str], &str); 6] = [
     (&["sequence start", "expected a sequence"], "a list, such as `[a, b]`"),
     (&["mapping start", "expected struct"], "a mapping, such as `{key: value}`"),
@@ -49,7 +49,7 @@ pub fn read<T: DeserializeOwned>(text: &str, name: &str) -> Result<T, String> {
     })
 }
 
-/// Returns the position of an error, such as `:3:5` or nothing, and its message.
+/// Splits an error into its position and its message. The position looks like `:3:5`, or is empty.
 fn split(error: &ParseError) -> (String, String) {
     let text = error.in_file("");
     let (position, message) = text.split_once(": ").unwrap_or(("", &text));

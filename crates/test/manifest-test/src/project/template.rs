@@ -10,7 +10,7 @@ use squall_manifest_files::target::{Input, Target};
 use squall_manifest_model::{Context, Model, Workload};
 use squall_objects::escape::visible;
 
-/// Returns the text of a new project file that is equivalent to `request`, with an entry for each chart in `targets`.
+/// Returns the text of a new project file with the settings of `request`. Each chart in `targets` gets its own entry.
 #[must_use]
 pub fn template(request: &Request, targets: &[Target]) -> String {
     let list = |items: Vec<String>| {

@@ -7,7 +7,7 @@ use squall_manifest_model::{Model, Workload};
 
 use crate::plan::{Task, limits_for_real_containers, placeholders};
 
-/// A Job or a hook Pod that did not succeed, and that the deploy tool waits for.
+/// A failed Job or hook Pod. The deploy tool waits for it, so the failure would fail the deploy.
 pub struct FailedHook<'a> {
     pub task: Task<'a>,
     pub failure: &'a FailedJob,
@@ -15,8 +15,10 @@ pub struct FailedHook<'a> {
     pub excuse: Option<String>,
 }
 
-/// Returns the failure of a workload whose old version works. Returns `None` if the test cluster may be at fault. That
-/// happens if the cluster lacks something that only the new version needs.
+/// Detects a regression: the old version of `workload` works, but the new version fails. Returns that failure.
+///
+/// Returns `None` if the test cluster may be at fault. For example, the cluster may lack something that only the new
+/// version needs.
 pub fn regression<'a>(model: &Model, workload: &'a Workload) -> Option<&'a Failure> {
     let failure = workload.measurement.as_ref()?.as_ref().err()?;
     let old = model.predecessor(workload).filter(|old| works(old))?;

@@ -11,7 +11,7 @@ use crate::plan::Task;
 
 /// Shows the progress of reading an image or a source.
 pub trait ProgressView {
-    /// Runs `work`, and shows what it reports under `name`.
+    /// Runs `work`, and shows its progress with the label `name`.
     fn show<T>(&self, name: &str, work: impl FnOnce(ProgressCallback<'_>) -> T) -> T;
 }
 
@@ -44,7 +44,7 @@ pub struct LoadedImages {
 }
 
 impl UsedImages {
-    /// Lists the images of the workloads and the Jobs of both versions. Jobs count because an app may depend on their
+    /// Lists the workload images and Job images of both versions. Jobs are included because an app may depend on their
     /// work.
     #[must_use]
     pub fn of(models: &[Model]) -> Self {
@@ -85,7 +85,7 @@ impl UsedImages {
 }
 
 impl ImageRequest {
-    /// Gets the images. This blocks.
+    /// Gets the images. This call blocks the thread.
     ///
     /// # Errors
     /// If the cache or a source cannot be read. A registry might have another image of the same name, so an unreadable

@@ -44,20 +44,22 @@ impl RealImages {
         self.run.is_empty() && self.facts.is_empty() && self.sources.is_empty()
     }
 
-    /// Whether these settings may cause an image to run. Reading an image does not count.
+    /// Whether these settings may cause an image to run. Merely reading an image's files does not count as running it.
     #[must_use]
     pub fn wants_to_run(&self) -> bool {
         !self.run.is_empty() || (!self.sources.is_empty() && self.facts != Selection::all())
     }
 
-    /// Whether a selected image must not run. If both `run` and `facts` match the image, a pattern wins over `true`. In
-    /// a tie, `facts` wins.
+    /// Whether a selected image is only inspected, and not run.
+    ///
+    /// Both `run` and `facts` may match the image. In that case, a list of patterns wins over `true`, and `facts` wins
+    /// a tie.
     pub(super) fn wants_only_facts(&self, image: &str) -> bool {
         let is_named_to_run = self.run.contains(image) && self.run != Selection::all();
         self.facts.contains(image) && !(is_named_to_run && self.facts == Selection::all())
     }
 
-    /// Reads the full form, or only the value of `run`.
+    /// Reads `realImages`, which is either a mapping or just the value of `run`.
     pub(crate) fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let settings = match Value::deserialize(deserializer)? {
             fields @ Value::Object(_) => Self::deserialize(fields),

@@ -15,10 +15,10 @@ use crate::rule::Harm;
 
 /// The width of the labels below a headline.
 const LABEL_WIDTH: usize = 9;
-/// The maximum number of other occurrences that are listed for a problem.
+/// The maximum number of names in a problem's `also in` line.
 const MAX_OCCURRENCES: usize = 24;
 
-/// Returns the part of a report that the user has to act on, as text.
+/// Returns the short text report. It has only what the user has to act on.
 #[must_use]
 pub fn brief(report: &Report, terminal: Terminal) -> String {
     let mut page = Page::new(terminal);
@@ -48,7 +48,7 @@ pub fn brief(report: &Report, terminal: Terminal) -> String {
     page.finish()
 }
 
-/// Returns the line that follows [`brief`] and suggests flags such as `--diff` or `--verbose`. It may be empty.
+/// Returns a hint to print after [`brief`]. The hint suggests flags such as `--diff` or `--verbose`, and may be empty.
 #[must_use]
 pub fn next_step(report: &Report, terminal: Terminal) -> String {
     let mut page = Page::new(terminal);
@@ -117,7 +117,8 @@ fn edit(page: &mut Page, fix: &FixReport, edit: &EditReport) {
     }
 }
 
-/// Returns the changed lines of a unified diff. Each group of adjacent lines follows a header with its line number.
+/// Returns the changed lines of a unified diff. Each group of adjacent lines starts with a header, such as
+/// `@@ line 12`.
 fn changed_lines(diff: &str) -> Vec<String> {
     let mut lines = Vec::new();
     let (mut number, mut is_in_run) = (0_u64, false);
@@ -147,7 +148,8 @@ fn diff(page: &mut Page, lines: impl IntoIterator<Item = impl AsRef<str>>) {
     }
 }
 
-/// Names the errors that the old version has too. They do not fail the test, but they still affect this deploy.
+/// Lists the errors that already exist in the old version. They do not fail the test, but they still affect this
+/// deploy.
 fn existing_errors(page: &mut Page, report: &Report) {
     let is_existing = |it: &&FindingReport| it.status == FindingStatus::Existing && it.severity == Severity::Error;
     let mut errors = Vec::from_iter(report.findings.iter().filter(is_existing));
@@ -163,13 +165,13 @@ fn advice_line(page: &mut Page, report: &Report, advice: &[Problem<'_>]) {
         1 => "it".to_owned(),
         count => format!("all {count} findings"),
     };
-    // Advice may matter more than any error if it is about the tested change, or about lasting harm.
+    // Advice about the tested change or about lasting harm may matter more than any error.
     let is_urgent = |it: &FindingReport| report.change.is_some() || it.impact.harm <= Harm::StuckRelease;
     let rules = outline(advice.iter().map(|problem| problem.first).collect(), is_urgent);
     remark(page, YELLOW, "ADVICE", &format!("{rules}; --verbose explains {all}"));
 }
 
-/// Names the rules of `findings`. If the first finding is urgent, its message is included too.
+/// Lists the rules of `findings`. If the first finding is urgent, its message is included too.
 fn outline(mut findings: Vec<&FindingReport>, is_urgent: impl Fn(&FindingReport) -> bool) -> String {
     let mut seen = BTreeSet::new();
     findings.retain(|finding| seen.insert(finding.rule));

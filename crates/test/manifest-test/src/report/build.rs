@@ -29,7 +29,7 @@ use crate::observation::Behavior;
 use crate::plan;
 use crate::rule::Property;
 
-/// The maximum number of successful before-and-after results, such as `rollout 23 → 0`, that are listed for a fix.
+/// A fix lists at most this many successful comparisons, such as `rollout 23 → 0`.
 const MAX_COMPARISONS: usize = 2;
 
 impl Report {
@@ -89,7 +89,7 @@ impl Report {
             report.real_runs.extend(real_run_reports(target));
             report.untested.extend(prefixed(target.unconfirmed.clone()));
             report.untested.extend(prefixed(failed_jobs(model)));
-            // Report a finding about a file only once, because a shared directory may be part of several targets.
+            // Several targets may share a file. Report each finding about such a file only once.
             let is_first = |finding: &&Finding| {
                 finding.workload.is_some() || seen.insert((finding.location.clone(), finding.message.clone()))
             };

@@ -12,13 +12,13 @@ use squall_objects::escape::visible;
 
 use super::data::FindingReport;
 
-// The measures of the picture, in pixels.
+// The dimensions of the picture, in pixels.
 const ROW: usize = 36;
 const BOX_HEIGHT: usize = 24;
 const INDENT: usize = 38;
 const CHARACTER: usize = 7;
 
-/// The place of a peer.
+/// The position of a peer's box.
 #[derive(Debug, Clone, Copy)]
 struct Place {
     left: usize,
@@ -72,7 +72,7 @@ pub fn call_graph(connections: &[&Connection]) -> Markup {
 
 fn arrow(connection: &Connection, from: Place, to: Place, margin: usize) -> Markup {
     let is_broken = connection.failure.is_some();
-    // Shift the arrow of a failing call, so that it does not overlap the other arrows of the same peers.
+    // Shift the arrow of a failing call, so that it does not overlap the arrows of working calls.
     let offset = if is_broken { 7 } else { 0 };
     let y = to.top + BOX_HEIGHT / 2 + 2 - offset;
     let (line, head, cross) = if from.top < to.top {

@@ -1,4 +1,4 @@
-//! Builds the parts of a report that describe the scope of a tested change.
+//! Reports what a change touches, and which parts of the change were not tested.
 
 use std::collections::BTreeSet;
 
@@ -41,15 +41,16 @@ pub fn change_report(outcome: &Outcome, skipped_inputs: &[Skipped]) -> Option<Ch
             objects: deploy.survivors.iter().map(|key| visible(&key.to_string())).collect(),
         }));
     }
-    // In a comparison with a live cluster, a skipped workload may well be unchanged. So report it as an untested part
-    // of the change only if no target was tested at all.
+    // In a comparison with a live cluster, a skipped workload may well be unchanged. Such a workload therefore counts
+    // as an untested change only if no target was tested at all.
     if !(base.is_cluster && outcome.targets.iter().any(is_tested)) {
         report.untested = Vec::from_iter(untested.iter().map(skipped_report).collect::<BTreeSet<_>>());
     }
     Some(report)
 }
 
-/// Whether manifests were compared, and no workload had to be tested. Returns `false` for a path without manifests.
+/// Whether the change affects no workload, so that nothing had to be tested. Returns `false` for a path without
+/// manifests.
 pub fn needs_no_test(outcome: &Outcome) -> bool {
     let models = || outcome.targets.iter().map(|target| &target.model);
     let has_others = outcome.base.as_ref().is_some_and(|base| !base.unchanged.is_empty() || !base.tolerated.is_empty());
@@ -57,7 +58,7 @@ pub fn needs_no_test(outcome: &Outcome) -> bool {
         && models().all(|model| model.workloads.iter().all(|workload| model.is_unaffected(workload)))
 }
 
-/// Returns the target's own objects that the change adds, changes or removes.
+/// Returns the added, changed and removed objects. Objects that another chart or overlay defines are left out.
 fn changed_objects<'t, 'a>(transition: &'t Transition<'a>) -> impl Iterator<Item = &'t Item<'a>> {
     let Transition { old, new, .. } = transition;
     let present = new.items().filter(|item| !is_unchanged(old.get(&item.key), Some(item)));
@@ -75,8 +76,7 @@ fn removed_workloads<'t, 'a>(transition: &'t Transition<'a>) -> impl Iterator<It
     })
 }
 
-/// Returns the workloads that the change touches, but that the test skipped. Jobs and pods have no rollout to test, so
-/// they do not count.
+/// Returns the skipped workloads that the change affects. Jobs and pods have no rollout to test, so they do not count.
 fn changed_but_skipped(model: &Model) -> Vec<&Skipped> {
     let transition = Transition::of(model);
     let has_changed = |document: &Document| {
@@ -93,8 +93,8 @@ fn changed_but_skipped(model: &Model) -> Vec<&Skipped> {
     model.skipped.iter().filter(is_touched).collect()
 }
 
-/// Names the untested parts of a change. These are the removed workloads, and any other changed objects that took part
-/// in no check.
+/// Describes the untested parts of a change. These are the removed workloads, and the changed objects that no check
+/// used.
 pub fn untested_changes(outcome: &Outcome) -> Vec<String> {
     let Some(base) = &outcome.base else { return Vec::new() };
     let identity = |document: &Document| (document.file.clone(), document.title());
@@ -133,7 +133,7 @@ pub fn untested_changes(outcome: &Outcome) -> Vec<String> {
     sentences.iter().map(|sentence| visible(sentence)).collect()
 }
 
-/// Describes each workload that both versions have, but whose upgrade was not simulated.
+/// Describes each workload whose upgrade was not simulated. A new workload has no upgrade, so it is left out.
 pub fn untested_upgrades(target: &TargetOutcome, checks: &[Check]) -> Vec<String> {
     let model = &target.model;
     let transition = Transition::of(model).filter(|one| !one.is_version_bump && checks.contains(&Check::Upgrade));

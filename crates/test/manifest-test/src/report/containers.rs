@@ -59,8 +59,8 @@ pub fn summarize(report: &Report) -> Option<String> {
     new().next().map(|_| format!("{real} of {} real", count(new().count(), "container")))
 }
 
-/// Describes the Jobs whose work is missing from a test with real containers. A Job is listed if its image did not run.
-/// A failed Job is listed too, unless the deploy tool waits for it.
+/// Describes the Jobs that did not do their work in a test with real containers. Such a Job either did not run its
+/// image, or failed. A failed Job is left out if the deploy tool waits for it.
 pub fn failed_jobs(model: &Model) -> Vec<String> {
     let describe = |task: Task<'_>| match (task.failure(), task.is_awaited()) {
         (Some(job), false) => {
@@ -81,7 +81,7 @@ fn was_measured(model: &Model) -> bool {
     model.workloads.iter().any(|workload| workload.measurement.is_some())
 }
 
-/// Describes the containers of both versions of a target, if real images were asked for.
+/// Describes a target's old and new containers. The list is empty unless the user asked for real images.
 pub fn container_reports(new: &Model) -> Vec<ContainerReport> {
     let mut reports = Vec::new();
     let versions = new.old_version().map(|old| (old, true)).into_iter().chain([(new, false)]);
@@ -156,7 +156,7 @@ fn describe_real(workload: &Workload, container: &Container, inspection: &Inspec
     parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
-/// Describes the checks of a target that were repeated with real containers.
+/// Describes each check that was repeated with real containers.
 pub fn real_run_reports(target: &TargetOutcome) -> impl Iterator<Item = RealRunReport> {
     target.real_runs.iter().map(|RealRun { workload, check, real, simulated, agreement, .. }| {
         let comparison = match agreement {

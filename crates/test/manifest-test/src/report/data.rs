@@ -191,7 +191,7 @@ pub struct SkippedReport {
 }
 
 impl Report {
-    /// Returns a name, followed by its target if the report has several targets.
+    /// Returns `name`. If the report has several targets, `target` follows in parentheses.
     pub(super) fn with_target(&self, name: &str, target: &str) -> String {
         if self.targets.len() > 1 { format!("{name} ({target})").trim_start().to_owned() } else { name.to_owned() }
     }
@@ -202,7 +202,7 @@ impl Report {
         self.workloads.iter().filter(|workload| !workload.rows.is_empty()).count()
     }
 
-    /// Returns the number of workloads and Jobs that ran as parts of an application.
+    /// Returns how many workloads and Jobs ran together, in the check `application` or `cold-start`.
     #[must_use]
     pub fn tested_together(&self) -> usize {
         self.targets.iter().map(|target| target.application.len()).sum()

@@ -17,8 +17,8 @@ use crate::finding::Finding;
 pub struct Expressions(BTreeMap<[String; 2], Value>);
 
 impl Expressions {
-    /// Returns the expressions in the document of the finding's workload. The finding's changes copy their values from
-    /// that document.
+    /// Returns the expressions in the document that defines the finding's workload. A fix copies its values from that
+    /// document.
     pub fn for_finding(model: &Model, finding: &Finding) -> Self {
         finding
             .workload

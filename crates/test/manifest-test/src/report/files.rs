@@ -17,12 +17,12 @@ const ONLY_VALIDATED: &str = "its objects are valid, but no tested workload uses
 #[derive(Default)]
 pub struct FileSummary {
     pub files: Vec<FileReport>,
-    /// Sentences about the untested files that the report does not mention elsewhere.
+    /// Sentences about untested files. A file is left out if the report mentions it elsewhere.
     pub untested: Vec<String>,
     pub no_effect: Vec<String>,
 }
 
-/// Returns whether a target counts as tested: one of its workloads finished a check, or the target has an error.
+/// Whether a target counts as tested. It does if a check ran one of its workloads, or if the target has an error.
 pub fn is_tested(target: &TargetOutcome) -> bool {
     target.behaviors.iter().any(|behavior| behavior.start_failure.is_some() || !behavior.observations.is_empty())
         || !target.application.components.is_empty()

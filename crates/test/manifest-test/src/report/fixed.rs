@@ -7,10 +7,11 @@ use squall_manifest_files::target::{Document, Input, TargetKind};
 use super::expressions::Expressions;
 use crate::engine::{Outcome, TargetOutcome};
 
-/// Returns one YAML file with every object that was read and every object that a fix adds. Only verified fixes are
-/// applied, not the changes that need the user's decision. Charts are rendered, and `${NAME}` placeholders stay as the
-/// user wrote them. A `HelmRelease` or an `Application` is written unchanged, and the objects of its chart are left
-/// out.
+/// Returns one YAML file with all input objects, plus the objects that fixes add.
+///
+/// Only verified fixes are applied. A change is not applied if it needs the user's decision. Charts are rendered, and
+/// `${NAME}` placeholders stay as the user wrote them. A `HelmRelease` or an `Application` is written unchanged, and
+/// the objects of its chart are left out.
 #[must_use]
 pub fn fixed_manifests(outcome: &Outcome) -> String {
     let documents = outcome.targets.iter().flat_map(fixed_documents);

@@ -80,7 +80,7 @@ fn finding(entry: &Entry<'_>, pictures: &Markup) -> Markup {
     }
 }
 
-/// Draws the calls that a finding breaks, and the timeline of an error.
+/// Draws the failing calls of a finding. If the finding is an error, also draws its timeline.
 fn pictures(report: &Report, finding: &FindingReport) -> Markup {
     let is_of_one_workload = matches!(finding.impact.harm, Harm::Downtime(_))
         && !finding.checks.iter().any(|check| check.is_of_application());

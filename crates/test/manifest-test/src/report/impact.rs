@@ -25,12 +25,12 @@ pub struct Impact {
     pub loss: Option<Loss>,
     /// Why those requests fail.
     pub causes: Vec<CauseKind>,
-    /// The timeline of the application check that showed the finding.
+    /// The timeline of the run that showed the finding. Only a run of the whole application has one.
     pub timeline: Timeline,
     /// Who is affected, when, and for how long.
     pub sentence: Option<String>,
-    /// The workload's name for a `mayBeDown` entry under `availability` in the project file. Such an entry would accept
-    /// the finding. `None` if `mayBeDown` cannot accept the finding, or if an entry already covers the workload.
+    /// The name under which the user can list the workload in the project file, to accept the finding with `mayBeDown`.
+    /// `None` if `mayBeDown` cannot accept the finding, or if an `availability` entry already covers the workload.
     pub acceptable_as: Option<String>,
 }
 
@@ -143,7 +143,7 @@ fn sentence(audience: &str, finding: &Finding, harm: Harm, loss: Option<Loss>, b
     };
     let effect = match rate {
         _ if behavior.observations.get(&check)?.stays_down(check) => "see an outage that does not end".to_owned(),
-        // Omit the length of the outage, which depends only on when the check undoes the rollout.
+        // Omit the outage's length. The length only reflects how long the check waits before it undoes the rollout.
         _ if check.has_broken_version() => "lose requests until the rollout is undone".to_owned(),
         _ if outage.as_secs() > 0 => format!("see an outage of {:.0} s", outage.as_secs_f64()),
         Some(rate) => {

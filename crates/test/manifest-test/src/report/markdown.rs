@@ -4,7 +4,8 @@ use super::data::{Report, Verdict, WorkloadReport};
 use super::markdown_text::{code, code_block, inline};
 use super::review::{Entry, Review, Snippet, Syntax};
 
-/// The size at which no more items are added. GitHub rejects a comment of more than 65,536 characters.
+/// Once the comment reaches this size, no more items are added. GitHub rejects a comment of more than 65,536
+/// characters.
 const MAX_BYTES: usize = 60_000;
 /// Once the comment reaches this size, each further finding gets only one line.
 const MAX_DETAILED_BYTES: usize = 35_000;
@@ -17,7 +18,7 @@ struct Section {
     items: Vec<String>,
 }
 
-/// Returns the report as Markdown that fits in a GitHub comment, with all text from manifests escaped.
+/// Returns the report as Markdown that fits in a GitHub comment. All text from manifests is escaped.
 #[must_use]
 pub fn markdown(report: &Report) -> String {
     let review = Review::of(report);
@@ -91,7 +92,7 @@ fn sections(report: &Report, review: &Review<'_>, remaining: Vec<String>) -> Vec
     sections
 }
 
-/// Appends items until the page would exceed `limit` bytes, and then says how many are left.
+/// Appends as many items as fit within `limit` bytes. Then appends the number of omitted items.
 fn push_items(page: &mut String, items: &[String], limit: usize) {
     for (index, item) in items.iter().enumerate() {
         if page.len() + item.len() > limit {

@@ -27,7 +27,8 @@ pub fn code(text: &str) -> String {
     markdown
 }
 
-/// Returns a code block whose fence is longer than any run of backticks in `text`, or nothing if `text` is empty.
+/// Returns `text` as a code block, or nothing if `text` is empty. The fence is longer than any run of backticks in
+/// `text`.
 pub fn code_block(language: &str, text: &str) -> String {
     if text.is_empty() {
         return String::new();
@@ -56,7 +57,7 @@ fn push_word(markdown: &mut String, word: &str) {
 
 fn push_code(markdown: &mut String, code: &str) {
     for character in code.chars() {
-        // These would end the code span or the table cell around it.
+        // A backtick would end the code span, and `|` would end a table cell.
         if matches!(character, '`' | '|') {
             push_escaped(markdown, character);
         } else if markdown.ends_with('`') {

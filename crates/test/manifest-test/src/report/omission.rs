@@ -1,4 +1,4 @@
-//! Merges the statements about objects that were not tested for the same reason.
+//! Merges the "not tested" statements that give the same reason.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,10 +6,10 @@ use squall_objects::escape::visible;
 
 use super::phrases::first_of;
 
-/// The number of objects that a merged statement names.
+/// A merged statement lists this many objects by name.
 const MAX_NAMES: usize = 12;
 
-/// Objects of one target that were not tested.
+/// The untested objects in one statement. They belong to one target.
 #[derive(Debug, Clone)]
 pub struct Omission {
     /// The whole statement, as the report lists it.
@@ -18,7 +18,8 @@ pub struct Omission {
     pub reason: String,
 }
 
-/// Returns `sentences`, with one merged sentence for each group of `omissions` that have the same reason.
+/// Returns a shortened copy of `sentences`. If several `omissions` have the same reason, one sentence replaces those
+/// omissions.
 pub fn merged(sentences: &[String], omissions: &[Omission]) -> Vec<String> {
     let mut by_reason: BTreeMap<&str, Vec<&Omission>> = BTreeMap::new();
     omissions.iter().for_each(|omission| by_reason.entry(&omission.reason).or_default().push(omission));

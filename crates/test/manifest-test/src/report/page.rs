@@ -15,7 +15,7 @@ pub const CYAN: Style = AnsiColor::Cyan.on_default();
 /// as `::error::`.
 const COMMAND_GUARD: &str = "| ";
 
-/// What the destination of a text can show. The default suits a file or a CI log.
+/// The capabilities of the output device. The default suits a file or a CI log.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Terminal {
     /// The width at which sentences are wrapped; `None` to keep each on one line.
@@ -24,7 +24,7 @@ pub struct Terminal {
     pub has_color: bool,
 }
 
-/// A text that is being written.
+/// A buffer that collects the lines of the output.
 pub struct Page {
     terminal: Terminal,
     text: String,
@@ -55,7 +55,7 @@ impl Page {
         self.sentence_after("", text, indentation);
     }
 
-    /// Adds a sentence whose first word stays on the same line as `label`, however long the word is.
+    /// Adds a sentence after `label`. The first word always stays on the label's line, however long the word is.
     pub fn sentence_after(&mut self, label: &str, text: &str, indentation: usize) {
         let Some(columns) = self.terminal.columns else { return self.line(&format!("{label}{text}")) };
         let spaces = " ".repeat(indentation);

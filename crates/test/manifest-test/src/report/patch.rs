@@ -11,12 +11,12 @@ use squall_objects::escape::visible;
 
 /// The fields that identify an item of a list in a strategic merge patch, in order of precedence.
 const MERGE_KEYS: [&str; 2] = ["port", "name"];
-/// The kinds whose lists have no merge key, so that a patch replaces a list as a whole.
+/// The lists in these kinds have no merge key. A patch therefore replaces such a list as a whole.
 const UNMERGED_KINDS: [&str; 4] = ["GRPCRoute", "HTTPRoute", "Ingress", "NetworkPolicy"];
 /// The fields that conventionally come first in a mapping.
 const LEADING_FIELDS: [&str; 5] = ["apiVersion", "kind", "metadata", "name", "port"];
 
-/// Returns changes as YAML documents. Each patch begins with a comment that names its object.
+/// Formats `changes` as YAML documents. Each patch begins with a comment that names its object.
 pub fn yaml(target: &Target, changes: &[Change]) -> String {
     let patches = merge_patches(target, changes).into_iter();
     let patches =
@@ -25,7 +25,8 @@ pub fn yaml(target: &Target, changes: &[Change]) -> String {
     patches.chain(added).collect::<Vec<_>>().join("---\n")
 }
 
-/// Returns changes in the style of a diff. A header names the innermost field that contains all changes of an object.
+/// Formats `changes` as a diff. Each patched object gets a header with the path of the innermost field around its
+/// changes.
 pub fn excerpt(target: &Target, changes: &[Change]) -> String {
     let added = |value: &Value| String::from_iter(block(value, 0).lines().flat_map(|line| ["+", line, "\n"]));
     let patches = merge_patches(target, changes).into_iter().map(|(index, patch)| {
@@ -39,8 +40,8 @@ pub fn excerpt(target: &Target, changes: &[Change]) -> String {
     format!("{patches}{header}{objects}")
 }
 
-/// Shortens a patch for display. Returns the path of the innermost existing field that contains all changes, and the
-/// part of the patch below that field.
+/// Shortens a patch for display. Finds the innermost existing field that contains all changes. Returns that field's
+/// path, and the part of the patch below the field.
 fn innermost(patch: Value, original: &Value) -> (String, Value) {
     let only = patch.as_object().filter(|fields| fields.len() == 1).and_then(|fields| fields.iter().next());
     let step = only.and_then(|(key, field)| match (field, &original[key]) {
@@ -58,7 +59,7 @@ fn innermost(patch: Value, original: &Value) -> (String, Value) {
     (step + &path, rest)
 }
 
-/// Returns the strategic merge patch of each document that changes, by the index of the document.
+/// Returns a strategic merge patch for each changed document. The keys are the indices of the documents.
 pub fn merge_patches(target: &Target, changes: &[Change]) -> BTreeMap<usize, Value> {
     let mut patches: BTreeMap<usize, Value> = BTreeMap::new();
     for change in changes {
@@ -90,14 +91,16 @@ pub fn merge_patches(target: &Target, changes: &[Change]) -> BTreeMap<usize, Val
     patches
 }
 
-/// Returns the pointer of the outermost list along `pointer`, if a patch has to repeat that whole list.
+/// Returns the pointer of the outermost list along `pointer`. Returns `None` if a patch can merge into the document's
+/// lists.
 fn replaced_list<'a>(document: &Document, pointer: &'a str) -> Option<&'a str> {
     let mut parents = pointer.match_indices('/').map(|(end, _)| &pointer[..end]);
     let is_list = |parent: &&str| document.json.pointer(parent).is_some_and(Value::is_array);
     parents.find(is_list).filter(|_| UNMERGED_KINDS.contains(&document.kind()))
 }
 
-/// Returns a field of a document as the user wrote it, with all changes other than moves applied.
+/// Returns a document's field after all `changes` except moves. The field keeps the user's expressions, such as
+/// `${APP}`.
 fn changed_field(target: &Target, changes: &[Change], document: usize, pointer: &str) -> Value {
     let original = &target.documents[document];
     let written = original.symbolic.as_ref().filter(|symbolic| symbolic.pointer(pointer).is_some());

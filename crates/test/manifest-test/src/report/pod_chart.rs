@@ -25,7 +25,7 @@ const STATES: [(LaneState, &str, &str); 5] = [
     (LaneState::Failed, "bad", "failed"),
 ];
 
-/// Returns the chart of a check. Only the failures whose cause is in `impact` are red.
+/// Returns the chart of a check. A failed request is red only if `impact` lists its cause.
 pub fn pod_chart(row: &Row, impact: &Impact) -> Markup {
     let (evidence, trace) = (&row.evidence, &row.evidence.trace);
     let failures = || trace.streams.iter().flat_map(|stream| &stream.failed);
@@ -58,7 +58,7 @@ pub fn pod_chart(row: &Row, impact: &Impact) -> Markup {
     }
 }
 
-/// Returns the chart of an event in the run of a whole application.
+/// Returns the chart of an event that affects the whole application.
 pub fn application_chart(timeline: &Timeline) -> Markup {
     let axis = Axis(Duration::ZERO..timeline.length);
     let (pods, requests): (Vec<_>, Vec<_>) = timeline.lanes.iter().partition(|(lane, _)| lane.pod.is_some());

@@ -1,8 +1,7 @@
 //! Groups findings into *problems*, one for each cause, and ranks the problems by their harm.
 //!
-//! Grouping has two steps. First, if one finding of a workload causes another, the caused finding becomes a
-//! *consequence*. Second, findings become *occurrences* of one problem if they differ only in their workload or their
-//! target.
+//! Grouping has two steps. First, a finding becomes a *consequence* if another finding of the same workload causes it.
+//! Second, findings that differ only in their workload or target become *occurrences* of one problem.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -60,7 +59,7 @@ pub fn problems(report: &Report) -> Vec<Problem<'_>> {
     problems
 }
 
-/// Returns the key that sorts the most important finding first.
+/// Returns a sort key. The most important finding sorts first.
 pub fn rank(finding: &FindingReport) -> impl Ord + use<> {
     (finding.severity, finding.rule.has(Property::OftenIntended), finding.impact.harm, Reverse(finding.impact.reach))
 }
@@ -69,10 +68,11 @@ pub fn rank(finding: &FindingReport) -> impl Ord + use<> {
 fn identity(finding: &FindingReport) -> impl Ord {
     let name = finding.workload.as_deref();
     let words = Vec::from_iter(finding.message.split(' ').filter(|word| Some(*word) != name));
-    // The details of a downtime are measurements, which differ among workloads. Other details name the cause.
+    // Ignore the details of a finding about downtime. They are measurements, which differ among workloads. The details
+    // of other findings describe the cause.
     let details = (!matches!(finding.impact.harm, Harm::Downtime(_))).then_some(&finding.details);
-    // Errors of a `PatternAndRun` rule share one pattern and one remedy, so group them even if their messages name
-    // different objects.
+    // All errors of a `PatternAndRun` rule come from the same pattern in the manifests, and have the same remedy. Group
+    // them even if their messages mention different objects.
     let is_one_pattern = finding.rule.proof == Proof::PatternAndRun && finding.severity == Severity::Error;
     (finding.rule, finding.severity, (!is_one_pattern).then_some((words, details)))
 }
@@ -83,7 +83,8 @@ impl<'a> Problem<'a> {
         [self.first].into_iter().chain(self.others.iter().copied())
     }
 
-    /// Names the other occurrences. A name that several targets share is followed by the target.
+    /// Returns the names of the other occurrences. If a name occurs in several targets, the target follows in
+    /// parentheses.
     pub fn other_names(&self) -> Vec<String> {
         let mut targets: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for finding in self.occurrences() {
@@ -126,8 +127,8 @@ impl<'a> Problem<'a> {
         sentences.collect()
     }
 
-    /// Returns the line that the user can add to the project file to accept the problem. The line is offered only if
-    /// the problem is often intended.
+    /// Returns a line for the project file. The user can add this line to accept the problem. Only a rule with
+    /// [`Property::OftenIntended`] offers such a line.
     pub fn accepting_line(&self) -> Option<String> {
         let names: BTreeSet<&str> = self.occurrences().filter_map(|it| it.impact.acceptable_as.as_deref()).collect();
         (self.first.rule.has(Property::OftenIntended) && !names.is_empty())

@@ -14,7 +14,8 @@ use crate::observation::fixtures::{behavior, losing};
 use crate::project::{Project, accept};
 use crate::rules;
 
-/// Returns a server without a `preStop` hook and without a budget. With a host, it also has an Ingress.
+/// Returns the manifests of a server without a `preStop` hook or a PodDisruptionBudget. If `host` is not empty, they
+/// include an Ingress.
 fn app(name: &str, replicas: u32, host: &str) -> String {
     let server = "---
 {apiVersion: apps/v1, kind: Deployment, metadata: {name: NAME}, spec: {replicas: REPLICAS,

@@ -8,7 +8,7 @@ use super::problem::problems;
 use super::row::Row;
 use crate::observation::describe_cause_kind;
 
-/// What the web UI needs to show a failure. Times are since the Unix epoch, on the cluster's clock.
+/// What the web UI needs to show a failure. Each time is a duration since the Unix epoch, on the cluster's clock.
 pub struct Replay<'a> {
     /// The check.
     pub row: &'a Row,
@@ -21,7 +21,7 @@ pub struct Replay<'a> {
 }
 
 impl Report {
-    /// Returns the replay of the most harmful error. Only the checks of single workloads are considered.
+    /// Returns the replay of the most harmful error. Checks of the whole application are not considered.
     #[must_use]
     pub fn replay(&self) -> Option<Replay<'_>> {
         let problems = problems(self);

@@ -1,7 +1,7 @@
-//! Finds the file of the repository at which a code host can show a finding.
+//! Finds a file in the repository for each finding, so that a code host such as GitHub can show the finding there.
 //!
-//! The source of a finding need not be such a file. It can be a file of the old version, an object of a cluster,
-//! standard input, a URL, a directory, or a path outside the repository.
+//! A finding does not always come from such a file. Its source can be a file of the old version, an object of a
+//! cluster, standard input, a URL, a directory, or a path outside the repository.
 
 use std::path::{Path, PathBuf};
 
@@ -10,11 +10,11 @@ use squall_manifest_files::repository::Repository;
 
 use crate::project;
 
-/// The files that define what their directory contains.
+/// The files that mark a directory as a chart, a kustomization or a project.
 const DEFINITIONS: [&str; 5] =
     ["Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization", project::FILE_NAME];
 
-/// Where a report says that something comes from.
+/// A source location, as the report states it.
 #[derive(Debug, Clone, Copy)]
 pub struct Source<'a> {
     pub file: &'a str,
@@ -26,7 +26,7 @@ pub struct Source<'a> {
 /// The files of a repository. Its methods return paths relative to the root, without symbolic links.
 pub struct RepositoryFiles<'a> {
     repository: &'a Repository,
-    /// The name of the old version, whose files are spelled `NAME:PATH`.
+    /// The name of the old version. A report refers to an old file as `NAME:PATH`.
     old_version: Option<&'a str>,
 }
 
@@ -35,14 +35,15 @@ impl<'a> RepositoryFiles<'a> {
         Self { repository, old_version }
     }
 
-    /// Returns the file that a report names, if it is a file of the repository.
+    /// Returns the path of `file` in the repository, or `None` if the repository has no such file.
     pub fn exact(&self, file: &str) -> Option<PathBuf> {
         self.file_at(&self.absolute(file))
     }
 
-    /// Returns the file that is most closely related to a source, or `None` if the repository has no files. In order:
+    /// Returns the file that is most closely related to a source, or `None` if the repository has no files. The
+    /// candidates are, in order:
     ///
-    /// 1. The current version of an old file, or the target if it is a file.
+    /// 1. The current version of an old file, or a target that is a single file.
     /// 2. The closest `Chart.yaml`, kustomization or project file.
     /// 3. The first YAML file in the closest directory that has one.
     /// 4. The first file of the repository.
@@ -71,7 +72,7 @@ impl<'a> RepositoryFiles<'a> {
         self.resolve(path).is_some()
     }
 
-    /// Returns a path relative to the root, if it exists and stays in the work tree.
+    /// Makes `path` relative to the root. Returns `None` if the path does not exist, or leads out of the work tree.
     fn resolve(&self, path: &Path) -> Option<PathBuf> {
         let root = self.repository.root().canonicalize().ok()?;
         let relative = path.canonicalize().ok()?.strip_prefix(root).ok()?.to_owned();
@@ -79,8 +80,8 @@ impl<'a> RepositoryFiles<'a> {
     }
 }
 
-/// Lists the paths below a directory in the order of their names, without those that git ignores. A directory that
-/// cannot be read is skipped without an error.
+/// Lists the paths below a directory, sorted by name. Paths that git ignores are left out. A directory that cannot be
+/// read is skipped without an error.
 fn walk(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     let mut builder = WalkBuilder::new(directory);
     builder.hidden(false).ignore(false).git_global(false).sort_by_file_name(Ord::cmp);

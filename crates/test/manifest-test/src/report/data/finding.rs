@@ -172,7 +172,7 @@ impl FindingReport {
         self.workload.as_ref().unwrap_or(if self.object.is_empty() { &self.file } else { &self.object })
     }
 
-    /// Returns the word that starts the finding in a report.
+    /// Returns the finding's label in a report, such as `ERROR`.
     pub(crate) fn label(&self) -> &'static str {
         match (self.status, self.severity) {
             (FindingStatus::Known, _) => "KNOWN",
