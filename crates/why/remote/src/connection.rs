@@ -23,7 +23,7 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Checks the target's settings. `timeout` limits each wait for the server, but not a login.
+    /// Checks the target's settings. `timeout` limits each wait for the server. A login has no such limit.
     pub fn new(target: &Target, timeout: Option<Duration>, warnings: Warnings) -> anyhow::Result<Self> {
         let transport = Arc::new(Transport::new(target.clone(), timeout)?);
         Ok(Self { target: Arc::new(target.clone()), url: target.url()?, transport, warnings })
@@ -59,14 +59,15 @@ impl Connection {
         Ok(version["gitVersion"].as_str().unwrap_or_default().to_owned())
     }
 
-    /// Returns a gRPC client if the server is a Squall cluster. This is for kubeconfigs from other programs, such as
-    /// envtest. If the gRPC client cannot use this kubeconfig, returns `None` and sends no request.
+    /// Returns a gRPC client if the server is a Squall cluster. This detects Squall even if another program, such as
+    /// envtest, wrote the kubeconfig. If the gRPC client cannot use this kubeconfig, returns `None` and sends no
+    /// request.
     pub async fn squall_client(&self) -> anyhow::Result<Option<Client>> {
         let Ok(entry) = self.target.to_squall_kubeconfig()?.current() else { return Ok(None) };
         match self.version().await {
             Ok(version) if version.contains("+squall") => self.grpc_client(&entry).map(Some),
             Err(error) if is_connection_error(&error) => Err(error.into()),
-            // A Squall cluster tells every user its version, so a server that refuses is not Squall.
+            // Every user may read the version of a Squall cluster, so a refusal means that this is not Squall.
             Ok(_) | Err(_) => Ok(None),
         }
     }

@@ -1,5 +1,7 @@
-//! TLS settings that accept what Go accepts. The defaults of rustls, which `kube` uses, reject client certificates of
-//! X.509 version 1, and servers that present their own CA certificate.
+//! TLS settings that accept the same certificates as kubectl.
+//!
+//! `kube` uses the defaults of rustls, which are stricter. They reject X.509 version 1 client certificates. They also
+//! reject a server that presents its CA certificate as its own.
 
 use std::sync::Arc;
 
@@ -49,8 +51,8 @@ fn certified_key(identity: &Identity, provider: &CryptoProvider) -> anyhow::Resu
     let key = provider.key_provider.load_private_key(key);
     let key = key.context("loading the client key, which must be RSA (2048 to 4096 bits), P-256, P-384 or Ed25519")?;
     let certified = CertifiedKey::new(chain, key);
-    // Fail only on a mismatch. Any other error means that rustls cannot parse the certificate, which the server may
-    // still accept.
+    // Fail only on a mismatch. Any other error means that rustls cannot parse the certificate. The server may still
+    // accept it.
     anyhow::ensure!(
         certified.keys_match() != Err(Error::InconsistentKeys(InconsistentKeys::KeyMismatch)),
         "the client key does not belong to the client certificate"

@@ -1,4 +1,4 @@
-//! The typed details of an explanation, from which [`Explanation::remedy`](crate::Explanation::remedy) is chosen.
+//! The typed details of an explanation. [`Explanation::remedy`](crate::Explanation::remedy) uses them to choose a fix.
 
 /// The details of a problem, such as the name of a missing claim.
 ///
@@ -26,16 +26,16 @@ pub enum Cause {
         /// Why the container last stopped.
         termination: Termination,
     },
-    /// The pod uses a PersistentVolumeClaim of this name, which does not exist.
+    /// The pod uses a PersistentVolumeClaim that does not exist. The value is the claim's name.
     MissingClaim(String),
     /// The kubelet has not started the pod.
     NotStarted {
         /// The node that the pod is bound to.
         node: String,
     },
-    /// The pod's grace period has expired, but its kubelet has not confirmed that it terminated.
+    /// The pod's grace period has expired, but the kubelet has not confirmed the pod's termination.
     TerminationUnconfirmed,
-    /// A controller should have acted, so there may be no elected controller-manager.
+    /// A controller should have acted, but has not. There may be no elected controller-manager.
     ControllerInactive,
 }
 

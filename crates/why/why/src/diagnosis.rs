@@ -22,7 +22,7 @@ pub struct Diagnosis {
     pub explanation: Explanation,
     /// The name of the root cause.
     pub reason: Reason,
-    /// The steps from the root cause, which is first, to the diagnosed object, which is last.
+    /// The chain of causes. It starts with the root cause, and ends with the diagnosed object.
     pub chain: Vec<Link>,
     /// The root causes of other problems that also block the object.
     pub other_causes: Vec<Link>,
@@ -47,9 +47,9 @@ pub struct Diagnosis {
 /// The diagnoses of all objects that are not complete.
 #[derive(Debug, Clone)]
 pub struct Survey {
-    /// The diagnoses. An object is omitted if the diagnosis of its owner covers it.
+    /// The diagnoses. An owned object is omitted if it is already in the chain of another diagnosis.
     pub diagnoses: Vec<Diagnosis>,
-    /// What looks wrong, such as recent warnings. It is collected only if there is no diagnosis.
+    /// Weaker signs of a problem, such as recent warnings. They are collected only if there is no diagnosis.
     pub observations: Vec<Link>,
     /// How many objects of each kind were examined, like `3 pods`.
     pub examined: Vec<String>,
@@ -99,8 +99,7 @@ impl Survey {
 
 impl Diagnosis {
     fn has_root_of(&self, other: &Self) -> bool {
-        // Two diagnoses of the same deadlock may name different root causes, because each one entered the cycle at a
-        // different object.
+        // Two diagnoses of one deadlock may start at different objects of the cycle, and so name different root causes.
         let is_in_cycle = |root: &Link| self.chain.iter().any(|link| link.target == root.target);
         self.chain.first() == other.chain.first()
             || ([self.reason, other.reason] == [Reason::Deadlock; 2] && other.chain.first().is_some_and(is_in_cycle))

@@ -19,7 +19,7 @@ pub struct Explanation {
     pub message: String,
     /// The details that determine the suggested fix.
     pub cause: Cause,
-    /// The last clause of `message`, if it counts down to a progress deadline.
+    /// The countdown to the progress deadline, if `message` ends with one.
     pub countdown: Option<String>,
     /// The facts that support the explanation.
     pub evidence: Vec<Evidence>,
@@ -65,7 +65,7 @@ impl Explanation {
         ))
     }
 
-    /// Explains a workload whose pods the apiserver rejects with the message `rejection`.
+    /// Explains a workload that cannot create pods. `rejection` is the apiserver's error message.
     pub(crate) fn pods_rejected(rejection: &str) -> Self {
         Self::blocked(Reason::ReplicaFailure, format!("cannot create pods: {rejection}"))
             .caused_by(Cause::Reported(rejection.to_owned()))

@@ -1,4 +1,4 @@
-//! Helm releases as objects.
+//! Represents each Helm release as an `Object`, so that it can be diagnosed like any other object.
 //!
 //! Helm stores each revision in a Secret, with its status in a label. Squall reads only the names of Secrets, and not
 //! their labels. To learn a status, it lists the Secrets that match a selector such as `status=deployed`.
@@ -52,7 +52,7 @@ pub fn release_of(object: &Object) -> Option<&str> {
     object.meta().annotations.get("meta.helm.sh/release-name").map(String::as_str)
 }
 
-/// Returns the releases of a namespace by name, or `None` if its Secrets cannot be listed.
+/// Returns the releases of a namespace, keyed by name. Returns `None` if the Secrets cannot be listed.
 pub fn records<'a>(snapshot: &'a Snapshot, namespace: &str) -> Option<BTreeMap<&'a str, Record<'a>>> {
     let newest = |labels: &str| {
         let secrets = snapshot.selected(Kind::Secret, namespace, labels, "")?.iter();

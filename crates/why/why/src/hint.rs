@@ -218,7 +218,7 @@ fn volume_remedy(message: &str) -> Option<String> {
     })
 }
 
-/// Returns the fix for the reason that excludes the most nodes, according to the scheduler's message.
+/// Returns the fix for the most common reason in the scheduler's message.
 fn scheduling_remedy(message: &str) -> Option<&'static str> {
     let remedies = [
         ("-pressure", "free up resources on the nodes, or add a node"),

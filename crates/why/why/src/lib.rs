@@ -3,8 +3,8 @@
 //! 1. The `reader` module fills a [`Snapshot`] with the objects that the analysis looks up. All other modules are pure.
 //! 2. The `symptom` module derives an [`Explanation`]: one sentence with a gate, which is a one-word name for what
 //!    blocks the object, such as `Scheduling`. The `hint` module has a general suggestion for each gate.
-//! 3. The `root_cause` module walks the graph of who waits for whom, and derives a [`Diagnosis`]: the chain of causes,
-//!    the [`Outlook`], and each [`Remedy`].
+//! 3. The `root_cause` module follows each object to the object that it waits for, and derives a [`Diagnosis`]: the
+//!    chain of causes, the [`Outlook`], and each [`Remedy`].
 //!
 //! The `survey` module selects the objects to examine when none is named.
 
@@ -48,7 +48,7 @@ pub use text::printable;
 /// The gate of a PersistentVolumeClaim that waits for its first pod. That is the normal state of an unused claim.
 const UNUSED_CLAIM: Option<Reason> = Some(Reason::Consumer);
 
-/// Returns whether objects of `kind` have a state of their own to explain. [`diagnose`] accepts every kind.
+/// Returns whether [`explain`] supports objects of `kind`. [`diagnose`] accepts every kind.
 #[must_use]
 pub fn explains(kind: Kind) -> bool {
     kind.is_custom() || explainable_kinds().any(|known| known == kind)
@@ -57,8 +57,7 @@ pub fn explains(kind: Kind) -> bool {
 /// Finds the root cause of an object's state at the time `now`.
 ///
 /// # Errors
-/// If a request fails. What the user may not read is reported in
-/// [`Diagnosis::unread`] instead.
+/// If a request fails. A forbidden read is not an error, but is reported in [`Diagnosis::unread`].
 pub async fn diagnose<'a>(
     clients: impl Into<Clients<'a>>,
     object: &Object,
@@ -72,7 +71,8 @@ pub async fn diagnose<'a>(
 /// Diagnoses all incomplete objects in a namespace, and all blocked nodes. An empty `namespace` means all namespaces.
 ///
 /// # Errors
-/// If a request fails, or the user may not read the pods. Other kinds are reported in [`Survey::unread`] instead.
+/// If a request fails, or the user may not read the pods. Other forbidden kinds are only reported in
+/// [`Survey::unread`].
 pub async fn diagnose_all<'a>(
     clients: impl Into<Clients<'a>>,
     namespace: &str,
@@ -88,7 +88,7 @@ pub async fn diagnose_all<'a>(
         ];
         let all = objects.into_iter().flatten().chain(&releases).map(|object| root_cause::diagnose(snapshot, object));
         all.filter(|found| {
-            // An unused claim matters only as the cause of something else, such as a release that waits for it.
+            // An unused claim matters only if it blocks something else, such as a Helm release.
             let is_unused_claim =
                 found.explanation.gate == UNUSED_CLAIM && found.object.kind().info().kind == "PersistentVolumeClaim";
             found.outlook != Outlook::Complete && found.reason != Reason::Unspecified && !is_unused_claim

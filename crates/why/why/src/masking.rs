@@ -41,8 +41,8 @@ pub fn masked(text: &str) -> String {
     })
 }
 
-/// Returns whether a match is part of an error message, like `failed to fetch token: connection refused`, and so must
-/// not be masked.
+/// Returns whether a match is ordinary error text, like `failed to fetch token: connection refused`. Such text is not
+/// masked.
 fn is_prose(found: &Captures<'_>, rest: &str) -> bool {
     let part = |name| found.name(name).map_or("", |part| part.as_str());
     part("separator") == ": "

@@ -34,7 +34,7 @@ pub struct Profile {
     pub calls: Vec<Call>,
     /// Whether the container is expected to exit, but its program runs forever.
     pub is_endless: bool,
-    /// What may keep it from starting, as sentences.
+    /// The problems that may keep the program from starting, as sentences.
     pub concerns: Vec<String>,
 }
 

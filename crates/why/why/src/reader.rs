@@ -1,4 +1,5 @@
-//! Fills a [`Snapshot`] with what an analysis looks up. This is the only module that sends requests.
+//! Fetches the objects that an analysis needs, and stores them in a [`Snapshot`]. This is the only module that sends
+//! requests.
 
 use futures_util::{StreamExt, stream};
 use squall_api::apiextensions::v1::CustomResourceDefinition;
@@ -70,7 +71,7 @@ impl Clients<'_> {
             Query::Log { pod, .. } => format!("the log of {pod}"),
             Query::CustomKinds => "custom resources".to_owned(),
             _ if error.is_not_found() => return Ok((query, Response::objects(Vec::new()))),
-            // A user who is limited to one namespace may be denied hundreds of custom kinds. Report them as one.
+            // A user with access to only one namespace may be denied hundreds of custom kinds. Report them together.
             Query::List { kind, .. } if kind.is_custom() && is_forbidden => "some custom resources".to_owned(),
             Query::List { kind: Kind::Pod, namespace, .. } if namespace.is_empty() && is_forbidden => {
                 "pods of other namespaces".to_owned()

@@ -4,13 +4,13 @@ use std::fmt::{self, Display};
 
 use serde::{Deserialize, Serialize};
 
-/// Names what directly blocks an object (its [gate](crate::Explanation::gate)), or the
-/// [root cause](crate::Diagnosis::reason).
+/// A one-word name for a problem. It names either an object's direct blocker (its [gate](crate::Explanation::gate)) or
+/// the [root cause](crate::Diagnosis::reason).
 ///
-/// The JSON output contains the names of the variants, so they must not change.
+/// Do not rename the variants, because their names appear in the JSON output.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reason {
-    /// Nothing is known to block the object. Its name is empty.
+    /// Nothing is known to block the object. This variant is displayed as an empty string.
     #[default]
     Unspecified,
 
@@ -121,7 +121,7 @@ pub enum Reason {
     Suspended,
     TimeZone,
 
-    // Waits between objects.
+    // One object that waits for another.
     Address,
     Api,
     Deadlock,

@@ -42,8 +42,8 @@ pub enum Action {
     Resume { target: Target },
     /// Makes a node schedulable.
     Uncordon { target: Target },
-    /// Recreates an object with a new value for an immutable field, and keeps the objects that it owns. The object is
-    /// read when the command runs, so the command does not contain it.
+    /// Recreates an object with a new value for an immutable field. The object's dependents are kept. The command reads
+    /// the object from the cluster, instead of containing a copy.
     Recreate { target: Target, field: &'static str, value: &'static str },
     /// Rolls a Helm release back to `revision`.
     HelmRollback { target: Target, revision: u64 },
@@ -52,7 +52,7 @@ pub enum Action {
 }
 
 /// The identity of an object whose kind is known, so that a request can address it. It is serialized as an
-/// [`ObjectId`], which can be read back only for a built-in kind.
+/// [`ObjectId`]. Deserialization works only for built-in kinds.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(into = "ObjectId", try_from = "ObjectId")]
 pub struct Target {

@@ -29,7 +29,7 @@ pub struct Target {
 }
 
 impl Target {
-    /// Returns whether Squall wrote the cluster's entry.
+    /// Returns whether Squall wrote this cluster's entry in the kubeconfig.
     #[must_use]
     pub fn is_squall(&self) -> bool {
         self.extension(SQUALL_EXTENSION).is_some()
@@ -85,7 +85,7 @@ impl Target {
         self.cluster.extensions.iter().flatten().find(|named| named.name == name).map(|named| &named.extension)
     }
 
-    /// Rejects a user entry whose settings conflict, such as one with both a token and a password.
+    /// Rejects conflicting settings in the user entry, such as a token together with a password.
     pub(crate) fn validate(&self) -> anyhow::Result<()> {
         let Self { user, user_name, .. } = self;
         let has_basic_auth = user.username.is_some() || user.password.is_some();

@@ -1,4 +1,4 @@
-//! Chooses among the login methods of a kubeconfig user, in the order of kubectl.
+//! Chooses among the login methods of a kubeconfig user, with the same precedence as kubectl.
 
 use anyhow::{Context as _, bail};
 use jiff::Timestamp;

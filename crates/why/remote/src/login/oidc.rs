@@ -1,7 +1,7 @@
 //! The `oidc` auth provider (client-go: `plugin/pkg/client/auth/oidc`).
 //!
-//! Like kubectl, it saves refreshed tokens in the kubeconfig. Many issuers accept a refresh token only once, so keeping
-//! the new one in memory, as `kube` does, would log the user out.
+//! Like kubectl, it saves refreshed tokens in the kubeconfig. Many issuers accept a refresh token only once, so losing
+//! the new token would log the user out. The `kube` crate keeps the new token only in memory.
 
 use std::collections::HashMap;
 use std::io::Write;
@@ -34,8 +34,8 @@ type Settings = HashMap<String, String>;
 /// Returns the ID token, after refreshing it if it has expired.
 pub async fn log_in(target: &Target) -> anyhow::Result<Credentials> {
     let file = target.user_file.as_ref().context("the user has no kubeconfig")?;
-    // Read the kubeconfig again, because kubectl or an earlier call may have saved newer tokens. That is not possible
-    // if the kubeconfig is a pipe.
+    // Read the kubeconfig again, because kubectl or an earlier call may have saved newer tokens. Skip this for a pipe,
+    // which cannot be read twice.
     let user = match file.is_file() {
         true => Kubeconfigs::read(std::slice::from_ref(file))?.user(&target.user_name)?,
         false => target.user.clone(),
@@ -79,7 +79,7 @@ async fn refresh(settings: &Settings, refresh_token: &str) -> anyhow::Result<Val
     let url = metadata["token_endpoint"].as_str().context("the issuer has no token_endpoint")?;
     let post = || Request::builder().method("POST").header(CONTENT_TYPE, "application/x-www-form-urlencoded");
     let mut form = vec![("grant_type", "refresh_token"), ("refresh_token", refresh_token)];
-    // Some issuers expect the client's credentials in a header, and others in the form. Go tries both too.
+    // Some issuers expect the client's credentials in a header, and others in the form. Like kubectl, try both.
     let escaped = |text: &str| form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>();
     let header = connector::basic_auth(&escaped(id), &escaped(secret.unwrap_or_default()));
     if let Ok(tokens) = exchange(url, &trust, post().header(AUTHORIZATION, header), &form).await {

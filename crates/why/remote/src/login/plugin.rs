@@ -1,4 +1,4 @@
-//! Runs a login plugin, the `exec` of a kubeconfig user (client-go: `plugin/pkg/client/auth/exec`).
+//! Runs the login plugin in the `exec` field of a kubeconfig user (client-go: `plugin/pkg/client/auth/exec`).
 
 use std::io::{self, IsTerminal};
 use std::process::Stdio;
@@ -24,7 +24,7 @@ const MAX_OUTPUT_BYTES: u64 = 1 << 20;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Prompts {
     Allowed,
-    /// The command reads the keyboard itself.
+    /// Squall's own command is reading the keyboard, so the plugin may not.
     Forbidden,
 }
 

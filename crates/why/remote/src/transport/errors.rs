@@ -10,8 +10,8 @@ use squall_api::runtime::Unknown;
 
 /// The first bytes of a response in the protobuf encoding.
 pub const PROTOBUF_PREFIX: &[u8] = b"k8s\0";
-/// The reason in an error that did not come from the server. Such errors are disguised as API errors, because the
-/// `bridge` module can pass nothing else to its client.
+/// The `status.reason` of a local error, such as a failed connection. Local errors are disguised as API errors, because
+/// the `bridge` module can pass only API errors to its client.
 const CONNECTION_FAILED: &str = "ConnectionFailed";
 /// If a response is not a `Status`, the error quotes up to this many of its characters.
 const MAX_QUOTED_CHARS: usize = 200;
@@ -29,7 +29,7 @@ pub fn connection_error(similar: Reason, message: String) -> Error {
     error
 }
 
-/// Converts a response, which may come from a load balancer instead of the apiserver.
+/// Converts a failed response to an API error. The response may come from a load balancer instead of the apiserver.
 pub fn from_response(code: StatusCode, body: &[u8]) -> Error {
     let status = decode_status(body).unwrap_or_default();
     let message = status["message"].as_str().map(str::to_owned).unwrap_or_else(|| {

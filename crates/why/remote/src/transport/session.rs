@@ -19,8 +19,8 @@ use crate::config::Target;
 use crate::connector;
 use crate::login::{self, Credentials, Prompts};
 
-/// The pause after a login that failed, or whose credentials the server rejected. Without the pause, every request
-/// would prompt the user.
+/// The pause between logins if a login fails or the server rejects the new credentials. Without the pause, every
+/// request would prompt the user.
 const LOGIN_PAUSE: Duration = Duration::from_secs(10);
 
 /// A client with fixed credentials. It has its own connections, because a certificate is sent only in the handshake.
@@ -55,7 +55,7 @@ impl Sessions {
         Self { target, proxy, prompts: Prompts::Allowed, latest: None }
     }
 
-    /// Returns the session for a request. `rejected` is the session with which that request just got a 401.
+    /// Returns the session for a request. If the request has just got a 401, `rejected` is the session that it used.
     pub async fn get(&mut self, rejected: Option<&Arc<Session>>) -> Result<Arc<Session>, Error> {
         if let Some(login) = self.latest.as_ref().filter(|login| login.is_current(rejected)) {
             return login.result.clone();

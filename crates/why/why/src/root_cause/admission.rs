@@ -1,5 +1,5 @@
-//! Diagnoses a workload whose pods the apiserver rejects. The rejection has no structured form, so its text selects the
-//! objects to examine.
+//! Diagnoses a workload whose pods the apiserver rejects. The rejection is only text, so this module parses it to find
+//! the objects to examine.
 
 use serde_json::json;
 use squall_api::Kind;
@@ -18,7 +18,7 @@ use crate::text::{between, mentions};
 const MAX_LABEL_LEN: usize = 63;
 /// The length of a hyphen plus the longest template hash. Hashes vary in length.
 const MAX_HASH_SUFFIX_LEN: usize = 11;
-/// Pod Security violations that mean that the workload needs a privilege. Adding restrictions cannot fix these.
+/// Parts of Pod Security messages that indicate a need for privileges. Adding restrictions cannot fix these violations.
 const NEEDED_PRIVILEGES: [&str; 11] = [
     "host namespaces",
     "hostpath",
@@ -34,7 +34,7 @@ const NEEDED_PRIVILEGES: [&str; 11] = [
 ];
 
 /// Diagnoses why the apiserver refused a new pod of `creator`, such as a ReplicaSet. `rejection` is the apiserver's
-/// message. `creator` is the last link of the chain.
+/// message. The returned chain of causes ends with `creator`.
 pub fn diagnose(workload: &Workload<'_>, creator: Target, rejection: &str) -> Finding {
     let diagnosers = [
         quota::diagnose,
@@ -75,7 +75,7 @@ fn with_retry(workload: &Workload<'_>, creator: &Target, mut cause: Finding) -> 
     cause.remedies(is_resolved.then_some(retry))
 }
 
-/// Describes a rejection that is still reported although its cause is gone.
+/// Describes an outdated rejection: the cause is gone, but the controller has not retried yet.
 pub fn resolved(cause: Target, message: &str) -> Finding {
     Finding::progressing(
         Reason::Retry,
@@ -175,7 +175,7 @@ fn missing_class(workload: &Workload<'_>, rejection: &str) -> Option<Finding> {
     )
 }
 
-/// Recognizes a label that is too long because the controller has built it from the workload's name.
+/// Recognizes a workload whose name is too long. The controller builds label values from that name.
 fn long_name(workload: &Workload<'_>, rejection: &str) -> Option<Finding> {
     let name = &workload.meta().name;
     let values = rejection.split("Invalid value: \"").skip(1).filter_map(|rest| rest.split('"').next());

@@ -1,5 +1,5 @@
-//! Diagnoses an Argo Rollout by its steps, pauses, analyses and pods. The patches have the effects of the `promote`,
-//! `retry` and `undo` commands of Argo's kubectl plugin, so the plugin need not be installed.
+//! Diagnoses an Argo Rollout by its steps, pauses, analyses and pods. The remedies are plain patches, so they work
+//! without Argo's kubectl plugin. They have the same effects as the plugin's `promote`, `retry` and `undo` commands.
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -180,7 +180,8 @@ impl Rollout<'_> {
         )
     }
 
-    /// Restores the template of the stable ReplicaSet, in the Rollout or in the Deployment that it refers to.
+    /// Proposes a rollback to the template of the stable ReplicaSet. If the Rollout has a `workloadRef`, the patch goes
+    /// to the referenced Deployment.
     fn undo(&self) -> Option<Remedy> {
         let workload = self.workload.as_ref().filter(|_| self.status["stableRS"] != self.status["currentPodHash"])?;
         let mut template = set_with_hash(&workload.children.sets, &self.status["stableRS"])?.spec.template.clone();

@@ -1,4 +1,4 @@
-//! Diagnoses a pod whose volume is in use by another pod or node, and a volume that does not grow.
+//! Diagnoses two problems of volumes: another pod or node holds the volume, or a resize does not finish.
 
 use squall_api::core::v1::{PersistentVolumeClaim, Pod, PodAffinityTerm};
 use squall_api::kinds::{is_pod_ready, is_pod_terminal};
@@ -18,7 +18,7 @@ const SINGLE_POD: &str = "ReadWriteOncePod";
 /// node after six minutes. This limit is one minute longer.
 const FORCED_DETACH_SECONDS: i64 = 420;
 
-/// Diagnoses a `ReadWriteOnce` volume that is attached to another node, if the event `message` says so.
+/// Diagnoses a Multi-Attach error in the event `message`: a `ReadWriteOnce` volume is attached to another node.
 pub fn multi_attach(workload: &Workload<'_>, pod: &Pod, message: &str) -> Option<Finding> {
     let snapshot = workload.snapshot;
     let volume = between(message, "Multi-Attach error for volume \"", "\"")?;
@@ -51,15 +51,15 @@ pub fn multi_attach(workload: &Workload<'_>, pod: &Pod, message: &str) -> Option
     Some(cause.so(Target::of(pod), effect).only_if(workload.has_waited(pod, FORCED_DETACH_SECONDS)))
 }
 
-/// Diagnoses a pod that reports no error, while a pod on another node holds its `ReadWriteOnce` claim. Events expire
-/// after an hour, so the Multi-Attach event may be gone.
+/// Checks whether a pod on another node holds a `ReadWriteOnce` claim of `pod`. This check does not rely on a
+/// Multi-Attach event, because events expire after an hour.
 pub fn silent_conflict(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
     let mut claims = claim::claims(workload.snapshot, pod).filter(|claim| claim.spec.access_modes == ["ReadWriteOnce"]);
     let cause = claims.find_map(|claim| held(workload, pod, &claim, "node"))?;
     Some(cause.so(Target::of(pod), format!("probably cannot attach the volume on {}", pod.spec.node_name)))
 }
 
-/// Diagnoses a `ReadWriteOncePod` volume that another pod uses, if the scheduler's `message` says so.
+/// Diagnoses a `ReadWriteOncePod` conflict in the scheduler's `message`: another pod uses the volume.
 pub fn single_pod_volume(workload: &Workload<'_>, pod: &Pod, message: &str) -> Option<Finding> {
     let mut claims =
         claim::claims(workload.snapshot, pod).filter(|claim| message.contains(SINGLE_POD) && is_single_pod(claim));

@@ -1,4 +1,5 @@
-//! A PodDisruptionBudget waits for its unready or missing pods, unless its numbers never allow an eviction.
+//! Diagnoses a PodDisruptionBudget that allows no eviction. Either some of its pods are unready or missing, or its
+//! settings never allow an eviction.
 
 use std::collections::BTreeMap;
 

@@ -44,7 +44,7 @@ impl Workload<'_> {
         self.remedy(summary, Action::merge(self.object, json!({"spec": spec})))
     }
 
-    /// Wraps a write to the workload, and warns if an operator may revert it.
+    /// Builds a remedy from one write to the workload. The remedy warns if an operator may revert the write.
     pub fn remedy(&self, summary: impl AsRef<str>, action: Action) -> Remedy {
         let remedy = Remedy::new(summary, [action]);
         match meta::controller_of(self.meta()) {
@@ -53,8 +53,8 @@ impl Workload<'_> {
         }
     }
 
-    /// Extends a remedy that changes the template, so that it also replaces the unready pods. Some controllers do not
-    /// replace those pods themselves.
+    /// Takes a remedy that changes the template, and adds a step that replaces the unready pods. Some controllers do
+    /// not replace those pods themselves.
     pub fn replacing_blocked_pods(&self, remedy: Remedy) -> Remedy {
         let is_affected = |pod: &Pod| !(remedy.is_rollback() && self.is_old(pod));
         let blocked = broken_pods(self.active_pods().filter(|pod| is_affected(pod)));
@@ -111,8 +111,8 @@ impl Workload<'_> {
         })
     }
 
-    /// Lowers the number of replicas, if that stops no ready pod. A StatefulSet is never scaled down, because its
-    /// members may need a quorum.
+    /// Lowers the number of replicas. Returns `None` if a ready pod would have to stop. A StatefulSet is never scaled
+    /// down, because its members may need a quorum.
     pub fn scale_down(&self, replicas: i32) -> Option<Remedy> {
         let ready = count(self.active_pods().filter(|pod| is_pod_ready(pod)));
         let is_scalable = matches!(self.controller, Controller::Deployment(_) | Controller::Replicas);
@@ -141,7 +141,7 @@ impl Workload<'_> {
         may_delete || self.pods().any(is_stopping)
     }
 
-    /// Returns whether a ready pod has yet to stay ready for `minReadySeconds`.
+    /// Returns whether a pod is ready, but has been ready for less than `minReadySeconds`.
     pub fn is_maturing(&self, pod: &Pod) -> bool {
         let seconds = self.json["spec"]["minReadySeconds"].as_i64().unwrap_or(0);
         let ready = pod_condition(pod, "Ready").filter(|condition| condition.status == "True");
@@ -150,7 +150,7 @@ impl Workload<'_> {
     }
 }
 
-/// Returns the unready pods that need to be replaced. If some pods cannot run at all, returns only those, because the
+/// Returns the unready pods that need to be replaced. If some pods cannot run at all, returns only those pods. The
 /// other unready pods may just be waiting for them.
 pub fn broken_pods<'a>(pods: impl Iterator<Item = &'a Pod>) -> Vec<&'a Pod> {
     let (working, stopped): (Vec<&Pod>, Vec<&Pod>) =

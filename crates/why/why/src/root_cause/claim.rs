@@ -34,7 +34,7 @@ pub fn blocking(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
     Some(cause.so(Target::of(pod), "cannot start without this claim").remedies(rollback))
 }
 
-/// Diagnoses a claim. Returns `None` if it is bound, or only waits for the pod in `user` to be scheduled.
+/// Diagnoses a claim. Returns `None` if it is bound, or will be bound once its pod (`user`) is scheduled.
 pub fn diagnose(
     snapshot: &Snapshot,
     claim: &PersistentVolumeClaim,
@@ -66,7 +66,7 @@ pub fn claims<'a>(snapshot: &'a Snapshot, pod: &'a Pod) -> impl Iterator<Item = 
         .filter_map(|name| typed(snapshot.get(PersistentVolumeClaim::kind(), &pod.metadata.namespace, &name)?))
 }
 
-/// Returns a pod's bound volumes that have a node affinity.
+/// Returns the node affinities of a pod's bound volumes, each with its volume.
 pub fn volume_affinities<'a>(snapshot: &'a Snapshot, pod: &Pod) -> Vec<(&'a Object, NodeSelector)> {
     let with_affinity = |volume: &'a Object| {
         let required = volume.to_json().pointer("/spec/nodeAffinity/required")?.clone();
@@ -273,7 +273,7 @@ impl Pending<'_> {
         })
     }
 
-    /// Returns the claim's spec fields that do not match `volume`. Each comes with a value that would match.
+    /// Returns the fields in which the claim does not match `volume`. Each comes with a value that would match.
     fn mismatches(&self, volume: &Stored<'_>) -> Vec<(&'static str, Value)> {
         let (wanted, offered) = (&self.claim.spec, &volume.json["spec"]);
         let capacity = quantity::parse(&Quantity { string: string(&offered["capacity"]["storage"]).to_owned() });
@@ -399,7 +399,7 @@ impl Pending<'_> {
             .advise("create a matching volume, or install a provisioner and its storage class")
     }
 
-    /// Returns the class that a claim most likely wants: a similar name, the default, or any with a provisioner.
+    /// Picks another class that has a provisioner. Prefers a name like the requested one, and then the default class.
     fn default_class(&self) -> Option<&Stored<'_>> {
         let dynamic = || self.classes.iter().flatten().filter(|class| class.json["provisioner"] != NO_PROVISIONER);
         let similar = similar_name(self.class_name, dynamic().map(|class| class.name));
@@ -441,7 +441,7 @@ impl Pending<'_> {
             ));
         }
         spec[field] = value.clone();
-        // Skip a claim of a StatefulSet or another owner. Once deleted, it would come back with its old spec.
+        // Do not recreate a claim that has a StatefulSet or another owner. The owner would restore the old spec.
         (!is_stateful && self.claim.metadata.owner_references.is_empty()).then(|| {
             Remedy::new(format!("recreate the unbound claim with {field} {value}"), recreate(self.claim, spec))
                 .but("do this only while the claim is Pending, and so has no data")

@@ -1,5 +1,5 @@
-//! Finds causes in how a container is started: the variables and objects in its script, and the order of
-//! the pod's containers.
+//! Diagnoses problems in a container's command: it uses an unset variable, waits for another object, or needs a proxy
+//! that starts later.
 
 use squall_api::core::v1::{Container, Pod};
 use squall_api::kinds::pod_spec::is_sidecar;
@@ -34,8 +34,8 @@ fn split_name(text: &str) -> (&str, &str) {
     text.split_at(text.find(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_').unwrap_or(text.len()))
 }
 
-/// Finds variables like `DB_HOST` that a script uses, but that have no value. Only variables for addresses count,
-/// because the image may set other variables.
+/// Finds unset variables like `DB_HOST` in a container's command. Only address variables are checked, because the image
+/// may set the others.
 pub fn unset_variables(pod: &Pod, container: &Container) -> Option<Finding> {
     let line = [container.command.join(" "), container.args.join(" ")].join(" ");
     let is_unset = |(name, rest): &(&str, &str)| {
@@ -53,7 +53,8 @@ pub fn unset_variables(pod: &Pod, container: &Container) -> Option<Finding> {
     })
 }
 
-/// Diagnoses the objects that the command `line` waits for with `kubectl wait`, `kubectl delete` or `k8s-wait-for`.
+/// Diagnoses the objects that a container waits for. Searches `line` for commands such as `kubectl wait`,
+/// `kubectl delete` and `k8s-wait-for`.
 pub fn awaited_objects(snapshot: &Snapshot, pod: &Pod, container: &Container, line: &str) -> Option<Finding> {
     let is_waiter = container.image.contains("k8s-wait-for");
     if !is_waiter && !line.contains("kubectl") && !container.image.contains("kubectl") {
@@ -102,7 +103,7 @@ pub fn awaited_objects(snapshot: &Snapshot, pod: &Pod, container: &Container, li
     })
 }
 
-/// Recognizes an init container that needs a proxy, although the proxy's container starts only after it.
+/// Recognizes a deadlock: an init container needs a proxy, but the proxy starts only after the init containers.
 pub fn proxy_starts_later(pod: &Pod, container: &Container, calls: &str) -> Option<Finding> {
     let (earlier, _) =
         pod.spec.init_containers.split_at(pod.spec.init_containers.iter().position(|it| it == container)?);

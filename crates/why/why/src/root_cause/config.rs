@@ -110,7 +110,8 @@ pub fn missing_source(workload: &Workload<'_>, pod: &Pod, message: &str) -> Opti
     Some(if is_secret && key.is_some() { finding.external() } else { finding })
 }
 
-/// Returns the references to ConfigMaps and Secrets that the kubelet resolves before it starts the containers.
+/// Returns the references to ConfigMaps and Secrets in variables and mounted volumes. The kubelet resolves these before
+/// it starts the containers.
 fn configuration(spec: &PodSpec) -> impl Iterator<Item = PodReference<'_>> {
     let all = pod_references(spec).into_iter();
     all.filter(|source| matches!(source.usage, Usage::Environment { .. } | Usage::Volume { is_mounted: true }))

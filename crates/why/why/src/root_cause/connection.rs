@@ -1,7 +1,8 @@
-//! Diagnoses a pod that waits for a Service or another object. The names come from its log, command and settings.
+//! Diagnoses a pod that waits for a Service or another object. The names of those objects come from the pod's log,
+//! command and settings.
 //!
-//! A name is blamed only if the objects confirm it: the Service is missing or has no ready pod, or a NetworkPolicy
-//! blocks the connection.
+//! A name is reported only if the cluster's objects confirm a problem. For example, the Service is missing or has no
+//! ready pod, or a NetworkPolicy blocks the connection.
 
 use serde_json::{Value, json};
 use squall_api::core::v1::{Pod, Service};
@@ -53,8 +54,8 @@ struct Caller<'a> {
     hosts: Hosts,
 }
 
-/// Adds what a pod waits for as the cause of `own`, which is the finding for that pod. Does nothing if `own` already
-/// has a deeper cause.
+/// Finds what `pod` waits for, and adds it as the cause of `own`. `own` is the pod's diagnosis so far. It is returned
+/// unchanged if it already has a deeper cause.
 pub fn follow(workload: &Workload<'_>, pod: &Pod, mut own: Finding) -> Finding {
     use Reason::{CrashLoop, Failed, Init, Probe, ProbeKills, Running};
     let is_open = matches!(own.reason, CrashLoop | Failed | Init | Probe | ProbeKills | Running);
@@ -105,7 +106,8 @@ fn awaited(workload: &Workload<'_>, pod: &Pod, own: &Finding) -> Option<Finding>
         address.is_certain &= logged.iter().any(|other| is_named(&other.host));
         address.is_certain || !names_host
     });
-    // Apply the same rule to the addresses in the command, unless the command waits for something.
+    // Filter the addresses in the command in the same way. But if the container is waiting for something, keep them
+    // all.
     let mut scripted = addresses(&command);
     scripted.retain(|address| is_waiting || !names_host || logged.iter().any(|other| other.host == address.host));
     let mut all: Vec<Address> = logged.into_iter().chain(scripted).chain(configured).collect();
@@ -237,8 +239,8 @@ impl<'a> Caller<'a> {
         }
         let from = Peer::Pod(from);
         let finding = denial(&blocks_ingress(&theirs, &from, &to, "TCP", port)?, &format!("ingress {call}"))?;
-        // Look for a policy that would allow the call if the server had the caller's labels. Such a policy selects only
-        // one revision of the workload.
+        // A policy may select only the caller's revision of the workload. To find such a policy, repeat the check with
+        // the caller's labels on the server.
         let revision = PodView { labels: self.pod.metadata.labels.clone(), ..to };
         let narrow = theirs.iter().filter(|_| self.workload.owns(server)).find_map(|policy| {
             let allows = policy.isolates(&revision, squall_network_policy::Direction::Ingress)

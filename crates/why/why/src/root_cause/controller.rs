@@ -1,4 +1,4 @@
-//! The causes that several controllers share.
+//! Diagnoses the problems that are common to several kinds of workload.
 
 use serde_json::json;
 use squall_api::coordination::v1::Lease;
@@ -124,7 +124,7 @@ pub fn idle(workload: &Workload<'_>) -> Finding {
     finding.external()
 }
 
-/// Diagnoses a StatefulSet or DaemonSet whose old pods wait for someone to delete them.
+/// Diagnoses a StatefulSet or DaemonSet that still has old pods because its update strategy is `OnDelete`.
 pub fn on_delete(workload: &Workload<'_>) -> Option<Finding> {
     let next = workload
         .old_pods()

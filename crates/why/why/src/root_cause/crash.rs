@@ -23,16 +23,17 @@ const LASTING_RESTARTS: i32 = 3;
 const RECOVERY_SECONDS: i64 = 30;
 /// The least memory limit that is proposed: 256Mi.
 const MODEST_MEMORY: Milli = Milli(256_000 << 20);
-/// Phrases that say that another process holds a lock, without using the word "lock".
+/// These phrases in a log mean that another process holds a lock. None of them contains the word "lock".
 const RIVAL_PHRASES: [&str; 5] =
     ["attempting to acquire leader lease", "not the leader", "another instance", "another process", "already running"];
 const LOCK_WORDS: [&str; 8] = ["flock", "leadership", "lease", "lock", "locked", "lockfile", "locking", "locks"];
-/// Words that show that a lock is held, in addition to the general words for errors.
+/// On a line with one of the `LOCK_WORDS`, these words indicate a held lock. So do the error words in
+/// `output::TROUBLE`.
 const CONTENTION: [&str; 10] =
     ["acquire", "already", "can't", "could not", "held", "in use", "is locked", "obtain", "timeout", "unavailable"];
 const SCRATCH_DIRECTORIES: [&str; 4] = ["/var/cache/nginx", "/var/tmp", "/var/run", "/tmp"];
 
-/// Returns how a container last stopped, unless it has recovered since.
+/// Returns how a container last stopped. Returns `None` if it has recovered since then.
 pub fn last_exit<'a>(snapshot: &Snapshot, status: &'a ContainerStatus) -> Option<&'a ContainerStateTerminated> {
     let end = status.state.terminated.as_ref().or(status.last_state.terminated.as_ref())?;
     let lasted = end.finished_at.seconds.saturating_sub(end.started_at.seconds);
@@ -159,7 +160,7 @@ fn raise_memory(workload: &Workload<'_>, container: &Container) -> Option<Remedy
     Some(remedy.but("each pod may use more of its node's memory, and the app may need still more"))
 }
 
-/// Proposes to make a path writable if the container's log reports a failed write there. The container gets no more
+/// Looks for a failed write in the container's log, and proposes to make that path writable. The container gets no more
 /// privileges.
 fn allow_writing(workload: &Workload<'_>, pod: &Pod, container: &Container, output: &str) -> Option<Remedy> {
     let complains = |error, path: &str| output.lines().any(|line| mentions(line, error) && line.contains(path));

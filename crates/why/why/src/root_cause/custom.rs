@@ -13,7 +13,8 @@ use crate::snapshot::Snapshot;
 
 use crate::text::{items, mentions, string, trimmed};
 
-/// Words that mean failure in a reason or a phase. A condition whose type has such a word is bad if it is `True`.
+/// Words that mean failure in a reason or a phase. If a condition's type has such a word, the status `True` means
+/// failure.
 const FAILURES: [&str; 15] = [
     "degraded",
     "fail",
@@ -31,8 +32,8 @@ const FAILURES: [&str; 15] = [
     "unschedulable",
     "blocked",
 ];
-/// A condition whose type ends with one of these words is bad unless its status is `True`. The first four words are the
-/// condition types that summarize the whole object.
+/// If a condition's type ends with one of these words, only the status `True` means success. The first four words are
+/// the condition types that summarize the whole object.
 const SUCCESSES: [&str; 18] = [
     "Ready",
     "Available",
@@ -175,7 +176,7 @@ fn blocker(snapshot: &Snapshot, object: &Object, own: &Finding) -> Option<Findin
         })
 }
 
-/// Returns the error in the status of an object of any kind, and diagnoses the objects that the error names.
+/// Returns the error in an object's status, and diagnoses the objects that the error names. Works for any kind.
 pub fn reported_problem(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     let status = &object.to_json()["status"];
     let own = bad_condition(snapshot, object, status).or_else(|| {
@@ -195,7 +196,7 @@ pub fn reported_problem(snapshot: &Snapshot, object: &Object) -> Option<Finding>
     Some(own.because(cause).external())
 }
 
-/// Recognizes an object that its controller was told to leave alone.
+/// Recognizes an object that is paused or suspended by its spec or by an annotation.
 pub fn paused(object: &Object) -> Option<Finding> {
     let json = object.kind().is_custom().then(|| object.to_json())?;
     if let Some(field) = ["suspend", "paused"].into_iter().find(|field| json["spec"][field] == true) {
@@ -236,7 +237,7 @@ fn own_state(snapshot: &Snapshot, object: &Object) -> Finding {
             Finding::progressing(Reason::Unspecified, object, in_phase)
         }
         None if is_goal(phase) => Finding::complete(object, in_phase),
-        // An unknown phase is not reported as a problem, but must not let a pipeline continue either.
+        // An unknown phase is neither a problem nor a success, so a CI pipeline keeps waiting.
         None if !phase.is_empty() => Finding::progressing(Reason::Unspecified, object, in_phase),
         None if status.as_object().is_some_and(|fields| !fields.is_empty()) => {
             let flag = ["ready", "readyToUse"].into_iter().find(|flag| status[flag] == false);
@@ -272,8 +273,8 @@ pub fn unobserved(snapshot: &Snapshot, object: &Object, status: &Value) -> Optio
         value["observedGeneration"].as_i64().or_else(|| string(&value["observedGeneration"]).parse().ok())
     };
     let generation = object.meta().generation;
-    // Some controllers update `status.observedGeneration` only after a success, but update the same field of their
-    // conditions at once. So take the highest value.
+    // Some controllers update `status.observedGeneration` only after a success. They update the `observedGeneration` of
+    // each condition immediately. So take the highest value.
     let newest = conditions(status).chain([status]).filter_map(observed_in).max();
     // A condition such as `Ready=True` counts only for the generation that it observed.
     let succeeded = conditions(status).find(|it| is_true_summary(it)).into_iter().flat_map(|it| [it, status]);
@@ -361,8 +362,8 @@ pub fn detail(value: &Value) -> String {
         .collect()
 }
 
-/// Returns the worst diagnosis among `children`. Intentional holds are ignored, because operators use partitions and
-/// `OnDelete` to update their workloads safely.
+/// Returns the worst diagnosis among `children`. A child that is held on purpose is ignored. Operators use partitions
+/// and `OnDelete` to update their workloads safely.
 fn worst_child(snapshot: &Snapshot, children: Vec<&Object>) -> Option<Finding> {
     let blocked = children.into_iter().filter_map(|child| graph::related(snapshot, child));
     graph::worst(blocked.filter(|found| found.outlook != Outlook::NeedsPerson).take(graph::MAX_FOLLOWED))

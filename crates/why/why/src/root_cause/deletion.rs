@@ -1,4 +1,5 @@
-//! A deleted object waits for its finalizers, and each finalizer waits for other objects or for its controller.
+//! Diagnoses an object that is stuck in deletion. The object waits for its finalizers, and each finalizer waits for
+//! other objects or for its controller.
 
 use squall_api::core::v1::{Namespace, PersistentVolumeClaim};
 use squall_api::kinds::{NAMESPACE_CONTENT, OneKind, is_pod_terminal};
@@ -81,7 +82,7 @@ fn worst_remaining(snapshot: &Snapshot, mut objects: Vec<&Object>) -> Option<Fin
     graph::worst(objects.into_iter().take(MAX_FOLLOWED).filter_map(|object| remaining(snapshot, object)))
 }
 
-/// Follows a finalizer to the objects that must go first.
+/// Diagnoses the objects that a finalizer waits for.
 fn awaited_objects(snapshot: &Snapshot, object: &Object, finalizer: &str) -> Option<Finding> {
     let cause = match (finalizer, object) {
         ("kubernetes.io/pvc-protection", _) => users_of_claim(snapshot, &typed(object)?),
@@ -126,7 +127,7 @@ pub fn blocked_controller(snapshot: &Snapshot, object: &Object, finalizer: &str)
     rejection.or(controller)
 }
 
-/// Says who should remove a finalizer.
+/// Returns a clause that names the controller responsible for a finalizer.
 pub fn describe_controller(snapshot: &Snapshot, object: &Object, finalizer: &str) -> String {
     match finalizer {
         "service.kubernetes.io/load-balancer-cleanup" => {
@@ -286,8 +287,8 @@ fn claim_of_volume(snapshot: &Snapshot, volume: &Object) -> Option<Finding> {
     })
 }
 
-/// Diagnoses the leftover VolumeAttachments of the node or volume `name`. `pointer` is the field that holds the name,
-/// like `/spec/nodeName`.
+/// Diagnoses the leftover VolumeAttachments of a node or a volume. Selects the attachments that have the value `name`
+/// at the JSON `pointer`, like `/spec/nodeName`.
 pub fn attachment(snapshot: &Snapshot, pointer: &str, name: &str) -> Option<Finding> {
     graph::worst(snapshot.all("volumeattachments", "").into_iter().filter_map(|attachment| {
         let json = attachment.to_json();

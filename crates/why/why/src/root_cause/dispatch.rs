@@ -169,7 +169,7 @@ fn of_pod(workload: &Workload<'_>, pod: &Pod, explanation: &Explanation) -> Opti
     (explanation.gate.is_some() || must_end || is_deleted || is_stale).then(|| pod::diagnose(workload, pod))
 }
 
-/// Converts an explanation to a finding with a single link.
+/// Converts an explanation to a [`Finding`] in which `object` is its own root cause.
 pub fn from_symptom(object: &Object, explanation: &Explanation) -> Finding {
     let message = explanation.message_without_countdown();
     let Some(gate) = explanation.gate else { return Finding::complete(object, message) };

@@ -1,4 +1,4 @@
-//! A node that is being drained waits for its pods, and an eviction waits for its budget and its webhooks.
+//! Diagnoses a stuck drain. The node waits for its pods, and a budget or a webhook can block the eviction of a pod.
 //!
 //! Kubernetes does not record a drain. A node counts as being drained if it is cordoned or marked for removal.
 
@@ -23,7 +23,7 @@ use crate::symptom::{claims_of, is_draining, is_node_ready};
 use crate::text::counted;
 
 const UNCORDON: &str = "if no drain is intended, uncordon the node";
-/// The annotations with which a pod or a node keeps an autoscaler from removing the node.
+/// The annotations that keep an autoscaler from removing a node. They are set on the node or on one of its pods.
 const AUTOSCALER_HOLDS: [(&str, &str); 4] = [
     ("cluster-autoscaler.kubernetes.io/safe-to-evict", "false"),
     ("cluster-autoscaler.kubernetes.io/scale-down-disabled", "true"),
@@ -31,7 +31,7 @@ const AUTOSCALER_HOLDS: [(&str, &str); 4] = [
     ("karpenter.sh/do-not-evict", "true"),
 ];
 
-/// Diagnoses a node. `own` is what its status says.
+/// Diagnoses a node. `own` is the diagnosis from the node's status alone.
 pub fn diagnose(snapshot: &Snapshot, node: &Node, mut own: Finding) -> Finding {
     if !is_node_ready(node) && !termination::is_silent(node) && !node.status.conditions.is_empty() {
         own = termination::dead_node(snapshot, &node.metadata.name).external();
@@ -126,8 +126,8 @@ pub fn blocker(snapshot: &Snapshot, node: &Node) -> Option<Finding> {
     let (daemons, pods): (Vec<&Pod>, Vec<&Pod>) = snapshot.pods_on(name)?.into_iter().partition(|pod| stays(pod));
     let objects: Vec<Object> = pods.iter().map(|pod| (*pod).clone().into()).collect();
     let each = || pods.iter().zip(&objects);
-    // Some operators, such as those of storage systems, block the eviction of their pods until the pods' clients have
-    // stopped. So ignore an operator's pods while other pods are stopping.
+    // A storage operator, for example, may block the eviction of its pods until their clients have stopped. So ignore
+    // an operator's pods while other pods are stopping.
     let has_stopping_pods =
         objects.iter().any(|it| it.meta().deletion_timestamp.is_some() && operator_of(it).is_none());
     let evictions = each()
@@ -196,7 +196,8 @@ fn by_budgets(snapshot: &Snapshot, pod: &Pod, object: &Object) -> Option<Finding
     Some(cause)
 }
 
-/// Moves a pod without an eviction, if its Deployment starts each new pod before it stops an old one.
+/// Proposes a restart of the pod's Deployment, which moves the pod without an eviction. This requires a rolling update
+/// with `maxUnavailable` 0.
 fn surge(snapshot: &Snapshot, pod: &Pod, object: &Object) -> Option<Remedy> {
     let workload @ Object::Deployment(deployment) = top_workload(snapshot, object) else { return None };
     let surges = deployment.spec.strategy.r#type != "Recreate" && Limits::of(deployment).max_unavailable == 0;
@@ -212,7 +213,7 @@ fn surge(snapshot: &Snapshot, pod: &Pod, object: &Object) -> Option<Remedy> {
     })
 }
 
-/// Returns the owner of `object` that is a custom resource, if it has one.
+/// Returns the custom resource that owns `object`, if any.
 pub fn operator_of(object: &Object) -> Option<&OwnerReference> {
     // The built-in kinds that own pods or workloads have no domain in their API group.
     object.meta().owner_references.iter().find(|owner| owner.api_version.contains('.'))

@@ -1,4 +1,4 @@
-//! An aggregated API waits for its Service, and a custom kind waits for its conversion webhook.
+//! Diagnoses API extensions. An aggregated API depends on its Service, and a custom kind on its conversion webhook.
 
 use squall_api::{Kind, Object};
 

@@ -1,4 +1,4 @@
-//! A root cause with its remedies. Each object that waits for the cause appends a link that says how it is affected.
+//! A root cause with its remedies. The chain starts at the cause, and has one more [`Link`] for each affected object.
 
 use crate::diagnosis::{Link, Outlook};
 use crate::reason::Reason;
@@ -74,7 +74,7 @@ impl Finding {
         Self { log: cause.log.or(self.log), ..cause }
     }
 
-    /// Adds what may also block the object.
+    /// Records `others` as further causes that may block the object.
     pub fn also(mut self, others: impl IntoIterator<Item = Self>) -> Self {
         for link in others.into_iter().flat_map(|other| other.chain).take(MAX_OTHER_CAUSES) {
             if !self.chain.contains(&link) && !self.other_causes.contains(&link) {
@@ -85,7 +85,7 @@ impl Finding {
     }
 
     /// Returns whether something is wrong, even if it may still clear. A pod that is starting is not a fault, and
-    /// neither is a hold on an eviction.
+    /// neither is a pod that a drain refuses to evict.
     pub fn is_fault(&self) -> bool {
         use Reason::{Eviction, MinReadySeconds, Running, Starting, Terminating, Unreadable, Unspecified};
         self.outlook == Outlook::Stuck
@@ -95,7 +95,7 @@ impl Finding {
             )
     }
 
-    /// Appends remedies, unless an earlier remedy makes the same writes.
+    /// Appends remedies. Skips each remedy that makes the same writes as an earlier one.
     pub fn remedies(mut self, remedies: impl IntoIterator<Item = Remedy>) -> Self {
         for remedy in remedies {
             if !self.remedies.iter().any(|known| known.actions == remedy.actions) {

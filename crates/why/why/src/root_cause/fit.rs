@@ -1,4 +1,4 @@
-//! Evaluates the scheduler's filters for one pod, and names what excludes each node.
+//! Evaluates the scheduler's filters for one pod, and reports why each node is excluded.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +15,7 @@ use squall_scheduling::{host_ports, label, taints};
 pub struct Cluster<'a> {
     pub nodes: BTreeMap<&'a str, &'a Node>,
     pub pods: Vec<&'a Pod>,
-    /// The pod's bound volumes that only some nodes can use.
+    /// The pod's bound volumes, each with its node affinity. Volumes without an affinity are left out.
     pub volumes: Vec<(&'a Object, NodeSelector)>,
     /// The nodes whose pods were not all read. They are assumed to have none of the `scarce` resources free.
     pub unread_nodes: BTreeSet<&'a str>,
@@ -59,7 +59,7 @@ pub struct Fit<'a> {
     port_conflicts: BTreeMap<&'a str, Obstacle<'a>>,
     /// The topology domains that anti-affinity excludes, as `(label, value)`, each with the conflicting pod.
     closed_domains: BTreeMap<(&'a str, &'a str), &'a Pod>,
-    /// For each topology key, the domains that contain a pod required by this pod's affinity.
+    /// For each topology key, the domains that satisfy the pod's required pod affinity.
     open_domains: BTreeMap<&'a str, BTreeSet<&'a str>>,
 }
 
