@@ -39,9 +39,9 @@ use crate::{existing, rules};
 pub struct Outcome {
     /// The result of each target.
     pub targets: Vec<TargetOutcome>,
-    /// Problems with the test clusters, not with the manifests, that make the result uncertain.
+    /// The problems of the test clusters. They make the result uncertain, but are not faults in the manifests.
     pub warnings: Vec<String>,
-    /// The requested parts of the test that did not run, such as real images. Unlike warnings, they do not affect the
+    /// What was requested but did not run, such as real images. Unlike warnings, these entries do not affect the
     /// verdict.
     pub untested: Vec<String>,
     /// Whether each file was read, skipped or left out when the targets were loaded.
@@ -54,7 +54,7 @@ pub struct Outcome {
     pub checks: Vec<Check>,
     /// How long the test took.
     pub duration: Duration,
-    /// What the manifests were compared with, if the test is about a change.
+    /// The old version that the manifests were compared with. It is set only in the test of a change.
     pub base: Option<Base>,
 }
 
@@ -73,7 +73,8 @@ pub struct TargetOutcome {
     pub findings: Vec<Finding>,
     /// The checks that were repeated with real containers.
     pub real_runs: Vec<RealRun>,
-    /// The checks of real workloads that were not repeated, each with the reason.
+    /// The checks that were not repeated with real containers, although the workload's images were measured. Each entry
+    /// includes the reason.
     pub unconfirmed: Vec<String>,
 }
 
@@ -86,8 +87,8 @@ impl TargetOutcome {
         names.filter_map(|name| self.model.workloads.iter().find(|other| other.object.name == *name)).collect()
     }
 
-    /// Returns whether the workload or the Job named by `title`, such as `Job migrate`, ran as a part of the
-    /// application.
+    /// Returns whether a workload or a Job took part in the joint run of all workloads. `title` is its kind and name,
+    /// such as `Job migrate`.
     #[must_use]
     pub fn ran_in_application(&self, title: &str) -> bool {
         self.application.components.iter().any(|id| id.to_string() == title)
@@ -175,8 +176,8 @@ async fn test_wave(mut models: Vec<Model>, options: &Options, runner: &mut Runne
     outcome
 }
 
-/// Returns the errors of a target that are evident without a run. Returns none in the test of a change, because only
-/// the runs tell which errors are new.
+/// Returns the errors that the manifests alone show. When a change is tested, the result is empty: only running the
+/// checks can tell which errors are new.
 fn certain_errors(model: &Model, ignores: &[Ignore]) -> Vec<Finding> {
     if Transition::of(model).is_some_and(|transition| !transition.is_version_bump) {
         return Vec::new();
@@ -236,8 +237,8 @@ fn find(model: &Model, behaviors: &[Behavior], options: &Options) -> Vec<Finding
     findings
 }
 
-/// Takes the checks that produced findings, and repeats them on the old version. Marks the findings that both versions
-/// have. Returns the warnings of those runs.
+/// Marks the findings that the old version has too. To find them, repeats the relevant checks on the old version.
+/// Returns the warnings of those runs.
 async fn mark_existing(target: &mut TargetOutcome, options: &Options, runner: &mut Runner<'_>) -> Vec<String> {
     let Some(transition) = Transition::of(&target.model).filter(|transition| !transition.is_version_bump) else {
         return Vec::new();

@@ -1,4 +1,4 @@
-//! Separates the findings that a change introduces from those that the old version has too.
+//! Decides whether each finding is new in a change, or already exists in the old version.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::rule::Property;
 use crate::rules;
 use crate::upgrade::Transition;
 
-/// Returns the old workloads to observe, and the checks to run on them. These runs tell which findings are new.
+/// Returns the old workloads to observe, and the checks to run on them. The results show which findings are new.
 pub fn needed_runs(transition: &Transition<'_>, findings: &[Finding]) -> (BTreeSet<usize>, BTreeSet<Check>) {
     let mut workloads = BTreeSet::new();
     let mut checks = BTreeSet::new();
@@ -61,13 +61,14 @@ pub fn mark(transition: &Transition<'_>, before: &[Behavior], after: &[Behavior]
 fn old_findings(transition: &Transition<'_>, before: &[Behavior], after: &[Behavior]) -> Vec<Finding> {
     let old: &Model = transition.old.model;
     let mut findings = rules::find(old, before);
-    // Also apply the upgrade rules to a redeploy of the old version. This finds problems of every upgrade, such as a
-    // hook that always hangs.
+    // Also apply the upgrade rules to a redeploy of the old version. This finds problems that any upgrade would have,
+    // such as a hook that always hangs.
     let same = (0..old.workloads.len()).map(|index| (index, index)).collect();
     findings.extend(rules::of_transition(&Transition::new(old, old, transition.tool, same), before));
     // The placement of pods depends on their names, and every change alters those names. So by chance, pods may share a
-    // node in one version but not in the other. Such a difference must not count as a new finding. Therefore also judge
-    // the old manifests by the runs of the new version, and keep the resulting notes and placement findings.
+    // node in one version but not in the other. Such a difference must not count as a new finding. So apply the rules
+    // again, to the old manifests combined with the new version's behavior. From that result, keep the notes and the
+    // placement findings.
     let mut borrowed = before.to_vec();
     for (new, old_workload, new_workload) in transition.pairs() {
         let [old_pod, new_pod] = [old_workload, new_workload].map(|workload| workload.pod());

@@ -23,7 +23,7 @@ pub struct Finding {
     pub severity: Severity,
     /// The index of the affected workload; `None` for a finding about a file or another object.
     pub workload: Option<usize>,
-    /// The name of the object or container that `location` points to.
+    /// The name of the object or container at `location`.
     pub object: String,
     /// The line to change.
     pub location: Location,
@@ -37,7 +37,7 @@ pub struct Finding {
     pub checks: Vec<Check>,
     /// The problem's effect, such as failed requests, as measured by `checks`.
     pub symptom: Option<Symptom>,
-    /// The assumption about the app that the finding depends on.
+    /// What the finding assumes about the app.
     pub assumption: Option<&'static str>,
     /// The full text that reports show after `basis:`. If it is set, reports do not show `assumption`.
     pub basis: Option<String>,
@@ -49,10 +49,10 @@ pub struct Finding {
     pub is_recurring: bool,
     /// Whether the harm ends by itself, although the rule normally reports lasting harm.
     pub is_temporary: bool,
-    /// The names (rule and `cause`) that the finding had in earlier releases of Squall. Entries in a baseline or under
-    /// `ignore` that use these names still match.
+    /// The names (rule and `cause`) that the finding had in earlier releases of Squall. These names still match in a
+    /// baseline and under `ignore`.
     pub aliases: Vec<(Rule, String)>,
-    /// The timeline of the application check that showed the problem.
+    /// The states of pods and requests over time. The timeline comes from the joint run of all workloads.
     pub timeline: Timeline,
     /// How to resolve the problem.
     pub remedy: Remedy,
@@ -65,7 +65,7 @@ pub struct Finding {
 pub struct Guess {
     /// Completes the sentence "This holds only if ...".
     pub condition: String,
-    /// The line for `squall.yaml` that confirms it.
+    /// The setting that the user can add to `squall.yaml` to confirm the condition.
     pub setting: Option<Setting>,
 }
 
@@ -86,7 +86,7 @@ pub enum Severity {
 pub enum Status {
     /// The finding is not accepted.
     New,
-    /// The finding is in the baseline.
+    /// The finding is in the baseline, which is the file of known findings.
     Known,
     /// The old version has the finding too.
     Existing,
@@ -129,16 +129,16 @@ pub struct Fix {
 /// also run *additional clients*, such as clients that keep their connections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Symptom {
-    /// Requests of the main stream that failed because of the given kind of cause.
+    /// The main stream's failed requests with the given kind of cause.
     Lost(CauseKind),
-    /// Requests of an additional client that failed because of the given kind of cause.
+    /// One additional client's failed requests with the given kind of cause.
     ClientLost(ClientKind, CauseKind),
-    /// Requests of the main stream and of all additional clients that failed because of the given kind of cause.
+    /// All failed requests with the given kind of cause, from the main stream and from the additional clients.
     LostByAny(CauseKind),
-    /// Requests that reached a terminating pod after it stopped accepting them. They came from a node or from the
-    /// *edge*, which is the ingress controller or load balancer.
+    /// The requests that reached a terminating pod too late to be accepted. They came from a node or from the *edge*,
+    /// which is the ingress controller or load balancer.
     Misrouted,
-    /// Requests of the main stream that failed for any cause.
+    /// All failed requests of the main stream.
     AnyLost,
     /// A moment without a ready pod. It counts even if terminating pods still served every request.
     NoReadyPod,
@@ -148,13 +148,13 @@ pub enum Symptom {
     EvictionRejected,
     /// A rollout that was reported as failed.
     DeadlineExceeded,
-    /// Requests that failed while all pods shared a node or a zone.
+    /// The requests that failed while all pods shared a node or a zone.
     Concentrated,
     /// Pods that were removed although they were needed.
     Shrunk,
     /// Container restarts.
     Restarts,
-    /// Working pods that a broken version replaced, beyond the number that the strategy allows.
+    /// The number of healthy pods that a broken version replaced, minus `tolerated`.
     Replaced {
         /// The number of pods that the strategy allows to be replaced (`maxUnavailable`).
         tolerated: usize,
@@ -172,9 +172,9 @@ pub struct Verification {
     pub comparisons: Vec<Comparison>,
     /// The symptom before and after the fixes with real containers, if the fix was tried with them.
     pub real: Option<Comparison>,
-    /// What got worse for the workload, or for a workload that it affects.
+    /// What got worse, either for the fixed workload or for another workload that it affects.
     pub regressions: Vec<String>,
-    /// What the additional clients still lose, although the symptom may be gone.
+    /// The problems that remain even if the symptom is gone, such as failed requests of the additional clients.
     pub remaining: Vec<String>,
     /// The checks that apply, but did not finish with the fix.
     pub unfinished: BTreeSet<Check>,
@@ -200,7 +200,7 @@ impl Symptom {
         matches!(self, Self::Lost(_) | Self::ClientLost(..) | Self::LostByAny(_) | Self::Misrouted | Self::AnyLost)
     }
 
-    /// If the symptom counts the main stream's failed requests for one kind of cause, returns that kind.
+    /// Returns the kind of cause that the symptom counts in the main stream, if there is one.
     #[must_use]
     pub const fn main_cause(self) -> Option<CauseKind> {
         if let Self::Lost(kind) | Self::LostByAny(kind) = self {
@@ -316,8 +316,8 @@ impl Finding {
         self
     }
 
-    /// Turns the finding into advice instead of marking it as existing. The old version has the problem too, but the
-    /// problem will block the rollout of the tested change.
+    /// Reports an old problem as advice, because it will block the rollout of the tested change. Other problems of the
+    /// old version get [`Status::Existing`].
     pub fn warn_of_old_blocker(&mut self) {
         (self.severity, self.status) = (self.severity.max(Severity::Advice), Status::New);
         self.details.push("the old version has this problem too, and this change starts a rollout".to_owned());
@@ -360,7 +360,7 @@ impl Finding {
         Self { remedy: Remedy::Decision { text: text.into(), changes }, ..self }
     }
 
-    /// Returns the proposed fix, unless the finding is ignored or the old version has it too.
+    /// Returns the proposed fix. Returns `None` if the finding is ignored, or also exists in the old version.
     #[must_use]
     pub fn fix(&self) -> Option<&Fix> {
         match &self.remedy {

@@ -11,7 +11,7 @@ use crate::observation::fixtures::losing;
 use crate::observation::{Behavior, ClientKind, ClientObservation, Observation};
 use crate::upgrade;
 
-/// Returns the model of valid manifests that `tool` deploys over an old version.
+/// Returns the model of an upgrade from `old` to `new`, deployed by `tool`. Both manifests must be valid.
 pub fn upgraded(old: &str, new: &str, tool: DeployTool) -> Model {
     let old = model(old).manifests.target;
     let mut model = model(new);
@@ -21,7 +21,7 @@ pub fn upgraded(old: &str, new: &str, tool: DeployTool) -> Model {
     model
 }
 
-/// Returns a behavior for each workload in which every applicable check shows every possible symptom.
+/// Returns the worst behavior for each workload: every applicable check shows every possible symptom.
 pub fn worst_behaviors(model: &Model) -> Vec<Behavior> {
     let client = |cause_kinds: &[CauseKind]| ClientObservation {
         requests: 1_000,

@@ -10,7 +10,7 @@ use crate::finding::{Finding, Symptom};
 use crate::observation::{Behavior, Observation};
 use crate::rule::{Harm, Property};
 
-/// The requests that fail in a check because of one finding. More may fail because of other findings.
+/// The failed requests that one finding causes in one check. Other findings may cause further failures.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Loss {
     pub check: Check,
@@ -18,11 +18,11 @@ pub struct Loss {
     pub requests: usize,
     /// The requests per second; `None` if `lost` includes the requests of additional clients.
     pub rate: Option<u32>,
-    /// The longest time in which every request failed; zero unless this finding causes most of the failures.
+    /// The longest time in which every request failed. It is zero if this finding causes at most half of the failures.
     pub outage: Duration,
 }
 
-/// Returns the harm of a finding: what its rule declares, or else what the checks of its workload measured.
+/// Returns the harm of a finding. The harm comes from the rule's declaration, or else from the results of the checks.
 pub fn harm(finding: &Finding, behavior: Option<&Behavior>) -> Harm {
     let stays_down = observations(finding, behavior).any(|(check, observation)| observation.stays_down(check));
     let lasting = (stays_down || (finding.is_fatal && finding.workload.is_some())).then_some(Harm::LastingOutage);
@@ -54,8 +54,8 @@ pub fn acceptance(finding: &Finding, behavior: &Behavior, stated: &Availability)
     }
 }
 
-/// Returns the requests that fail because of `finding`. If requests fail in several checks, uses the check for the most
-/// frequent event, such as a rollout rather than a drain. `siblings` are the findings of the same workload.
+/// Returns the requests that fail because of `finding`. If requests fail in several checks, the most frequent event
+/// counts. For example, a rollout takes precedence over a drain. `siblings` are the findings of the same workload.
 pub fn loss(finding: &Finding, siblings: &[&Finding], behavior: &Behavior) -> Option<Loss> {
     let losses = observations(finding, Some(behavior)).map(|(check, observation)| {
         let lost = match counted(finding) {
@@ -86,12 +86,12 @@ pub fn is_own(finding: &Finding, siblings: &[&Finding], kind: CauseKind) -> bool
     }
 }
 
-/// Returns the [`Symptom`] of `finding`, but only if that symptom counts failed requests with a specific cause.
+/// If the finding's [`Symptom`] counts failed requests with a specific cause, returns that symptom.
 fn counted(finding: &Finding) -> Option<Symptom> {
     finding.symptom.filter(|it| it.counts_requests() && *it != Symptom::AnyLost)
 }
 
-/// Returns the most frequent event that exposes a finding.
+/// Of the events that expose a finding, returns the one that happens most often.
 fn occasion(finding: &Finding) -> Option<Occasion> {
     finding.checks.iter().map(|check| check.occasion()).min()
 }

@@ -25,7 +25,7 @@ struct Hazard {
     confirmation: String,
 }
 
-/// Turns the fix of a finding into a decision, if it may do harm. `fixed` is the model with that fix.
+/// If a finding's fix may do harm, turns the fix into a decision. `fixed` is the model with that fix.
 pub fn withhold_if_hazardous(finding: &mut Finding, original: &Model, fixed: &Model) {
     let (Some(index), Remedy::Fix(fix)) = (finding.workload, &finding.remedy) else { return };
     let (before, after) = (&original.workloads[index], &fixed.workloads[index]);
@@ -108,11 +108,11 @@ fn more_pods_at_once(before: &Workload, after: &Workload) -> Option<Hazard> {
     Some(Hazard { condition: condition.to_owned(), confirmation: state(Some(&setting)) })
 }
 
-/// Detects a fix that needs room which the cluster may not have.
+/// Detects a fix that needs spare capacity, which the cluster may lack.
 ///
 /// In a full cluster, a rollout cannot start if it needs a surge pod. A strict spread constraint needs room on
-/// particular nodes. An additional replica is a hazard only if it needs a device, such as a GPU. Any cluster that can
-/// drain a node has the CPU and memory for one more replica.
+/// particular nodes. An additional replica is a hazard only if it needs a device, such as a GPU. Its CPU and memory are
+/// no hazard, because a node drain needs the same spare capacity.
 fn more_room(model: &Model, before: &Workload, after: &Workload) -> Option<Hazard> {
     let starts_to_surge = after.needs_surge() && !before.needs_surge();
     let strict_constraints = |workload: &Workload| {
@@ -173,7 +173,8 @@ mod tests {
     use crate::rule::Rule;
     use crate::verification;
 
-    /// Returns the decision that replaces a fix of the field at `pointer`; empty if the fix stays.
+    /// Proposes a fix that sets the field at `pointer`. Returns the text of the resulting decision, or an empty string
+    /// if the fix is not withheld.
     fn decision(facts: &str, spec: &str, container: &str, [pointer, value]: [&str; 2]) -> String {
         let mut deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}});
         deployment["spec"] = yaml(&format!(

@@ -1,4 +1,4 @@
-//! The edits of a whole test.
+//! Collects the file edits for all verified fixes of a test.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -20,7 +20,7 @@ use crate::engine::Outcome;
 use crate::redaction::SecretValues;
 use crate::report::{EditReport, FindingReport, Report};
 
-/// The kinds that hold secret data, the values of a chart, or patches for any object.
+/// The object kinds that may contain passwords: in secret data, in chart values or in patches.
 const KINDS_WITH_PASSWORDS: [&str; 5] = ["Application", "Component", "HelmRelease", "Kustomization", "Secret"];
 
 /// The verified fixes of a test, as edits of the user's files.
@@ -66,7 +66,7 @@ impl Edits {
         })
     }
 
-    /// Adds the edits to the fixes in the report of the same test.
+    /// Attaches the edits to the matching fixes in `report`. The report must come from the same test.
     pub fn add_to(&self, report: &mut Report) {
         for finding in &mut report.findings {
             if let Some((found, fix)) = self.of(finding).zip(finding.fix.as_mut()) {
@@ -92,7 +92,7 @@ impl Edits {
         rewrites(&self.changes)?.iter().map(|rewrite| Ok(git_diff(rewrite, &self.secrets)?)).collect()
     }
 
-    /// Makes all edits. Returns the paths of the changed files from the root of the project.
+    /// Makes all edits. Returns the paths of the changed files, relative to the project root.
     pub fn write(&self) -> Result<Vec<String>> {
         let rewrites = rewrites(&self.changes)?;
         rewrite::write(&rewrites)?;
@@ -121,7 +121,8 @@ impl FixEdits {
                 diff: rewrites.iter().find(|rewrite| rewrite.file.real == real).map(printable_diff),
             }
         };
-        // For a plain manifest, an edit without a diff would only repeat the patch of the fix.
+        // A fix with an obstacle has no diff. For a plain manifest, its steps would then only repeat the patch that the
+        // report already shows.
         let is_redundant =
             obstacle.is_some() && matches!(selection.model.target.input, Input::Files | Input::Generated);
         let steps = if is_redundant { Vec::new() } else { selection.translator.steps(fix) };
@@ -160,8 +161,8 @@ async fn confirm_all(selections: &mut [Selection<'_>], root: &Path, files: &mut 
     }
 }
 
-/// Returns a diff for a report. Reports get published, so the diff hides existing values if the file may hold
-/// passwords. A line with such a value shows only its key.
+/// Returns a diff for a report. Reports get published, so they must not reveal passwords. If the file may hold any, the
+/// diff shows only the keys of unchanged values.
 pub(super) fn printable_diff(rewrite: &Rewrite) -> String {
     let objects = &rewrite.file.content.objects;
     let is_public = !objects.is_empty()

@@ -28,7 +28,7 @@ pub struct Overlay<'a> {
     target: &'a Target,
     fixes: &'a [VerifiedFix<'a>],
     sources: OverlayFiles,
-    /// Describes the edits of a base.
+    /// The translator for the base, whose manifests are edited as plain files.
     plain: Plain<'a>,
     /// The fixes that are made in a base.
     shared: Vec<usize>,
@@ -38,7 +38,7 @@ pub struct Overlay<'a> {
     failures: BTreeMap<usize, String>,
 }
 
-/// What some fixes add to an overlay.
+/// The content that a set of fixes adds to an overlay.
 #[derive(Default)]
 struct Additions {
     /// The changes to the kustomization.
@@ -89,8 +89,8 @@ impl<'a> Overlay<'a> {
         additions
     }
 
-    /// Turns a change of `spec.replicas` into an edit of the object's entry under `replicas` in the kustomization. Such
-    /// an entry would override a patch. Returns `None` if there is no entry.
+    /// Returns an edit of the kustomization's `replicas` list, whose entries override any patch. Returns `None` if
+    /// `change` does not set `spec.replicas`, or if the list has no entry for the object.
     fn replicas_entry(&self, change: &Change) -> Option<Change> {
         let Change::Set { document, pointer, value } = change else { return None };
         let document = &self.target.documents[*document];
@@ -102,7 +102,7 @@ impl<'a> Overlay<'a> {
         Some(Change::Set { document: 0, pointer: format!("/replicas/{index}"), value })
     }
 
-    /// Returns the item of `patches` for the changes of one object.
+    /// Converts one object's changes to an entry for the kustomization's `patches` list.
     fn patch(&self, index: usize, changes: &[Change]) -> Value {
         let document = &self.target.documents[index];
         let object = written(document);
@@ -205,7 +205,7 @@ impl Translator for Overlay<'_> {
         let in_base = |change: &Change| {
             let document = self.plain.document(fix, change)?;
             let file = files.open(Path::new(&document.file)).ok()?;
-            // Overlays may add a prefix and a suffix to the name. A build confirms that this is the right object.
+            // Overlays may add a prefix and a suffix to the name. A later kustomize build confirms the match.
             let name = text(written(document), "/metadata/name");
             let objects = file.content.objects.iter().enumerate();
             let similar =
@@ -240,22 +240,22 @@ impl Translator for Overlay<'_> {
         })
     }
 
-    /// An edit of this overlay always conflicts with another overlay that includes it. Even if the other overlay needs
-    /// the same fix, it would get that fix twice.
+    /// If another overlay includes this one, every edit conflicts. Even a fix that both overlays need is a conflict,
+    /// because the other overlay would get it twice.
     fn conflicts(&self, _: &FileChanges, other: &Target, _: &[&FileChanges]) -> bool {
         let Input::Overlay(directory) = &other.input else { return false };
         if other.customization.is_some() && matches!(&self.target.input, Input::Overlay(own) if own == directory) {
             return true;
         }
-        // Reading the other overlay is slow, and only needed if the two have an object from the same file.
+        // Reading the other overlay is slow, so first check that the two overlays share a source file.
         let first = self.target.documents.first().map(|document| &document.file);
         other.documents.iter().any(|document| Some(&document.file) == first)
             && OverlayFiles::new(directory, other).includes(&real_path(&self.sources.file))
     }
 }
 
-/// Adapts a new object for the base by removing what the overlay adds, such as a name prefix. The additions are found
-/// by comparing two forms of the workload: `built` is the overlay's output, and `source` is the base's manifest.
+/// Adapts a new object for the base by removing what the overlay adds, such as a name prefix. Two forms of the workload
+/// show these additions: `built` is the overlay's output, and `source` is the base's manifest.
 fn for_base(object: &Value, built: &Value, source: &Value) -> Value {
     let copied = ["/metadata/name", "/metadata/namespace", "/metadata/labels", "/spec/selector"].into_iter();
     let copied = copied.filter(|field| object.pointer(field) == built.pointer(field));

@@ -18,7 +18,8 @@ use crate::redaction::SecretValues;
 
 /// The digits of git's base85.
 const BASE85: &[u8; 85] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz!#$%&()*+-;<=>?@^_`{|}~";
-/// The number of bytes on a line of a binary patch. The letters of [`LINE_LENGTHS`] stand for 1 to this number.
+/// The maximum number of bytes on a line of a binary patch. Each line starts with a letter from [`LINE_LENGTHS`], which
+/// encodes the line's length.
 const BYTES_PER_LINE: usize = 52;
 const LINE_LENGTHS: &[u8; BYTES_PER_LINE] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 /// One delta instruction inserts at most `MAX_INSERT` bytes, or copies at most `MAX_COPY` bytes.
@@ -34,7 +35,8 @@ pub fn git_diff(rewrite: &Rewrite, secrets: &SecretValues) -> io::Result<String>
     let header = format!("diff --git {} {}\n{mode}", rewrite.label("a"), rewrite.label("b"));
     let shows_secret = |line: &str| line.starts_with([' ', '-']) && secrets.occur_in(line);
     let is_safe = |hunks: &String| hunks.lines().all(|line| is_printable(line) && !shows_secret(line));
-    // `Rewrite::hunks` treats a lone carriage return as a line break, but git does not. Avoid it for such a file.
+    // `Rewrite::hunks` treats a lone carriage return as a line break, but git does not. Do not use those hunks if the
+    // file has one.
     let usual = Some(rewrite.hunks()).filter(|_| old.lines().all(|line| !line.contains('\r')));
     if let Some(hunks) = usual.filter(is_safe).or_else(|| minimal_hunks(old, new).filter(is_safe)) {
         return Ok(header + &rewrite.file_names() + &hunks);
@@ -60,8 +62,8 @@ fn is_printable(line: &str) -> bool {
 
 /// Returns hunks whose only context is the line after each change.
 ///
-/// git needs that line, because it applies a hunk without trailing context only at the end of a file. Returns `None` if
-/// the edit appends to a one-line file. git would apply such a hunk only to an empty file.
+/// Without that line, git would apply the hunk only at the end of the file. Returns `None` if the edit appends to a
+/// one-line file, because git would apply such a hunk only to an empty file.
 fn minimal_hunks(old: &str, new: &str) -> Option<String> {
     let [old, new] = [old, new].map(|text| text.split_inclusive('\n').collect::<Vec<_>>());
     let operations = capture_diff_slices(Algorithm::Myers, &old, &new);
@@ -140,7 +142,7 @@ mod tests {
     use super::*;
     use crate::fixtures::model;
 
-    /// Returns the patch for an edit, after checking that it is safe to print and that git makes the edit.
+    /// Returns the patch for an edit. Asserts that the patch is safe to print, and that `git apply` produces `new`.
     fn applied_patch(name: &str, old: Option<&str>, new: &str) -> String {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join(name);

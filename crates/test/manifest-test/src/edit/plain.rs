@@ -27,7 +27,7 @@ impl<'a> Plain<'a> {
         Self { model, fixes, real_paths: RefCell::default() }
     }
 
-    /// Returns the document that a change edits. A new object goes into the file of the finding's workload.
+    /// Returns the document that `change` applies to. A new object goes into the file of the finding's workload.
     pub fn document(&self, fix: &VerifiedFix<'_>, change: &Change) -> Option<&Document> {
         let workload = fix.finding.workload.map(|index| self.model.workloads[index].object.document);
         change.document().or(workload).map(|index| self.model.document(index))

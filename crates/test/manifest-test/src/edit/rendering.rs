@@ -1,4 +1,4 @@
-//! Compares the output of Helm or kustomize with the objects that a fix was verified with.
+//! Checks that Helm or kustomize renders the same objects that Squall used to verify a fix.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -9,7 +9,7 @@ use squall_manifest_model::text;
 use squall_objects::difference::differences;
 use squall_objects::pointer::{is_within, segments};
 
-/// The labels that change with each release, and that a budget therefore must not select.
+/// The labels that change with each release. A PodDisruptionBudget must not use them in its selector.
 const VERSION_LABELS: [&str; 4] = ["app.kubernetes.io/version", "chart", "helm.sh/chart", "version"];
 
 /// The objects of a chart or an overlay before any fix is applied.
@@ -46,7 +46,7 @@ impl<'a> Original<'a> {
         self.noise = self.deviations(&[], unchanged).into_iter().collect();
     }
 
-    /// Pairs objects with the originals of the same kind and name, in their order.
+    /// Pairs each rendered object with the original of the same kind and name. Duplicates are paired in order.
     pub fn pair(&self, rendered: Vec<Value>) -> Rendering {
         let mut by_title: BTreeMap<String, VecDeque<Value>> = BTreeMap::new();
         rendered.into_iter().for_each(|object| by_title.entry(title(&object)).or_default().push_back(object));
@@ -56,7 +56,8 @@ impl<'a> Original<'a> {
 
     /// Whether the rendered objects contain the field or the object that `change` asks for.
     ///
-    /// `changes` includes `change`. All of `changes` determine the expected value, because several may edit one field.
+    /// `changes` lists `change` and the changes made with it. Several of them may edit the same field, so the expected
+    /// value depends on the whole list.
     pub fn has(&self, change: &Change, changes: &[Change], rendering: &Rendering) -> bool {
         match change {
             Change::Add(wanted) => self.find_added(wanted, rendering).is_some(),
@@ -154,7 +155,7 @@ impl Deviation {
     }
 }
 
-/// Returns the value that Kubernetes assumes for a field of a probe or a strategy. Charts often spell these out.
+/// Returns Kubernetes' default for a probe field or a strategy field. Charts often set these defaults explicitly.
 pub fn default_of(field: &str) -> Option<Value> {
     match field {
         "initialDelaySeconds" | "minReadySeconds" => Some(json!(0)),

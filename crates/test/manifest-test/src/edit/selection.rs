@@ -1,4 +1,4 @@
-//! Decides which fixes of a target are applied.
+//! Decides which fixes are applied to a *target*: a chart, an overlay or a group of manifests.
 
 use std::collections::BTreeMap;
 
@@ -23,9 +23,10 @@ pub struct Selection<'a> {
     pub translator: Box<dyn Translator + 'a>,
     /// Why a fix is not applied, by its index.
     pub obstacles: BTreeMap<usize, String>,
-    /// The changes of each fix that can be made on its own.
+    /// The file changes of each fix, by its index. A fix has no entry if it cannot be made on its own.
     pub proposals: BTreeMap<usize, Vec<FileChanges>>,
-    /// The fixes that are made in a shared base. All targets of that base need them.
+    /// The fixes that are made in a *base*, such as a chart's default values. Every target that uses the base needs
+    /// these fixes.
     shared: Vec<usize>,
 }
 
@@ -49,7 +50,7 @@ impl<'a> Selection<'a> {
         selection
     }
 
-    /// Sets the fixes that are made in a base, and starts over if they have changed. Returns whether it started over.
+    /// Sets the fixes that are made in a base. If that list has changed, translates all fixes again and returns `true`.
     pub async fn share(&mut self, shared: Vec<usize>, files: &mut Files) -> bool {
         if self.shared == shared {
             return false;
@@ -87,8 +88,8 @@ impl<'a> Selection<'a> {
         own.filter_map(|(fix, changes)| Some((*fix, changes.iter().find_map(conflict)?))).collect()
     }
 
-    /// Returns the changes of as many fixes as can be confirmed together. For each other fix, records the reason in
-    /// `obstacles`.
+    /// Confirms as many fixes together as possible, and returns their file changes. Records in `obstacles` why each
+    /// remaining fix was rejected.
     pub async fn confirm(&mut self, files: &mut Files) -> Vec<FileChanges> {
         let fixes = self.remaining();
         let error = match self.confirmed_changes(&fixes, files).await {

@@ -12,8 +12,7 @@ use squall_manifest_files::target::Input;
 
 use super::selection::Selection;
 
-/// One edit of a base. Each key is the index of a target that uses the base. The value is the index of that target's
-/// fix.
+/// One edit of a base, as a map from target index to fix index. It has an entry for each target that uses the base.
 pub type SharedFix = BTreeMap<usize, usize>;
 
 /// Returns the edits to make in bases. A base is edited only if all targets that use it need the edit. `root` is the

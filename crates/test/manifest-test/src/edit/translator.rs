@@ -37,7 +37,7 @@ pub trait Translator {
     /// Returns the file changes that apply `fixes`, or the reason why the user has to apply them by hand.
     fn changes(&self, fixes: &[usize], files: &mut Files) -> Result<Vec<FileChanges>>;
 
-    /// Returns the changes that would make a fix in a *base*, which is a file that other targets may build on too.
+    /// Returns the file changes that would apply a fix to a *base*. A base is a file that several targets may build on.
     fn changes_in_base(&self, _fix: usize, _files: &mut Files) -> Option<Vec<FileChanges>> {
         None
     }
@@ -48,8 +48,8 @@ pub trait Translator {
     /// Checks that applying all of `fixes` to the files produces the verified objects.
     fn confirm<'a>(&'a mut self, fixes: &'a [usize], files: &'a mut Files) -> LocalBoxFuture<'a, Result<()>>;
 
-    /// Whether the changes in `own` would also affect the target `other`, although they are not verified for it.
-    /// `theirs` has the changes that `other` itself needs.
+    /// Whether the changes in `own` would have an unverified effect on the target `other`. `theirs` has the changes
+    /// that `other` itself needs.
     fn conflicts(&self, own: &FileChanges, other: &Target, theirs: &[&FileChanges]) -> bool;
 }
 

@@ -20,7 +20,7 @@ use crate::rules;
 use crate::runner::ApplicationRunner;
 use crate::upgrade::Transition;
 
-/// The maximum number of partly applied changes that are simulated for one target.
+/// The maximum number of trials in one search. A *trial* tests the old version with some parts of the change applied.
 const MAX_TRIALS: usize = 48;
 
 /// Tests all workloads of a target together. Returns an error if the test cluster fails.
@@ -80,7 +80,8 @@ pub async fn test(
     Ok(result)
 }
 
-/// Traces new errors to the changed lines that cause them. This covers only the errors that need no run.
+/// Traces new errors to the changed lines that cause them. Only errors that are evident without a simulation are
+/// traced.
 ///
 /// Adds each such line to the error's details, unless the error already points to that line.
 pub async fn trace_other_errors(model: &Model, options: &Options, findings: &mut [Finding]) {
@@ -118,11 +119,11 @@ struct Search<'a> {
     boundary: &'a Boundary,
     surroundings: Surroundings<'a>,
     runner: &'a ApplicationRunner<'a>,
-    /// The failures that the new manifests show without a simulation. Their causes are found without a simulation too.
+    /// The failures that are evident from the new manifests, without a simulation. Their causes are found without a
+    /// simulation too.
     evident: &'a [Failure],
-    /// The failures of each trial. A trial tests the old version with some parts of the change applied. The key is a
-    /// pair: the last simulated event, and the indexes of those parts. The event is `None` if the trial needed no
-    /// simulation.
+    /// The failures of each trial. The key is a pair: the last simulated event, and the indexes of the applied parts.
+    /// The event is `None` if the trial needed no simulation.
     trials: BTreeMap<(Option<Event>, BTreeSet<usize>), Vec<Failure>>,
 }
 
@@ -135,8 +136,7 @@ impl Search<'_> {
             return Ok(Origin::OldVersion);
         }
         let parts = cause::parts(&self.old.target, &self.model.target);
-        // The cause is usually in the objects that fail, so first search only the parts of the change that touch those
-        // objects. That leaves far fewer parts to try.
+        // The cause is usually in the failing objects, so search their edits first. That leaves far fewer parts to try.
         let is_near = |index: &usize| {
             [&failure.subject, &failure.site.object]
                 .into_iter()
@@ -173,8 +173,7 @@ impl Search<'_> {
         })
     }
 
-    /// Returns whether `failure` occurs with only the `applied` parts of the change; `None` if the limit of trials has
-    /// been reached.
+    /// Returns whether `failure` occurs in a trial with the parts in `applied`. Returns `None` if no trials are left.
     async fn shows(&mut self, failure: &Failure, applied: &BTreeSet<usize>) -> anyhow::Result<Option<bool>> {
         // Simulate at least until `Event::Restart`, which replaces all pods. Deploying a partial change may replace no
         // pod, and so may not show the failure.

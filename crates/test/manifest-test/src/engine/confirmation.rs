@@ -1,5 +1,5 @@
-//! Uses real containers to repeat the rollout and the upgrade, and to try the fixes for the rollout.
-//! [`crate::agreement`] judges the results.
+//! Repeats the `rollout` and `upgrade` checks with real containers. Also tries the rollout's fixes with real
+//! containers. [`crate::agreement`] judges the results.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,7 +23,7 @@ use crate::{rules, verification};
 /// A rollout is not repeated with real containers if its configured delays add up to more than this.
 const MAX_WAITING: Duration = Duration::from_secs(5 * 60);
 
-/// What happened to each workload in a real run, or why the run shows nothing about it.
+/// What happened to each workload in a run with real containers. An error says why the workload has no result.
 type Observations = BTreeMap<usize, Result<Observation, String>>;
 
 /// Repeats checks with real containers, for the workloads whose images were measured. Corrects the findings where the
@@ -125,7 +125,7 @@ fn compare(
     options: &Options,
 ) -> RealRun {
     let mut behaviors = target.behaviors.clone();
-    // Include the earlier real runs. With them, the upgrade rules can skip a problem that the rollout already shows.
+    // Include the earlier real runs, so that the upgrade rules can skip a problem that the rollout already shows.
     for earlier in &target.real_runs {
         behaviors[earlier.workload].observations.insert(earlier.check, earlier.real.clone());
     }
@@ -135,7 +135,7 @@ fn compare(
         .compared_with(&target.findings)
 }
 
-/// Returns the result of a check whose first run did not confirm the simulation.
+/// Combines two real runs of a check into one result. The `first` run did not confirm the simulation.
 fn repeated(first: Result<RealRun, String>, second: RealRun) -> Result<RealRun, String> {
     if second.agreement == Agreement::Confirmed {
         return Ok(second);
@@ -154,8 +154,8 @@ fn repeated(first: Result<RealRun, String>, second: RealRun) -> Result<RealRun, 
     }
 }
 
-/// Marks each finding of a real rollout as existing if the old version has it too. This needs a real run of the old
-/// version, because the simulation has missed these findings.
+/// Sets [`Status::Existing`] on the findings that the old version has too. Only a real rollout showed these findings,
+/// so the old version also needs a real run.
 async fn mark_existing(run: &mut RealRun, real: &Model, runner: &mut Runner<'_>) {
     let has_news = run.check == Check::Rollout && run.agreement == Agreement::RealFails;
     let Some((old, index)) = predecessor(real, run.workload).filter(|_| has_news) else { return };
@@ -208,8 +208,8 @@ pub async fn confirm_fixes(target: &mut TargetOutcome, options: &Options, runner
     }
 }
 
-/// Returns the [`Symptom`] (measurable effect) to count in a real run. A real proxy does not say which container it
-/// could not reach, so all failed requests count, not only those of one container.
+/// Returns the [`Symptom`] (measurable effect) to count in a real run. A real proxy does not name the container that it
+/// failed to reach. A symptom about one container therefore becomes a count of all failed requests.
 const fn real_symptom(symptom: Symptom) -> Symptom {
     match symptom {
         Symptom::Lost(CauseKind::ContainerEnded | CauseKind::ContainerLate)
@@ -235,7 +235,7 @@ fn judge_fix(finding: &mut Finding, symptom: Symptom, before: &RealRun, after: &
             let others = Some(failed_requests(after)).filter(|lost| *lost > 0 && symptom.measure(after) == 0);
             verification.remaining.extend(others.map(|lost| format!("real containers lose {lost} for another reason")));
         }
-        // The simulation cannot verify the fix of a problem that it does not reproduce.
+        // The simulation did not reproduce the problem, so it cannot verify the fix either.
         Err(_) if symptom.measure(&before.simulated) == 0 => verification.real = comparison(None),
         Err(reason) => verification.remaining.push(format!("real containers could not confirm it ({reason})")),
     }

@@ -1,4 +1,4 @@
-//! Runs the checks with the fixes. [`crate::verification`] chooses the runs and judges their results.
+//! Runs the checks again with the fixes applied. [`crate::verification`] chooses the runs and judges their results.
 
 use std::collections::BTreeSet;
 
@@ -31,8 +31,8 @@ pub async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &m
     warnings
 }
 
-/// Withholds each fix that would do harm if Squall had guessed wrong about the app or the cluster. The fix becomes a
-/// *decision*: a proposal that Squall leaves to the user.
+/// Withholds each fix whose safety depends on a guess about the app or the cluster. Such a fix becomes a *decision*: a
+/// proposal that Squall leaves to the user.
 pub fn withhold_hazardous_fixes(targets: &mut [TargetOutcome], options: &Options) {
     let nothing_cleared: Vec<Cleared> = targets.iter().map(|_| Cleared::default()).collect();
     let experiments = experiments(Stage::Alone, targets, &nothing_cleared);

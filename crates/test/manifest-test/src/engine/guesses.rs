@@ -1,5 +1,5 @@
 //! Squall guesses facts about a workload, such as whether it has users, and a wrong guess can hide a failure. This
-//! module reverses such guesses, and runs the checks again.
+//! module assumes the opposite of each such guess, and runs the checks again.
 
 use squall_manifest_model::Model;
 

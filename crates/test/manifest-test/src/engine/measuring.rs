@@ -11,7 +11,7 @@ use crate::real_images::blame::{self, FailedHook};
 use crate::rules::explains_failed_start;
 use crate::runner::{Progress, Runner};
 
-/// Measures both versions of a target. Returns the warnings.
+/// Measures a target and, if there is one, its old version. Returns the warnings.
 pub async fn measure(model: &mut Model, options: &Options, runner: &mut Runner<'_>) -> Vec<String> {
     if model.images.is_none() {
         return Vec::new();
@@ -48,7 +48,7 @@ pub async fn measure(model: &mut Model, options: &Options, runner: &mut Runner<'
     warnings
 }
 
-/// Tests unchanged workloads too if the upgrade runs a Job or a hook with real images. A migration can break a workload
+/// If the upgrade runs a real Job or hook, adds the unchanged workloads to the test. A migration can break a workload
 /// whose manifests stay the same.
 fn include_workloads_beside_tasks(model: &mut Model) {
     let has_task =
@@ -99,9 +99,8 @@ async fn measure_version(model: &mut Model, version: &str, runner: &mut Runner<'
     model.set_measurements(measurements);
     model.failed_jobs = results.failed_jobs;
     let failed = model.workloads.iter().filter(|workload| matches!(workload.measurement, Some(Err(_))));
-    // Warn about each workload that did not start, unless a finding explains why. One such explanation is a failed
-    // hook. But only the new version's hooks produce findings, so a failed hook of the old version still needs the
-    // warning.
+    // A workload that did not start needs either a finding or a warning. A failed hook produces a finding only in the
+    // new version, so in the old version it needs the warning.
     let is_reported = |workload| {
         explains_failed_start(model, workload) && (version.is_empty() || blame::failed_hook(model).is_none())
     };

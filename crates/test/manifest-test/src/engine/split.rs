@@ -11,7 +11,7 @@ use squall_manifest_model::Model;
 /// A wave is full once it has this many workloads. Smaller waves would leave CPUs idle between their stages.
 const WAVE_WORKLOADS: usize = 8;
 
-/// Returns the number of workloads that are tested in a target, as an estimate of its test time.
+/// Returns how many of a target's workloads are tested. This number serves as an estimate of the test time.
 pub fn size(model: &Model) -> usize {
     model.workloads.iter().filter(|workload| !model.is_unaffected(workload)).count()
 }
@@ -33,7 +33,8 @@ pub fn waves(sizes: &[usize]) -> Vec<usize> {
     waves
 }
 
-/// Returns the shard of each target, from 0. The largest remaining target goes to the shard with the least work.
+/// Returns the zero-based shard index of each target. The largest remaining target goes to the shard with the least
+/// work.
 fn shards(sizes: &[usize], total: u64) -> Vec<u64> {
     let mut order: Vec<usize> = (0..sizes.len()).collect();
     order.sort_by_key(|index| Reverse(sizes[*index]));

@@ -12,7 +12,8 @@ use squall_cluster::own_name;
 use crate::check::Check;
 use crate::rule::{Proof, Rule};
 
-/// The prefix of an `--explain` topic that selects a rule. It is needed if a check has the same name as the rule.
+/// With this prefix, an `--explain` topic selects a rule. The prefix is needed if a check has the same name as the
+/// rule.
 const RULE_PREFIX: &str = "rules/";
 
 /// Returns the rule that an `--explain` topic names. Returns `None` if the topic is the name of a check, even if a rule
@@ -79,7 +80,7 @@ pub fn check_page(check: Check) -> String {
     sections.join("\n\n")
 }
 
-/// Returns the rules that report what a check exposes.
+/// Returns the rules that use the results of a check.
 fn rules_of(check: Check) -> impl Iterator<Item = Rule> {
     Rule::ALL.iter().copied().filter(move |rule| rule.checks.contains(&check))
 }

@@ -35,8 +35,8 @@ pub struct Behavior {
     pub with_retries: BTreeMap<Check, Observation>,
     /// What happened in the `rollout` check with each of [`Shutdown::ALTERNATIVES`], if the app's shutdown is unknown.
     pub by_shutdown: BTreeMap<Shutdown, Observation>,
-    /// The workload's errors if Squall's lenient guesses about it are reversed. There is one message for each rule. See
-    /// `engine::guesses`.
+    /// The errors that the workload would have if Squall's lenient guesses were wrong, with one message per rule. A
+    /// guess is *lenient* if it exempts the workload from requests, checks or rules. See `engine::guesses`.
     pub errors_without_guesses: BTreeMap<&'static str, String>,
 }
 
@@ -66,7 +66,7 @@ pub struct Observation {
     pub clients: BTreeMap<ClientKind, ClientObservation>,
     /// Whether the main stream only opened TCP connections, and sent no requests on them.
     pub is_plain_tcp: bool,
-    /// The status that a real program returned before the check, and that therefore counts as healthy.
+    /// The HTTP status that a real program returned before the check. During the check, this status counts as healthy.
     pub healthy_status: Option<u16>,
     /// What kept a step from finishing.
     pub stall: Option<Obstacle>,
@@ -88,11 +88,12 @@ pub struct Observation {
     pub restarts: usize,
     /// Evidence of an overloaded machine or app in a run with real images. The text is a clause for use in messages.
     pub overload: Option<String>,
-    /// The name of the first real Job that seems to break the workload: most requests failed right after it ran.
+    /// The name of the first real Job that seems to break the workload. A Job is suspected if most requests fail right
+    /// after it.
     pub harmful_job: Option<String>,
     /// The kubelet's message about a `preStop` hook that failed in a real image.
     pub failed_hook: Option<String>,
-    /// The part of the run's record that covers this check.
+    /// Where this check is in the record of the run.
     pub evidence: Evidence,
 }
 
@@ -180,7 +181,7 @@ pub struct WorkloadResult {
 }
 
 impl Behavior {
-    /// Adds what happened in a check with one more seed.
+    /// Records the result of a check for one more seed.
     pub fn add(&mut self, check: Check, observation: Observation) {
         let Some(worst) = self.observations.get_mut(&check) else {
             self.observations.insert(check, observation);
@@ -206,7 +207,7 @@ impl Behavior {
         self
     }
 
-    /// Returns what happened in a check with each seed; nothing if the check did not run.
+    /// Returns one observation for each seed of a check. The result is empty if the check did not run.
     #[must_use]
     pub fn trials(&self, check: Check) -> &[Observation] {
         match self.by_seed.get(&check) {
@@ -252,7 +253,7 @@ impl Observation {
         self.causes.iter().chain(self.clients.values().flat_map(|client| &client.causes))
     }
 
-    /// Returns the number of requests that the additional clients lost, as in [`ClientObservation::avoidable`].
+    /// Returns the sum of [`ClientObservation::avoidable`] over all additional clients.
     #[must_use]
     pub fn lost_by_clients(&self) -> usize {
         self.clients.values().map(ClientObservation::avoidable).sum()
@@ -278,8 +279,8 @@ impl ClientObservation {
         self.causes.iter().find(|cause| cause.breaker == cause_kind).map_or(0, |cause| cause.lost)
     }
 
-    /// Returns the number of avoidable failures. A request on an idle connection that is just being closed does not
-    /// count. No server can prevent that race, and HTTP clients retry after it.
+    /// Returns the number of avoidable failures. A failure does not count if the server closed an idle connection just
+    /// as the client reused it. No server can prevent that race, and HTTP clients retry after it.
     #[must_use]
     pub fn avoidable(&self) -> usize {
         self.lost() - self.lost_to(CauseKind::IdleClosed)

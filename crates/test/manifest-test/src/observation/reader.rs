@@ -20,10 +20,10 @@ use crate::check::Check;
 use crate::plan::{ClientArm, Plan, Task, Window, WorkloadArm, skipped_toleration};
 use crate::timeline::{PodState, Timeline};
 
-/// While the Service has ready pods, consecutive failures count as an outage only if they last this long. A shorter
-/// series can happen by chance if only some pods are broken.
+/// The shortest series of failures that counts as an outage while the Service has ready pods. A shorter series can
+/// happen by chance if only some pods are broken.
 const MIN_OUTAGE: Duration = Duration::from_secs(5);
-/// A series of failures that lasts `MIN_OUTAGE` also needs this many requests to count as an outage.
+/// The minimum number of failed requests in an outage, while the Service has ready pods.
 const MIN_OUTAGE_REQUESTS: usize = 20;
 /// An app is overloaded if a quarter of its responses take this much longer than usual.
 const SLOW_RESPONSE: Duration = Duration::from_secs(1);
@@ -59,8 +59,8 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
         if must_lose_pod && observation.as_ref().is_some_and(|observation| observation.surviving_pods > 0) {
             result.warnings.push(format!("node-lost missed {}: its pod ran on another node", workload.title));
         }
-        // Compute how long the Service took to respond. Do not count the waits at the second and later barriers. Those
-        // waits are only for other workloads.
+        // Compute how long the Service took to respond. A barrier is a step at which the arms wait for each other.
+        // Subtract the time at every barrier but the first, because that time is spent only on other workloads.
         let setup = plan.scenario.arms[workload_arm.arm].steps.iter().zip(&arm.steps).take(workload_arm.setup_steps);
         let barriers = setup.filter(|(step, _)| matches!(step, Step::Barrier(_))).skip(1);
         let waited: Duration = barriers.map(|(_, step)| step.to.saturating_sub(step.from)).sum();
@@ -80,7 +80,7 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
     result
 }
 
-/// The steps of an upgrade that belong to a real Job.
+/// The steps that an upgrade runs for one real Job.
 struct JobSteps<'a> {
     name: &'a str,
     wait: &'a StepRecord,
@@ -213,7 +213,8 @@ impl Reader<'_> {
         trace
     }
 
-    /// Returns what happened to an additional client, from the start of the check to the end of the client's arm.
+    /// Returns what happened to an additional client, such as one that keeps its connection. The observation starts
+    /// with the check, and ends with the client's arm.
     fn observe_client(&self, client: &ClientArm) -> Option<ClientObservation> {
         let arm = self.record.arms.get(client.arm)?;
         let Some(start) = arm.steps.get(client.start).map(|step| step.to) else {
@@ -240,8 +241,8 @@ impl Reader<'_> {
         })
     }
 
-    /// Returns the log of the pod that failed a request. The error response of a real image does not name its pod, so
-    /// this picks the pod that logged the most at that time.
+    /// Returns the log of the pod that failed a request. An error response from a real image does not name its pod. In
+    /// that case, uses the pod that logged the most lines at that time.
     fn log_of(&self, failure: &FailedRequest) -> Vec<String> {
         if failure.cause_kind != CauseKind::ErrorResponse || !self.workload.runs_images {
             return ProgramLog::lines_before(&self.record.logs, failure);
@@ -276,7 +277,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Returns the failed requests of an arm, without the timeouts that overload explains.
+    /// Returns the failed requests of an arm. Leaves out the timeouts that are due to overload.
     fn failures<'a>(&self, arm: &'a ArmRecord) -> impl Iterator<Item = &'a FailedRequest> + Clone + use<'a> {
         let ignores_timeouts = self.overload().is_some() && !self.plan.check.is_node_failure();
         arm.requests.failures.iter().filter(move |failure| !(ignores_timeouts && failure.mode == FailureMode::Timeout))

@@ -19,8 +19,8 @@ use crate::edit::translator::VerifiedFix;
 
 /// The maximum number of Helm runs in the search for the values of one chart.
 const MAX_RUNS: usize = 200;
-/// The maximum number of candidates to try for one change, if an imperfect match is already known. A match is imperfect
-/// if it needs the user's review, or if its budget lacks [`EVICTION_POLICY`].
+/// After this many candidates for one change, the search settles for an imperfect match. Such a match needs the user's
+/// review, or its PodDisruptionBudget lacks [`EVICTION_POLICY`].
 const MAX_TRIES_WITH_MATCH: usize = 4;
 /// The number of renderings that are kept.
 const CACHE_SIZE: usize = 8;
@@ -28,9 +28,9 @@ const CACHE_SIZE: usize = 8;
 /// The values for one fix.
 #[derive(Debug, Clone, Default)]
 pub struct Solution {
-    /// The changes of the values.
+    /// The edits to the chart's values.
     pub values: Vec<Change>,
-    /// The parts of the fix that no known chart value produces.
+    /// The parts of the fix for which no chart value was found.
     pub missing: Vec<Change>,
     /// Why the user has to review the values.
     pub caveat: Option<String>,
@@ -57,7 +57,7 @@ pub struct Search<'a> {
     runs: usize,
 }
 
-/// A `Change` that needs chart values. The task also holds the results for the earlier changes of the same fix.
+/// The input of the search for one [`Change`]. It includes the results for the earlier changes of the same fix.
 struct Task<'a> {
     change: &'a Change,
     /// The changes that the values must produce, including `change`.
@@ -98,8 +98,8 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// Finds the values for a fix. `workload` is the index of its document. `given` has the values of the fixes that
-    /// this fix needs.
+    /// Finds the values for a fix. `workload` is the index of the workload's document. `given` has the values that were
+    /// found for the fix's prerequisites.
     pub async fn solve(&mut self, fix: &VerifiedFix<'_>, workload: usize, given: &[Change]) -> Result<Solution> {
         let mut solution = Solution::default();
         let mut expected = Vec::new();
@@ -145,7 +145,7 @@ impl<'a> Search<'a> {
         self.templates.contains_key(&document.title())
     }
 
-    /// Gives all fixes of a workload the same grace period, so that they need the same value.
+    /// Uses the longest grace period among a workload's fixes, so that one chart value suits all of those fixes.
     fn harmonized(&self, changes: &[Change]) -> Vec<Change> {
         changes.iter().map(|change| change.with_longest_grace_period(&self.all_changes)).collect()
     }
@@ -181,14 +181,14 @@ impl<'a> Search<'a> {
         all
     }
 
-    /// Returns the first candidate that has exactly the expected result, or else the first one with a caveat.
+    /// Returns the first candidate that renders exactly the expected objects. Falls back to the first imperfect match.
     async fn choose(
         &mut self,
         task: &Task<'_>,
         candidates: Vec<(Candidate, Option<String>)>,
     ) -> Result<Option<Solution>> {
-        // The values so far may be enough: many charts add a budget as soon as there are two replicas. If that budget
-        // lacks the eviction policy, try the other candidates, but prefer one only if it sets the policy.
+        // First try without a new value, because many charts add a PodDisruptionBudget as soon as there are two
+        // replicas. That budget may lack the eviction policy. Another candidate then wins only if it sets the policy.
         let nothing = Candidate { pointer: String::new(), changes: Vec::new(), is_preset: false };
         let mut best: Option<Solution> = None;
         let mut tried = vec![json!({})];
@@ -242,7 +242,7 @@ impl<'a> Search<'a> {
         Some(Solution { caveat: effect.map(|effect| format!("it also {effect}")), ..found })
     }
 
-    /// Renders the chart with changed values, and without the `--set` flags that would override them.
+    /// Renders the chart with `values` applied. Leaves out any `--set` flag that would override these values.
     async fn render(&mut self, values: &[Change]) -> Result<Result<Rc<Rendering>, String>> {
         let overrides = self.overrides(values);
         if let Some((_, known)) = self.cache.iter().find(|(values, _)| *values == overrides) {

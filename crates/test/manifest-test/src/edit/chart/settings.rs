@@ -14,7 +14,7 @@ pub struct Setting<'a> {
 }
 
 impl Setting<'_> {
-    /// Returns the assignment as a change of the values; `None` for a list, which is not interpreted.
+    /// Converts the assignment to a [`Change`] of the chart's values. Returns `None` for a list or a list item.
     pub fn change(&self) -> Option<Change> {
         let text =
             self.text.get(self.key.len() + 1..).filter(|text| !text.starts_with('{') && !self.key.contains('['))?;

@@ -27,7 +27,7 @@ pub struct Chart<'a> {
     plain: Plain<'a>,
     destination: Destination<'a>,
     defaults: Destination<'a>,
-    /// The fixes that go into `defaults` instead of `destination`.
+    /// The indexes of the fixes that are written to the chart's default values instead of `destination`.
     shared: Vec<usize>,
     search: Option<Search<'a>>,
     /// The result of the search for each fix, by its index.
@@ -63,8 +63,8 @@ impl<'a> Chart<'a> {
         let search = self.search.insert(Search::new(self.target, input, self.fixes).await?);
         let mut fixes: Vec<_> =
             self.fixes.iter().enumerate().filter(|(_, fix)| !is_plain(&self.plain, search, fix)).collect();
-        // Solve a fix's prerequisites before the fix itself. For example, many charts render a budget only if there are
-        // several replicas.
+        // Solve a fix's prerequisites before the fix itself. For example, many charts render a PodDisruptionBudget only
+        // if there are several replicas.
         let needs = |fix: &VerifiedFix<'_>, other: &VerifiedFix<'_>| {
             fix.finding.rule.has(Property::ChartNeeds(other.finding.rule.id))
                 && fix.finding.workload == other.finding.workload
@@ -79,7 +79,7 @@ impl<'a> Chart<'a> {
         Ok(())
     }
 
-    /// Returns the changes of the values for `fixes`. Fails unless those values are complete and need no review.
+    /// Returns the chart values to set for `fixes`. Fails if a value is missing or needs the user's review.
     fn values(&self, fixes: &[usize]) -> Result<Vec<Change>> {
         let mut values = Vec::new();
         for fix in fixes {
