@@ -11,7 +11,7 @@ use super::links::LinkedWorkload;
 use super::manifests::Manifests;
 use super::reading::content::namespace_labels_of_application;
 
-/// The key under which the user states a level for all namespaces that have no entry of their own.
+/// The key for the user's default Pod Security level. That level applies to any namespace without its own entry.
 pub const ANY_NAMESPACE: &str = "*";
 
 /// The policy of a namespace.

@@ -1,5 +1,5 @@
-//! Decides which real programs may run. A manifest can name a program with an image such as `process:./web`. A manifest
-//! is untrusted input, so it may name only files in system directories and in the project.
+//! Decides which real programs may run. An image such as `process:./web` in a manifest names a local program. A
+//! manifest is untrusted input, so it may name only files in system directories and in the project.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use super::manifests::Manifests;
 use super::reading::pods::Pods;
 use super::spec::WorkloadSpec;
 
-/// The image that replaces a program that is not allowed to run.
+/// The image to use instead of a program that may not run.
 pub const SIMULATED_PROGRAM: &str = "simulated";
 /// The directories that are visible in every sandbox.
 const SYSTEM_DIRECTORIES: [&str; 5] = ["/bin", "/lib", "/lib64", "/sbin", "/usr"];
@@ -29,8 +29,8 @@ pub struct ProgramPolicy {
     pub allowed: Vec<PathBuf>,
 }
 
-/// Records the programs that may run in [`Manifests::programs`], and rejects the objects that name a forbidden program.
-/// Returns the workloads that remain.
+/// Adds the allowed programs to [`Manifests::programs`], and rejects the objects that name a forbidden program. Returns
+/// the workloads that remain.
 pub fn check(manifests: &mut Manifests, specs: Vec<WorkloadSpec>, policy: &ProgramPolicy) -> Vec<WorkloadSpec> {
     if policy.mode == ProcessImages::Off {
         return simulate_all(manifests, specs);
@@ -82,8 +82,8 @@ fn simulate_all(manifests: &mut Manifests, mut specs: Vec<WorkloadSpec>) -> Vec<
 }
 
 impl ProgramPolicy {
-    /// Returns the first of a program's paths that is outside the allowed directories or inside a cluster directory.
-    /// Symbolic links are resolved first.
+    /// Returns the first forbidden path of a program. A path is forbidden outside the allowed directories, and inside a
+    /// cluster directory. Symbolic links are resolved first.
     fn forbidden_path(&self, program: &Program) -> Option<PathBuf> {
         if self.mode == ProcessImages::Plain {
             return None;
@@ -97,8 +97,8 @@ impl ProgramPolicy {
             paths.extend(workdir);
         }
         let allowed = SYSTEM_DIRECTORIES.iter().map(Path::new).chain(self.allowed.iter().map(PathBuf::as_path));
-        // A home directory contains credentials such as SSH keys, so it never counts as the project, even if the test
-        // runs in it.
+        // A home directory contains credentials such as SSH keys. So it never counts as the project, even if the test
+        // runs there.
         let is_project =
             self.project.parent().is_some() && std::env::home_dir().is_none_or(|home| !home.starts_with(&self.project));
         let allowed: Vec<PathBuf> =

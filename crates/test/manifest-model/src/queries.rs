@@ -21,7 +21,7 @@ use super::workload::Workload;
 pub enum UnreadyAddresses {
     /// Nothing suggests a reason.
     Unneeded,
-    /// The workload's configuration names the Service, so its pods may use it to find each other.
+    /// The workload's configuration names the Service, so the pods may find each other through that Service.
     Mentioned,
     /// The setting is probably deliberate: the Service is headless, the pods form a cluster, or the pods become ready
     /// only after the apiserver has reached them.
@@ -48,7 +48,7 @@ impl Model {
         }
     }
 
-    /// Returns the documents of custom kinds that are neither a tested workload nor its autoscaler.
+    /// Returns the documents of custom kinds, except for tested workloads and their autoscalers.
     pub fn uninterpreted(&self) -> impl Iterator<Item = &Document> {
         let autoscalers = self.workloads.iter().filter_map(|workload| Some(workload.autoscaler.as_ref()?.document));
         let known: BTreeSet<usize> = self.workloads.iter().map(|one| one.object.document).chain(autoscalers).collect();
@@ -83,7 +83,7 @@ impl Model {
         budgets.find(|budget| budget.allowed_evictions() == 0).filter(|_| workload.kind != WorkloadKind::DaemonSet)
     }
 
-    /// Returns why the Service for the workload's users sets `publishNotReadyAddresses`; `None` if it does not.
+    /// Returns why the workload's user-facing Service sets `publishNotReadyAddresses`; `None` if the field is not set.
     #[must_use]
     pub fn unready_addresses(&self, workload: &Workload) -> Option<UnreadyAddresses> {
         let index = workload.entry.as_ref()?.service;
@@ -111,7 +111,7 @@ impl Model {
         self.upgrade.as_ref().is_some_and(|upgrade| upgrade.unaffected.contains(&workload.title))
     }
 
-    /// Returns the upgrade, if it is simulated for `workload`.
+    /// Returns the upgrade from the old version; `None` unless the test simulates that upgrade for `workload`.
     #[must_use]
     pub fn upgrade_of(&self, workload: &Workload) -> Option<&Upgrade> {
         self.upgrade.as_ref().filter(|upgrade| upgrade.upgraded.contains(&workload.title))
@@ -129,20 +129,20 @@ impl Model {
         self.apiserver_callees().any(|callee| callee == [&service.object.namespace, &service.object.name])
     }
 
-    /// Whether `service` selects `workload` by mistake: another workload serves `port`, and this one evidently does
+    /// Whether `service` selects `workload` by mistake: another workload serves `port`, and `workload` evidently does
     /// not.
     #[must_use]
     pub fn is_intruder(&self, service: &Service, port: &ServicePort, workload: &Workload) -> bool {
         workload.intrusions.contains(service, port)
     }
 
-    /// Returns the Jobs and CronJobs that the Service of `entry` selects by mistake. While their pods run, they get
-    /// requests and refuse them.
+    /// Returns the Jobs and CronJobs that the Service of `entry` selects by mistake. Their running pods receive
+    /// requests, and refuse those requests.
     pub fn intruding_jobs(&self, entry: &Entry) -> impl Iterator<Item = IntrudingJob<'_>> {
         service_selection::intruding_jobs(self, &self.services[entry.service], &entry.port)
     }
 
-    /// Returns the Service that an `exec` probe connects to, if that Service belongs to one of the workload's
+    /// Returns the Service that an `exec` probe connects to. Considers only the Services of the workload's
     /// dependencies.
     #[must_use]
     pub fn probed_dependency(&self, workload: &Workload, probe: &Probe) -> Option<&Service> {

@@ -1,4 +1,4 @@
-//! A workload, its inferred relations to other workloads, and the facts from its real images.
+//! A workload, with its inferred relations to other workloads and the facts from its real images.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -24,8 +24,8 @@ pub struct App {
     pub(crate) linked: LinkedWorkload,
     /// What can be inferred from the workload's configuration.
     pub settings: Settings,
-    /// The indexes of the workload's databases and queues. These are the workloads that this workload connects to, and
-    /// that do not connect to any other workload themselves.
+    /// The indexes of the workload's databases and queues. This workload connects to them, but they connect to no other
+    /// workload.
     pub dependencies: Vec<usize>,
     /// Where users reach the workload; `None` if it has no users.
     pub entry: Option<Entry>,
@@ -41,7 +41,7 @@ pub struct App {
     pub runs_images: bool,
     /// Whether `entry` is set, and why.
     pub(crate) has_entry: Fact<bool>,
-    /// Whether it is a dependency of another workload.
+    /// Whether this workload is a dependency of another workload.
     pub(crate) is_needed: bool,
     pub(crate) intrusions: Intrusions,
 }
@@ -67,7 +67,8 @@ impl App {
         self.facts.process.clone().or_else(|| Program::from_image(&self.container().image))
     }
 
-    /// Whether the pods elect a leader. If the settings do not say, this is true for pods that may write Leases.
+    /// Whether the pods elect a leader. If the settings do not say, permission to write Leases counts as leader
+    /// election.
     #[must_use]
     pub fn elects_leader(&self) -> bool {
         self.settings.leader_election.unwrap_or(self.permissions.holds_leases)
@@ -80,7 +81,8 @@ impl App {
         self.restriction().filter(|_| !self.has_peers)
     }
 
-    /// Returns how many nodes or zones (*domains*) the pods can use, if the workload is limited to one pod in each.
+    /// Returns how many nodes or zones (*domains*) the pods can use. Returns `None` unless the workload is limited to
+    /// one pod per domain.
     #[must_use]
     pub fn domains(&self) -> Option<Domains> {
         let mut disks = self.placement.disks.iter();
@@ -92,14 +94,14 @@ impl App {
         }
         Some(match (self.exclusion()?, self.pin()) {
             (_, Some(Pin::Node)) | (Exclusion::Zone, Some(Pin::Zone)) => Domains { real: Some(1), tested: 1 },
-            // The test runs one pod fewer than `tested`. A workload that is pinned to a zone should get two pods, one
-            // for each node of that zone. So it also needs a `tested` of 3.
+            // The test runs `tested - 1` pods. A workload pinned to a zone gets a `tested` of 3, so that it runs one
+            // pod on each of the zone's two nodes.
             (Exclusion::Zone, None) | (Exclusion::Node, Some(Pin::Zone)) => Domains { real: None, tested: 3 },
             (Exclusion::Node, None) => Domains { real: None, tested: 4 },
         })
     }
 
-    /// Whether the user's cluster is known to have no node or zone beyond those that the pods occupy.
+    /// Whether the pods are known to occupy every available node or zone of the user's cluster.
     #[must_use]
     pub fn has_no_spare_domain(&self) -> bool {
         let real = self.domains().and_then(|domains| domains.real);
@@ -112,7 +114,7 @@ impl App {
         self.measurement.as_ref()?.as_ref().ok()?.get(container)
     }
 
-    /// Returns the protocol in which the real container behind the Service has responded.
+    /// Returns the measured protocol of the container behind the Service.
     #[must_use]
     pub fn measured_protocol(&self) -> Option<Protocol> {
         let owner = self.owner_of_port(self.entry.as_ref()?.container_port?).unwrap_or_else(|| self.container());
@@ -125,13 +127,13 @@ impl App {
         self.runs_images || self.program().is_some()
     }
 
-    /// Returns how a finding refers to the user's real code.
+    /// Returns the phrase that findings use for the user's real code.
     #[must_use]
     pub const fn real_basis(&self) -> &'static str {
         if self.runs_images { "your image" } else { "your program" }
     }
 
-    /// Returns the containers, including the init containers, that no real program replaces.
+    /// Returns the containers and init containers, except those replaced by a real program.
     pub fn image_containers(&self) -> impl Iterator<Item = &Container> {
         self.pod().containers.iter().chain(&self.pod().init_containers).filter(|container| {
             let is_replaced = self.facts.process.is_some() && container.name == self.container().name;
@@ -146,7 +148,7 @@ impl App {
         Some(&inspection.id)
     }
 
-    /// Returns why no rollout can finish in the user's cluster, if that is predictable.
+    /// Predicts why every rollout would hang in the user's cluster. Returns `None` if no hang is predicted.
     #[must_use]
     pub fn hang(&self) -> Option<Hang> {
         let has_disk = self.contended_disk().is_some();

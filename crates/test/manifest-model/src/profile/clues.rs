@@ -1,5 +1,5 @@
-//! Reads what the arguments, variables and ConfigMaps of one container reveal: which ports of its own pod it calls, and
-//! how it shuts down.
+//! Reads the arguments, variables and ConfigMaps of one container. They reveal which local ports the container calls,
+//! and how it shuts down.
 
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
@@ -18,13 +18,14 @@ use crate::spec::WorkloadSpec;
 
 const LOOPBACK_HOSTS: [&str; 2] = ["localhost", "127.0.0.1"];
 const WILDCARD_HOST: &str = "0.0.0.0";
-/// How many words after an upstream option are searched for its address, as in `upstream app { server ADDRESS`.
+/// How many words to search for an address after an option such as `proxy_pass` or `upstream`. The address is not
+/// always the first word: `upstream app { server ADDRESS`.
 const MAX_UPSTREAM_WORDS: usize = 4;
-/// The largest number without a unit that is read as seconds. A larger number is read as milliseconds.
+/// A number without a unit means seconds up to this limit, and milliseconds above it.
 const MAX_PLAIN_SECONDS: u64 = 600;
-/// The longest value of a ConfigMap key that is read as the value of a variable.
+/// The maximum length of a variable's value from a `configMapKeyRef`. A longer value is ignored.
 const MAX_VARIABLE_LEN: usize = 1024;
-/// How many characters after an option or a `location` are searched for its value.
+/// How many characters to search for a value after an option or an nginx `location`.
 const MAX_VALUE_LEN: usize = 200;
 
 /// What the configuration of a container reveals.
@@ -46,13 +47,13 @@ pub struct Clues {
     pub upstream_ports: BTreeSet<i32>,
     /// Whether an option names a server to which requests are passed.
     pub has_upstream: bool,
-    /// Whether `unix:` appears, so that requests may be passed to a Unix socket.
+    /// Whether `unix:` appears. The container may then pass requests to a Unix socket.
     pub has_socket: bool,
     /// Whether there is an nginx `server` block. A block without an upstream option shows that nginx forwards nothing.
     pub has_server_block: bool,
     /// The paths that nginx answers by itself.
     pub local_paths: BTreeSet<String>,
-    /// Whether a shutdown delay is turned on, perhaps with a value that cannot be read.
+    /// Whether a shutdown delay is turned on. Its length may be unknown.
     pub has_delay: bool,
     /// The shutdown delay.
     pub delay: Option<Duration>,
@@ -69,7 +70,7 @@ pub struct Clues {
     pub behavior: Option<Shutdown>,
 }
 
-/// The ConfigMaps and Secrets of a model, by kind, namespace and name. Each is read at most once.
+/// The ConfigMaps and Secrets of a model, keyed by kind, namespace and name. Each is read at most once.
 pub struct Configurations<'a> {
     objects: HashMap<[&'a str; 3], &'a Object>,
     clues: HashMap<[&'a str; 3], Clues>,

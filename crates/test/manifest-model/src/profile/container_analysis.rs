@@ -54,8 +54,8 @@ impl<'a> Analyzer<'a> {
     pub fn analyze(&mut self, app: &'a App) -> (Chain, Vec<ContainerProfile>) {
         let namespace = app.object.namespace.as_str();
         let metadata = self.namespaces.get(namespace).copied();
-        // The resources of an injected proxy are unknown, and invented values could violate a quota or a limit. So the
-        // proxy is not simulated in a namespace that has either.
+        // The CPU and memory of an injected mesh proxy are unknown, and invented values could violate a quota or a
+        // limit. So the proxy is not simulated in a namespace with a ResourceQuota or a LimitRange.
         let is_simulated = can_forward(app) && !self.limited.contains(namespace);
         let mesh = mesh::find(app, metadata, self.kubernetes_minor).map(|mesh| Mesh { is_simulated, ..mesh });
         chain(app, mesh, self.services, &mut self.configurations)
@@ -64,8 +64,8 @@ impl<'a> Analyzer<'a> {
 
 /// Whether the simulation forwards requests between the pod's containers.
 ///
-/// Only simulated containers can forward. Forwarding shows the requests that are lost when one container starts or
-/// stops before another. Those losses matter only if a second pod could have served the requests.
+/// Only simulated containers can forward. Forwarding reveals lost requests when one container starts or stops before
+/// another. Those losses matter only if a second pod could have served the requests.
 fn can_forward(workload: &App) -> bool {
     let has_program = workload.facts.process.is_some()
         || workload.running_containers().any(|container| Program::from_image(&container.image).is_some());
@@ -107,7 +107,7 @@ fn chain<'a>(
         let front = candidates.iter().position(|candidate| candidate.container.name == owner.name);
         container_roles::path(&candidates, front.unwrap_or(workload.main_container_index), port)
     });
-    // The checks roll out new versions of the main container, so discard a path that does not include it.
+    // Discard a path without the main container, because the checks roll out new versions of that container.
     let main = Hop { index: workload.main_container_index, role: ContainerRole::App, port };
     let hops = found.filter(|hops| hops.iter().any(|hop| hop.index == main.index)).unwrap_or_else(|| vec![main]);
     let member = |hop: &Hop| member(workload, &candidates[hop.index], positions[hop.index], hop);
@@ -206,8 +206,8 @@ fn member(workload: &App, candidate: &Candidate<'_>, position: Position, hop: &H
     let intended = malformed.and_then(|sleep| sleep.intended);
     let expected = KnownShutdown::stated(own.on_sigterm, own.shutdown_delay).or(unstated);
     let stated = expected.as_ref().filter(|known| known.evidence == Evidence::Stated).map(|known| known.behavior);
-    // The measurement runs the program as PID 1, which ignores signals that it has no handler for. In the user's
-    // cluster, the program may not be PID 1. In that case, trust the measurement only if the program exited.
+    // The measurement runs the program as PID 1, and PID 1 ignores any signal without a handler. In the user's cluster,
+    // the program may not be PID 1. In that case, trust the measurement only if the program exited.
     let shutdown =
         match image.zip(measured).filter(|(_, measured)| is_left_to_signal && (is_first_process || measured.exits)) {
             Some((image, measured)) => measured.shutdown(&image.stop_signal, expected),
@@ -243,8 +243,8 @@ fn member(workload: &App, candidate: &Candidate<'_>, position: Position, hop: &H
     }
 }
 
-/// Returns whether a container has a shell and `sleep`. If its command or a probe runs a shell, the image must have
-/// that shell, whatever the image's name suggests.
+/// Returns whether a container has a shell and `sleep`. If the command or a probe runs a shell, the image evidently has
+/// that shell. This evidence outweighs the image's name.
 fn tools(workload: &App, container: &Container) -> Option<Fact<Tools>> {
     if let Some(has_shell) = workload.facts.containers.get(&container.name).and_then(|facts| facts.shell) {
         return Some(Fact::stated(if has_shell { Tools::Shell } else { Tools::None }, "shell"));

@@ -1,8 +1,7 @@
-//! Finds the path of a request through a pod: the proxies in front of the app, the app, and the back ends that it
-//! calls.
+//! Finds the path of a request through a pod: first any proxies, then the app, then the app's back ends.
 //!
 //! A container that is not on this path, such as a log shipper, is a *bystander*. A wrong path would cause a false
-//! finding, so a container is a bystander unless there is evidence that it gets requests.
+//! finding. So a container joins the path only with evidence that it gets requests.
 
 use std::collections::BTreeSet;
 
@@ -54,7 +53,7 @@ pub fn likely_server(containers: &[Container], port: Option<i32>) -> usize {
     by_image.or_else(|| containers.iter().position(may_serve)).unwrap_or(0)
 }
 
-/// Returns the path of a request that arrives at `port` of the candidate `front`.
+/// Returns the path of a request through the pod. The request first arrives at `port` of the candidate `front`.
 pub fn path(candidates: &[Candidate<'_>], front: usize, port: Option<i32>) -> Vec<Hop> {
     let mut path = Vec::new();
     let mut current = Hop { index: front, role: ContainerRole::App, port };
@@ -77,7 +76,8 @@ pub fn path(candidates: &[Candidate<'_>], front: usize, port: Option<i32>) -> Ve
     }
 }
 
-/// Returns the role of a container with its evidence. `path` holds the containers that a request passes.
+/// Returns a container's role, and the evidence for that role. `path` holds the containers that a request passes
+/// through.
 pub fn role(candidates: &[Candidate<'_>], path: &[Hop], hop: &Hop) -> Fact<ContainerRole> {
     let Candidate { container, stated, .. } = &candidates[hop.index];
     let role = hop.role;
@@ -121,7 +121,7 @@ pub fn role(candidates: &[Candidate<'_>], path: &[Hop], hop: &Hop) -> Fact<Conta
     declared.map_or_else(|| Fact::guessed(role, guess()), |reason| Fact::declared(role, reason))
 }
 
-/// Returns the container to which `proxy` passes requests; `None` if it handles them itself.
+/// Returns the container to which `proxy` passes requests; `None` if `proxy` handles the requests itself.
 fn upstream(candidates: &[Candidate<'_>], proxy: &Candidate<'_>, free: &[usize]) -> Option<Hop> {
     if proxy.stated == Some(ContainerRole::App) {
         return None;
@@ -143,8 +143,8 @@ fn upstream(candidates: &[Candidate<'_>], proxy: &Candidate<'_>, free: &[usize])
     if let Some(index) = apps.iter().find(|index| called_port(proxy, &candidates[**index]).is_some()) {
         return Some(hop(*index));
     }
-    // Accept a container that the proxy names as its upstream, even if its name (`sync-api`, for example) suggests a
-    // bystander. Never accept an exporter, although the proxy may forward metrics requests to it.
+    // Accept any container that the proxy names as its upstream. This includes a container named like a bystander, such
+    // as `sync-api`. It excludes exporters, although the proxy may forward metrics requests to them.
     let named = free.iter().copied().filter(|index| may_be_named_app(&candidates[*index])).find_map(|index| {
         let port = ports(&candidates[index]).into_iter().find(|port| proxy.clues.upstream_ports.contains(port))?;
         Some(Hop { index, role: ContainerRole::App, port: Some(port) })
@@ -156,25 +156,25 @@ fn upstream(candidates: &[Candidate<'_>], proxy: &Candidate<'_>, free: &[usize])
     if !is_named_proxy || serves_files {
         return None;
     }
-    // Look for a local port that the proxy's settings name but that no container declares.
+    // The proxy's settings may name a local port that no container declares.
     let declared: BTreeSet<i32> = candidates.iter().flat_map(ports).collect();
     let unclaimed = proxy.clues.local_ports.difference(&declared).next().copied();
     let has_local_upstream = unclaimed.is_some() || proxy.clues.has_socket;
     let listening: Vec<usize> = apps.iter().copied().filter(|index| !ports(&candidates[*index]).is_empty()).collect();
     match (apps.as_slice(), listening.as_slice()) {
         ([only], _) if has_local_upstream => Some(Hop { port: unclaimed, ..hop(*only) }),
-        // Skip a proxy whose settings name an upstream but no loopback host. It passes its requests to other pods.
+        // If the settings name an upstream but no loopback host, the proxy passes its requests to other pods.
         (_, [only]) if !proxy.clues.has_upstream || proxy.clues.has_loopback_host => Some(hop(*only)),
         _ => None,
     }
 }
 
-/// Guesses the app behind a `front` container that does not look like a proxy. Returns `None` unless exactly one other
+/// Guesses which container is the app when `front` does not look like a proxy. Returns `None` unless exactly one other
 /// container fits.
 fn probed_sibling(candidates: &[Candidate<'_>], front: &Candidate<'_>, free: &[usize]) -> Option<Hop> {
     let is_app =
         front.stated == Some(ContainerRole::App) || known_shutdown::commanded_server(front.container).is_some();
-    // If the settings show where requests go, the function `upstream` has already followed them, so do not guess.
+    // Do not guess if the settings show where requests go. The function `upstream` has already handled that case.
     if is_app || front.clues.has_server_block || (front.clues.has_upstream && is_proxy(front.container)) {
         return None;
     }
@@ -230,7 +230,7 @@ fn backend(app: &Candidate<'_>, other: &Candidate<'_>, index: usize) -> Option<H
     is_backend.then(|| Hop { index, role: ContainerRole::Backend, port: port.or(ports(other).first().copied()) })
 }
 
-/// Returns the port of `callee` that appears in the settings of `caller`.
+/// Looks for one of `callee`'s ports in the settings of `caller`.
 fn called_port(caller: &Candidate<'_>, callee: &Candidate<'_>) -> Option<i32> {
     let is_own = |port: i32| caller.container.ports.iter().any(|own| own.container_port == port);
     ports(callee).into_iter().find(|port| caller.clues.calls(*port) && !is_own(*port))
@@ -251,7 +251,7 @@ fn ports(candidate: &Candidate<'_>) -> Vec<i32> {
         .collect()
 }
 
-/// Returns the first of the words that occurs in a container's name or image.
+/// Searches a container's name and image for the words in `list`, and returns the first match.
 fn find_word<'a>(container: &Container, mut list: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     let words = || known_images::words(&container.name).chain(known_images::words(repository_name(&container.image)));
     list.find(|wanted| words().any(|word| word == *wanted))

@@ -1,11 +1,12 @@
-//! A fact about an app, with how it is known.
+//! A fact about an app, and the evidence for that fact.
 
 use std::fmt;
 
 /// How a fact is known, from the weakest evidence to the strongest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Evidence {
-    /// A word in a name, a port number or a convention suggests it, or nothing contradicts it.
+    /// The fact is inferred from a name, a port number or a convention. It may also be a default that nothing
+    /// contradicts.
     Guessed,
     /// It follows from the container's image: either the image is well known, or Squall has read its files.
     KnownImage,
@@ -28,8 +29,8 @@ pub struct Fact<T> {
     pub evidence: Evidence,
     /// The evidence, as a clause about the workload or the container: "its image name contains kafka".
     pub reason: String,
-    /// The line for `squall.yaml` that states this value. It is set for every guessed fact in a
-    /// [`Profile`](crate::Profile).
+    /// The line with which the user can state this value in `squall.yaml`. This field is set for every guessed fact in
+    /// a [`Profile`](crate::Profile).
     pub setting: Option<Setting>,
 }
 
@@ -91,7 +92,7 @@ impl Setting {
         Self { app, container: None, key, value: value.to_string() }
     }
 
-    /// Returns the line that states the opposite; `None` unless the value is `true` or `false`.
+    /// Returns this setting with the opposite value; `None` unless the value is `true` or `false`.
     #[must_use]
     pub fn opposite(&self) -> Option<Self> {
         let value: bool = self.value.parse().ok()?;

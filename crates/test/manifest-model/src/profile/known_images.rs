@@ -62,8 +62,8 @@ pub fn server(program: &str) -> Option<&'static Known> {
     IMAGES.servers.iter().find(|known| known.names.iter().any(|name| name == program))
 }
 
-/// Returns the well-known image that runs `program` as its server. This recognizes derived images, whatever their
-/// names.
+/// Returns the well-known image that runs `program` as its server. A derived image can thus be recognized by its
+/// program instead of its name.
 pub fn with_server(program: &str) -> Option<&'static Known> {
     IMAGES.images.iter().find(|known| known.runs_arguments() && known.is_started_by(program))
 }
@@ -100,12 +100,12 @@ pub fn tools(image: &str) -> Option<Fact<Tools>> {
     })
 }
 
-/// Splits a name into its words, without the digits at their ends.
+/// Splits a name into words, and removes the trailing digits of each word.
 pub fn words(name: &str) -> impl Iterator<Item = &str> {
     name.split(['-', '_', '.']).map(|word| word.trim_end_matches(|c: char| c.is_ascii_digit()))
 }
 
-/// Returns the path of an image without its registry, and its tag.
+/// Returns an image's path and tag. The path excludes the registry.
 fn split(image: &str) -> (&str, &str) {
     let parts = NameParts::split(image);
     (parts.repository, parts.tag.unwrap_or("latest"))

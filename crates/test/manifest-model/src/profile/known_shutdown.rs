@@ -1,4 +1,4 @@
-//! Decides what a container does on its stop signal, from what the user has stated and from the container's command,
+//! Decides what a container does on its stop signal. The inputs are the user's statements and the container's command,
 //! settings and image.
 
 use std::time::Duration;
@@ -40,7 +40,7 @@ enum Launch<'a> {
     EntryPoint,
     /// A program that receives the signal.
     Program(&'a str),
-    /// A program that receives the signal, as the files of the real image show.
+    /// Like `Program`, but found by inspecting the files of the real image.
     InspectedProgram(&'a str),
     /// A shell that remains PID 1, and has no handler for the signal.
     DeafShell,
@@ -50,7 +50,7 @@ enum Launch<'a> {
     Script,
 }
 
-/// What a shell does with the last simple command of `-c`.
+/// What a shell does with the last simple command of its `-c` script.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum LastCommand {
     /// bash and BusyBox replace themselves with the command.
@@ -144,13 +144,13 @@ pub fn infer(
     }
 }
 
-/// Returns the signal that stops a container; `None` if it gets the default SIGTERM because nothing sets a signal.
+/// Returns the signal that stops a container. `None` means the default, SIGTERM.
 pub fn stop_signal(container: &Container) -> Option<&str> {
     let of_image = || known_images::find(&container.image).map(|known| known.signal.as_str());
     declared_signal(container).or_else(|| of_image().filter(|signal| *signal != DEFAULT_SIGNAL))
 }
 
-/// Returns the well-known server that a container's command starts, whatever its image.
+/// Returns the well-known server that a container's command starts. The image does not matter.
 pub fn commanded_server(container: &Container) -> Option<&'static Known> {
     match launch(container, LastCommand::ReplacesShell) {
         Launch::Program(program) | Launch::InspectedProgram(program) => known_images::server(program),
@@ -198,8 +198,8 @@ fn of_server(container: &Container, launch: &Launch<'_>, clues: &Clues) -> Optio
     let behavior = match known.behavior_in_tcp_mode.filter(|_| clues.has_tcp_mode).or(known.behavior)? {
         Shutdown::Delay if skips_delay => Shutdown::Finish,
         behavior if signal == known.signal => behavior,
-        // The server gets a different signal from the one that its image asks for. Assume that it exits at once,
-        // because an image usually asks for a special signal when SIGTERM is not graceful.
+        // The server does not get its image's stop signal, so assume that it exits at once. An image usually sets a
+        // special signal because SIGTERM is not graceful.
         _ if [DEFAULT_SIGNAL, "SIGKILL"].contains(&signal) => Shutdown::Immediate,
         _ => return None,
     };
@@ -213,7 +213,7 @@ fn of_server(container: &Container, launch: &Launch<'_>, clues: &Clues) -> Optio
     })
 }
 
-/// Whether gunicorn uses its `gthread` worker, which `--threads` selects unless another worker class is named.
+/// Whether gunicorn uses its `gthread` worker. Without an explicit worker class, `--threads` selects that worker.
 fn has_threaded_workers(container: &Container) -> bool {
     let variables = container.env.iter().filter(|variable| variable.name == "GUNICORN_CMD_ARGS");
     let texts = container.command.iter().chain(&container.args).chain(variables.map(|variable| &variable.value));
@@ -298,7 +298,7 @@ fn script_launch(script: &str, last_command: LastCommand) -> Launch<'_> {
     let has_word = |word: &str| script.split(|c: char| c.is_whitespace() || c == ';').any(|other| other == word);
     let Some(last) = statements.last() else { return Launch::Script };
     let is_compound = last.contains(" | ") || last.contains(" & ") || ["done", "wait"].contains(last);
-    // `bundle exec` is not the builtin.
+    // Only the shell's `exec` builtin counts here, not `bundle exec`.
     let replaces_shell = script.split(['\n', ';', '&']).any(first_process::replaces_shell);
     match last_command {
         _ if has_word("trap") => Launch::Script,
@@ -312,7 +312,7 @@ fn script_launch(script: &str, last_command: LastCommand) -> Launch<'_> {
     }
 }
 
-/// Returns the program that a command line starts, after any wrappers, options and variables.
+/// Returns the program that a command line starts. Skips options, variable assignments and wrappers such as `env`.
 fn program<'a>(words: impl Iterator<Item = &'a str>) -> Launch<'a> {
     let mut names = words.filter(|word| !word.starts_with('-') && !word.contains('=')).map(base_name);
     let is_wrapper = |name: &str| COMMANDS.wrappers.contains(name) || name.starts_with("docker-entrypoint");

@@ -1,4 +1,4 @@
-//! Reads the flag, the variable or the key that turns leader election on or off.
+//! Reads whether a flag, a variable or a configuration key enables leader election.
 
 use super::knowledge::COMMANDS;
 
@@ -14,7 +14,7 @@ pub fn switch(text: &str) -> Option<bool> {
     (0..words.len()).rev().find_map(|index| switch_at(words[index], &words[index + 1..]))
 }
 
-/// Reads the option `name`, which is followed by the words `rest`.
+/// Reads the option `name`. `rest` holds the words after the option.
 fn switch_at(name: &str, rest: &[&str]) -> Option<bool> {
     let compact = name.replace(['-', '_', '.'], "");
     let (prefix, suffix) = COMMANDS.leader_election_options.iter().find_map(|option| compact.split_once(option))?;

@@ -6,7 +6,7 @@ use super::summary::Profile;
 use crate::facts::Facts;
 
 impl Profile {
-    /// Returns the guesses that could hide a failure if they were wrong.
+    /// Returns the lenient guesses. A wrong one could hide a failure.
     pub fn lenient_guesses(&self) -> impl Iterator<Item = &Fact<bool>> {
         self.lenient().into_iter().flatten()
     }

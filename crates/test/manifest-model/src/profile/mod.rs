@@ -11,8 +11,8 @@
 //! - `users`, `state`, `role`, `protocol`: the facts about a whole app.
 //! - `container_analysis`, `container_roles`: the path of a request through the pod's containers.
 //! - `known_shutdown`: how each container stops.
-//! - `old_version`: which guesses the previous version of the workload confirms.
-//! - `lenient_guesses`: which guesses could hide a failure, so that their opposite is tested too.
+//! - `old_version`: uses the previous version of the workload to confirm guesses.
+//! - `lenient_guesses`: the guesses that could hide a failure. Their opposites are tested too.
 
 pub(super) mod app;
 pub(super) mod apps;

@@ -1,5 +1,5 @@
-//! Confirms guesses about a changed workload with evidence from its old version, which is assumed to work in
-//! production.
+//! Uses the old version of a changed workload to confirm guesses about the new version. The old version is assumed to
+//! work in production.
 
 use super::app::App;
 use super::fact::{Evidence, Fact};

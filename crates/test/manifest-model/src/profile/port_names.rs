@@ -1,4 +1,4 @@
-//! Guesses from its name what a port is for.
+//! Infers the purpose of a port from its name.
 
 use super::knowledge::PORTS;
 

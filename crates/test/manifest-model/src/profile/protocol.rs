@@ -68,8 +68,8 @@ fn hint(model: &Model, workload: &Workload, entry: &Entry) -> Option<Hint> {
     declared().or_else(routed).or_else(annotated).or_else(probed).or_else(by_number).or_else(by_name)
 }
 
-/// Returns the protocol that a name such as `grpc-api`, `kubernetes.io/h2c` or `HTTPS` stands for. The word `tcp` says
-/// nothing, because it often only turns off a mesh's protocol detection.
+/// Returns the protocol that a name such as `grpc-api`, `kubernetes.io/h2c` or `HTTPS` stands for. The word `tcp` is
+/// ignored, because its purpose is often just to disable a mesh's protocol detection.
 fn named(name: &str) -> Option<Hint> {
     let name = name.rsplit('/').next().unwrap_or_default().to_ascii_lowercase();
     name.replace("grpc-web", "http").split('-').find_map(|word| match word {

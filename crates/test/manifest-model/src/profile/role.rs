@@ -40,7 +40,7 @@ pub enum Singleton {
     LocalState,
     /// The workload's strategy never runs two pods at once.
     NoOverlap,
-    /// The workload is a controller that writes without leader election.
+    /// The workload is a controller that writes to the Kubernetes API without leader election.
     NoLeaderElection,
 }
 

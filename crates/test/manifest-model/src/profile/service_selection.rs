@@ -33,7 +33,7 @@ pub struct IntrudingJob<'a> {
 pub struct Intrusions(BTreeSet<(usize, i32)>);
 
 impl Intrusions {
-    /// Finds the ports at which a workload with these settings is an intruder.
+    /// Finds the Service ports for which `workload` is an intruder.
     pub fn find(links: &Links, workload: &LinkedWorkload, settings: &Settings) -> Self {
         let services = workload.services.iter().map(|index| &links.services[*index]);
         let ports = services.flat_map(|service| service.spec.ports.iter().map(move |port| (service, port)));
@@ -51,7 +51,7 @@ impl Intrusions {
     }
 }
 
-/// Whether `service` selects `workload` by mistake: another workload serves `port`, and this one evidently does not.
+/// Whether `service` selects `workload` by mistake: another workload serves `port`, and `workload` evidently does not.
 fn is_intruder(
     links: &Links,
     settings: &Settings,
@@ -86,8 +86,8 @@ fn is_intruder(
     (is_other_image && has_other_port) || (declaring.is_some() && is_other_program && !is_mentioned && !is_version)
 }
 
-/// Returns the Jobs and CronJobs that `service` selects by mistake. While their pods run, they get requests for `port`
-/// and refuse them.
+/// Returns the Jobs and CronJobs that `service` selects by mistake. Their running pods receive requests for `port`, and
+/// refuse those requests.
 pub fn intruding_jobs<'a>(
     manifests: &'a Manifests,
     service: &'a Service,
@@ -110,7 +110,7 @@ pub fn intruding_jobs<'a>(
     })
 }
 
-/// Returns the target port, if `service` sends requests to it on every selected pod.
+/// Returns the target port number that all selected pods share.
 ///
 /// Returns `None` for a named port, because the Service then skips the pods that do not declare that name. Also returns
 /// `None` for a headless Service, whose clients choose the pods themselves.
@@ -125,7 +125,7 @@ fn is_worker_of(workload: &LinkedWorkload, server: &LinkedWorkload, service: &Se
     words_of_worker.any(|word| !has_word(server, word) && !words(&service.object.name).any(|one| one == word))
 }
 
-/// Whether `word` is in the name of `workload`, or in its command outside the options. `--workers 4` does not mark a
+/// Whether `word` is in the name or the command of `workload`. Options are skipped, so `--workers 4` does not mark a
 /// worker.
 fn has_word(workload: &LinkedWorkload, word: &str) -> bool {
     let container = &workload.pod().containers[0];

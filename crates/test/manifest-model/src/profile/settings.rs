@@ -1,5 +1,5 @@
-//! Reads what the arguments, variables and ConfigMaps of a workload reveal: the Services that it connects to, and the
-//! ports that it may listen on.
+//! Reads the arguments, variables and ConfigMaps of a workload. They reveal which Services the workload connects to,
+//! and which ports it may listen on.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -20,7 +20,7 @@ use crate::spec::WorkloadSpec;
 pub struct Settings {
     /// The indexes of the Services that the configuration names.
     pub services: BTreeSet<usize>,
-    /// The numbers in the configuration that may be ports.
+    /// The possible port numbers in the configuration.
     pub ports: BTreeSet<u16>,
     /// Whether the configuration mentions SQLite.
     pub uses_sqlite: bool,
@@ -76,8 +76,8 @@ pub fn read(manifests: &Manifests, links: &Links) -> Vec<Settings> {
     links.workloads.iter().map(|workload| workload_settings(workload, &hosts, &configurations)).collect()
 }
 
-/// Returns the indexes of the dependencies of each workload: the workloads that it connects to, and that do not connect
-/// to any other workload themselves.
+/// Returns the indexes of each workload's dependencies. A workload connects to its dependencies, but they connect to no
+/// other workload.
 pub fn dependencies(links: &Links, all: &[Settings]) -> Vec<Vec<usize>> {
     let direct: Vec<BTreeSet<usize>> = (all.iter().enumerate())
         .map(|(own, settings)| {
@@ -144,7 +144,7 @@ fn probed_service(probe: &Probe, namespace: &str, hosts: &ServiceIndex<'_>) -> O
     probed_hosts(probe).into_iter().find_map(|host| hosts.resolve(host, namespace))
 }
 
-/// Returns the words of an `exec` probe that are in the position of a host name.
+/// Returns the possible host names in the command of an `exec` probe.
 fn probed_hosts(probe: &Probe) -> Vec<&str> {
     let command = probe.handler.exec.iter().flat_map(|exec| &exec.command);
     let words: Vec<&str> =

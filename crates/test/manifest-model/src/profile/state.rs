@@ -8,7 +8,7 @@ use super::knowledge::{IMAGES, NAMES, PORTS};
 use super::known_images;
 use crate::hooks::repository_name;
 
-/// Returns whether a workload is a data store that the user runs but does not develop.
+/// Returns whether a workload is a third-party data store.
 pub fn is_data_store(workload: &App) -> Fact<bool> {
     let fact = data_store(workload).unwrap_or_else(|| match workload.facts.data_store {
         Some(stated) => Fact::stated(stated, "dataStore"),
@@ -41,8 +41,7 @@ pub fn data_store(workload: &App) -> Option<Fact<bool>> {
     };
     let port = workload.entry.as_ref().and_then(|entry| entry.container_port);
     let probe = container.readiness_probe.as_ref().and_then(|probe| probe.handler.http_get.as_ref());
-    // A name that suggests a database does not count if the app serves HTTP. For example, `litellm-database` is a web
-    // app.
+    // If the app serves HTTP, ignore a database-like name. For example, `litellm-database` is a web app.
     let serves_http = port.is_some() && probe.and_then(|http| workload.resolve_port(&http.port)) == port;
     let called_database = |subject: &str, name: &str| {
         let word = name.rsplit(['-', '_']).next().filter(|word| !serves_http && NAMES.databases.contains(word))?;
@@ -82,7 +81,7 @@ pub fn local_state(workload: &App) -> Option<Fact<bool>> {
     Some(Fact::guessed(true, reason))
 }
 
-/// Returns why a second pod is harmless, if all containers run well-known servers without state.
+/// Returns why a second pod is harmless. Returns `None` unless every container runs a well-known stateless server.
 pub fn stateless(workload: &App) -> Option<Fact<bool>> {
     let mut containers = workload.running_containers();
     let image = repository_name(&workload.container().image);

@@ -18,15 +18,16 @@ use crate::facts::{ContainerRole, Shutdown};
 pub struct Profile {
     /// What kind of program it is.
     pub role: Fact<Role>,
-    /// Whether it is a data store that the user runs but does not develop.
+    /// Whether it is a third-party data store.
     pub is_data_store: Fact<bool>,
     /// Whether two of its pods may run at once. A guessed `true` means only that nothing contradicts it.
     pub allows_second_pod: Fact<bool>,
     /// Whether one of its Services carries user traffic.
     pub has_users: Fact<bool>,
-    /// Whether the app listens on the port to which that Service sends requests; `None` if it has no users.
+    /// Whether the app listens on the port that gets the user traffic; `None` if the app has no users.
     pub listens: Option<Fact<bool>>,
-    /// The containers that run as long as the pod: those that a request passes, in order, and then the others.
+    /// The containers that run as long as the pod. The containers on the request path come first, in the order of that
+    /// path.
     pub containers: Vec<ContainerProfile>,
 }
 
@@ -70,7 +71,7 @@ impl Profile {
         self.containers.iter().find(|container| container.role.value == ContainerRole::App)
     }
 
-    /// Returns every fact with a label, and with its value as text.
+    /// Returns a label and a fact for each line of the profile. The values are converted to text.
     #[must_use]
     pub fn facts(&self) -> Vec<(String, Fact<String>)> {
         let yes_or_no = |fact: &Fact<bool>| fact.implies(if fact.value { "yes" } else { "no" }.to_owned());

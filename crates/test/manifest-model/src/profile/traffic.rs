@@ -35,7 +35,8 @@ pub struct Entry {
 /// Returns the Service port that most likely serves the workload's users. Exposed ports are preferred, and a headless
 /// Service is the last choice.
 ///
-/// If every port is ruled out, the error says why. Of several reasons, it gives the one with the weakest evidence.
+/// If every port is ruled out, the error says why. If there are several reasons, the error is the reason with the
+/// weakest evidence.
 pub fn entry(
     services: &[Service],
     workload: &LinkedWorkload,
@@ -81,7 +82,7 @@ pub fn entry(
                 path,
                 is_exposed: !references.is_empty() || is_mentioned || is_external,
             };
-            // A named port that this workload lacks may belong to another workload behind the same Service.
+            // If this workload lacks the named port, the port may belong to another workload behind the same Service.
             if entry.container_port.is_some() || service.workloads.len() == 1 {
                 let rank = [
                     is_operational,

@@ -1,4 +1,4 @@
-//! Decides whether a workload has users, and whether it listens on the port that their requests go to.
+//! Decides whether a workload has users, and whether the app listens on the port for user traffic.
 
 use squall_api::core::v1::Container;
 
@@ -14,8 +14,8 @@ use crate::probes::{probe_port, probes};
 pub fn has_users(workload: &App) -> Fact<bool> {
     let is_internal = workload.entry.as_ref().is_some_and(|entry| !entry.is_exposed);
     let doubt = listens(workload).filter(|listens| is_internal && listens.is_guessed());
-    // An image name that suggests an exporter is too weak a reason to skip requests. Such an app gets requests, but its
-    // findings are only advice.
+    // The image name may suggest an exporter, but that is weak evidence. The test still sends requests to such an app,
+    // and reports its findings only as advice.
     let suffix = NAMES.exporter_suffixes.suffix_of(repository_name(&workload.container().image));
     let suffix = suffix.filter(|_| is_internal && workload.facts.users.is_none());
     let doubt = doubt.or_else(|| suffix.map(|end| Fact::guessed(true, format!("its image name ends with {end}"))));
@@ -59,7 +59,8 @@ fn listens_at(workload: &App, entry: &Entry) -> Fact<bool> {
     }
 }
 
-/// Returns the word in a command that suggests a program without a port: `sidekiq`, `bin/worker.js` or `queue:work`.
+/// Returns the word that marks a command as a worker, such as `sidekiq`, `bin/worker.js` or `queue:work`. A worker
+/// listens on no port.
 fn worker_word(container: &Container) -> Option<&str> {
     let arguments = container.command.iter().chain(&container.args).flat_map(|text| text.split_whitespace());
     let programs = arguments.filter(|argument| !argument.starts_with('-')).filter_map(|path| path.rsplit('/').next());

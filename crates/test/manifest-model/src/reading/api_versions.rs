@@ -32,7 +32,7 @@ const REMOVED: [(&str, u32); 21] = [
 /// Parts of the names of recent kinds. A cluster may still serve the alpha or beta versions of these kinds.
 const RECENT_KINDS: [&str; 4] = ["AdmissionPolicy", "IPAddress", "ServiceCIDR", "VolumeAttributesClass"];
 
-/// The classification of an `apiVersion` and `kind` that Squall does not serve.
+/// Whether a real cluster may serve an `apiVersion` and `kind` that Squall does not serve.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Unserved {
     /// No cluster serves the kind. The message names the replacement.
@@ -86,7 +86,7 @@ pub fn classify(api_version: &str, kind: &str, kubernetes_minor: Option<u32>) ->
     Unserved::Unknown
 }
 
-/// Returns the minor version of Kubernetes that removed a kind from an API version. The API version alone is not
+/// Returns the Kubernetes minor version in which `api_version` stopped serving `kind`. The API version alone is not
 /// enough, because Kubernetes has reused some removed beta versions for newer kinds.
 #[must_use]
 pub fn removed_in(api_version: &str, kind: &str) -> Option<u32> {

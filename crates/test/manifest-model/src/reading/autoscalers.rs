@@ -21,7 +21,7 @@ pub struct Autoscaler {
     pub document: usize,
     /// The JSON pointer of the minimum number of replicas.
     pub min_pointer: &'static str,
-    /// The minimum number of replicas, raised to 1 unless the maximum is 0.
+    /// The minimum number of replicas. It is at least 1, except when the maximum is 0.
     pub min: i32,
     /// Whether an idle workload has no pods.
     pub scales_to_zero: bool,
@@ -29,14 +29,14 @@ pub struct Autoscaler {
     pub max: i32,
 }
 
-/// Autoscalers by the namespace, the kind and the name of the workload that they scale.
+/// A map from a workload's namespace, kind and name to its autoscaler.
 pub type Autoscalers = HashMap<[String; 3], Autoscaler>;
 
 /// Returns the autoscalers in the manifests.
 pub fn by_workload(manifests: &Manifests) -> Autoscalers {
     let mut autoscalers = HashMap::new();
-    // `accepted` lists custom kinds last, so a ScaledObject overwrites the HorizontalPodAutoscaler that KEDA has
-    // generated from it.
+    // KEDA generates a HorizontalPodAutoscaler from each ScaledObject. The ScaledObject wins here, because `accepted`
+    // lists custom kinds last.
     for index in manifests.accepted() {
         let document = manifests.document(index);
         let Some(autoscaler) = Autoscaler::new(index, document) else { continue };

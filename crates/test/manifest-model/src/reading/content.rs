@@ -19,7 +19,7 @@ use super::storage::{Claim, StorageClass, Volume};
 use super::webhooks::Webhook;
 use super::workload::WorkloadFields;
 
-/// The fields in which a custom object names the Secret that its controller creates.
+/// The fields in which a custom object may name its generated Secret.
 const GENERATED_NAME_FIELDS: [&str; 5] = [
     "/metadata/name",
     "/spec/destination/name",
@@ -41,7 +41,7 @@ pub struct Content {
     pub details: Details,
 }
 
-/// The fields of an object that depend on its kind.
+/// The kind-specific fields of an object.
 #[derive(Debug, Clone, Default)]
 pub enum Details {
     /// A Deployment, a StatefulSet or a DaemonSet.
@@ -91,7 +91,7 @@ pub enum Details {
     Grant(ReferenceGrant),
     /// A CustomResourceDefinition.
     Definition(KindDefinition),
-    /// A custom object that generates a Secret, such as an ExternalSecret or a Certificate. The list has the possible
+    /// A custom object, such as an ExternalSecret or a Certificate, that generates a Secret. The list has the possible
     /// names of the Secret.
     SecretGenerator(Vec<String>),
     /// Any other kind.
@@ -158,7 +158,7 @@ impl Content {
     }
 }
 
-/// Returns the labels that an Argo CD `Application` gives to the namespace that it creates.
+/// Returns the labels that Argo CD sets when it creates the namespace of an `Application`.
 pub fn namespace_labels_of_application(application: &Document) -> Labels {
     string_map(&application.json, "/spec/syncPolicy/managedNamespaceMetadata/labels")
 }

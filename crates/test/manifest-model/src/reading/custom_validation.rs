@@ -1,4 +1,5 @@
-//! Validates custom objects against the CustomResourceDefinitions in the same manifests, with the apiserver's own code.
+//! Validates custom objects against the CustomResourceDefinitions in the same manifests. The validation uses the
+//! apiserver's own code.
 
 use std::collections::HashMap;
 
@@ -12,7 +13,7 @@ use super::json::text;
 use super::validation::{self, Rejection};
 use crate::manifests::{Manifests, ProblemKind};
 
-/// Reports the custom objects that their definition rejects, and removes them from [`Manifests::custom`].
+/// Reports the custom objects that violate their definition, and removes them from [`Manifests::custom`].
 pub fn check(manifests: &mut Manifests) {
     let mut definitions: HashMap<[String; 2], Option<Definition>> = HashMap::new();
     for index in std::mem::take(&mut manifests.custom) {
@@ -20,8 +21,7 @@ pub fn check(manifests: &mut Manifests) {
         let key = [document.group(), document.kind()].map(str::to_owned);
         let definition = definitions.entry(key).or_insert_with_key(|key| definition_of(manifests, key));
         let is_chart = matches!(manifests.target.kind, TargetKind::Chart { .. });
-        // The real values of placeholders and of encrypted fields are unknown, so an object that has them is not
-        // validated.
+        // Skip an object with placeholders or encrypted fields, because their real values are unknown.
         let is_known = (is_chart || document.symbolic.is_none()) && document.json.get("sops").is_none();
         let problem = definition.as_ref().filter(|_| is_known).and_then(|it| first_problem(it, document, is_chart));
         match problem {

@@ -16,7 +16,7 @@ pub struct Data(BTreeMap<String, DataEntry>);
 pub struct DataEntry {
     /// The field that has the entry: `data`, `binaryData` or `stringData`.
     pub field: &'static str,
-    /// The value as the object has it.
+    /// The value as written in the object, before any base64 decoding.
     pub written: String,
     is_encoded: bool,
 }

@@ -5,10 +5,11 @@ use serde::Deserialize;
 use super::list::Words;
 use crate::facts::{ContainerRole, Shutdown};
 
-/// The signal that stops a container unless its image or its manifest names another.
+/// The default stop signal of a container. An image or a manifest can override it.
 pub const DEFAULT_SIGNAL: &str = "SIGTERM";
 
-/// What is known about specific images and servers, which are matched by their exact repository or command.
+/// What is known about specific images and servers. An image is matched by its exact repository, and a server by its
+/// exact command.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Images {
@@ -16,15 +17,15 @@ pub struct Images {
     pub images: Vec<Known>,
     /// The servers that are recognized by their command, in any image.
     pub servers: Vec<Known>,
-    /// The repositories of data stores, in addition to the `images` that have `is_store`.
+    /// The repositories of further data stores. An entry of `images` with `is_store` is also a data store.
     pub data_stores: Words,
     /// The repositories that by default keep sessions or a database inside the pod.
     pub local_state: Words,
-    /// The repositories of servers that keep no local state, so that a second pod is safe.
+    /// The repositories of servers without local state. A second pod of such a server is safe.
     pub stateless: Words,
     /// The repositories that only export metrics.
     pub exporters: Words,
-    /// The official images whose default command is a shell, which exits at once without a terminal.
+    /// The official images whose default command is a shell. Without a terminal, that shell exits at once.
     pub base_images: Words,
     /// Chainguard's images without a shell. Many other Chainguard images include a shell, because their entry point
     /// needs it.
@@ -35,18 +36,19 @@ pub struct Images {
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Known {
-    /// The repositories without a registry, or the commands of a server.
+    /// For an image, its repository names without the registry. For a server, its commands.
     pub names: Vec<String>,
     /// A word that the tag must contain; empty for any tag.
     #[serde(default)]
     pub tag: String,
-    /// Further commands that start the server, besides the last part of each repository in `names`.
+    /// Further commands that start the server. The last part of each repository in `names` already counts as such a
+    /// command.
     #[serde(default)]
     pub programs: Vec<String>,
     /// Whether the image has a shell.
     #[serde(default)]
     pub shell: Shell,
-    /// The major and minor version since which the image has had no shell.
+    /// A major and minor version. The image has no shell in this version or any later one.
     pub no_shell_since: Option<[u32; 2]>,
     /// What the server does on `signal`.
     pub behavior: Option<Shutdown>,
@@ -110,15 +112,15 @@ pub struct Proxy {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum ProxyKind {
-    /// Passes requests on to an app in its pod. The name is a word in the name of the container or of its image.
+    /// Passes requests on to an app in its pod. Matched against whole words in the container name or the image name.
     Reverse,
-    /// Passes requests from outside on to other pods. The name occurs in the image.
+    /// Forwards external requests to other pods. Matched anywhere in the image reference.
     Ingress,
-    /// Answers its health checks by itself, without the server behind it. The name occurs in the image.
+    /// Answers its health checks by itself, without the server behind it. Matched anywhere in the image reference.
     SelfChecking,
-    /// Connects an app to its database. The name occurs in the container name or the image name, ignoring separators.
+    /// Connects an app to its database. Matched anywhere in the container name or the image name, ignoring separators.
     Database,
-    /// Runs beside a Job until it is stopped. The name is the last part of the repository.
+    /// Runs in a Job's pod, and never exits by itself. Matched against the last part of the repository.
     NeverExits,
 }
 

@@ -1,4 +1,4 @@
-//! A list of words or numbers with its source, and the ways in which a text can match it.
+//! A list of words or numbers, with its source. Its methods match a text against the list.
 
 use serde::Deserialize;
 
@@ -6,7 +6,7 @@ use serde::Deserialize;
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct List<T> {
-    /// The document that the list comes from, or `naming convention` or `general knowledge` if there is none.
+    /// The document that the list comes from. Without a document, this is `naming convention` or `general knowledge`.
     pub source: String,
     /// The entries.
     pub items: Vec<T>,

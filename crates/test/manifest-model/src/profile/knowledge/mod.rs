@@ -1,5 +1,5 @@
-//! Everything that Squall knows about images, names, ports and flags. It is data: the YAML files in this directory,
-//! in which each entry or list names its source. Each file is parsed once, on first use.
+//! Everything that Squall knows about images, names, ports and flags. This knowledge is in the YAML files of this
+//! directory. Each entry or list names its source. Each file is parsed once, on first use.
 //!
 //! To teach Squall an image or a word, edit the YAML file and add a case to `../cases`.
 
@@ -16,7 +16,7 @@ pub use topics::{Commands, Infrastructure, Names, Ports};
 
 /// The well-known images and servers.
 pub static IMAGES: LazyLock<Images> = LazyLock::new(|| parse(include_str!("images.yaml")));
-/// The words in names.
+/// The words that hint at the purpose of an image, a container or another named thing.
 pub static NAMES: LazyLock<Names> = LazyLock::new(|| parse(include_str!("names.yaml")));
 /// The numbers and the names of ports.
 pub static PORTS: LazyLock<Ports> = LazyLock::new(|| parse(include_str!("ports.yaml")));

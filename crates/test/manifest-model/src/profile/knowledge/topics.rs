@@ -1,4 +1,4 @@
-//! The types of the files with word lists. The documentation of each field says what its list means.
+//! The Rust types for the YAML files of word lists. The documentation of each field says what its list means.
 
 use serde::Deserialize;
 
@@ -8,13 +8,13 @@ use super::list::{List, Words};
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Names {
-    /// The words in the names of images that store data.
+    /// The words that mark an image as a data store.
     pub data_stores: Words,
     /// What may follow such a word, as in `mongodb` and `postgresql`.
     pub data_store_endings: Words,
     /// The name suffixes of images that work with a data store but hold no data themselves.
     pub data_tools: Words,
-    /// The words that mark a database if a name ends with them, as in `orders-db`.
+    /// The final words of typical database names, such as `db` in `orders-db`.
     pub databases: Words,
     /// The names of images that by default keep sessions or a database inside the pod.
     pub local_state: Words,
@@ -36,17 +36,17 @@ pub struct Names {
     pub exporter_suffixes: Words,
     /// The name suffixes of Services that only expose metrics.
     pub metrics_service_suffixes: Words,
-    /// The words in a name or a command that mark a program that takes no requests.
+    /// The words that mark a name or a command as a worker's. A worker takes no requests.
     pub workers: Words,
-    /// The words in a name, such as `canary`, that mark another version of the same server.
+    /// The words, such as `canary`, that mark a workload as another version of the same server.
     pub versions: Words,
     /// The name suffixes that only indicate the kind of an object, such as `-svc`.
     pub kind_suffixes: Words,
-    /// The words in the path of a registry that mirrors Docker Hub's official images.
+    /// The words that mark a registry path as a mirror of Docker Hub's official images.
     pub mirrors: Words,
-    /// The words in a tag that mark an image without a shell.
+    /// The words that mark a tag as a variant without a shell.
     pub shell_less_tags: Words,
-    /// The words in a tag that mark an image variant with a shell, where the default variant has none.
+    /// The words that mark a tag as a variant with a shell. They matter when the default variant has no shell.
     pub shell_tags: Words,
     /// The names of labels that say what a pod does, best first.
     pub role_labels: Words,
@@ -54,11 +54,13 @@ pub struct Names {
     pub version_labels: Words,
     /// The endings of custom kinds whose pods run to completion.
     pub job_kinds: Words,
-    /// The endings of custom kinds that describe pods for other objects but run none, such as `Template`.
+    /// The endings, such as `Template`, of custom kinds that run no pods. Such a kind only describes pods for other
+    /// objects.
     pub pattern_kinds: Words,
-    /// The words in a field path, such as `override`, that mark a pod template as a patch for generated pods.
+    /// The words, such as `override`, that mark a pod template as a patch for generated pods. They occur in the
+    /// template's field path.
     pub override_fields: Words,
-    /// The RBAC roles, such as `view`, that are known to be read-only although the manifests do not define them.
+    /// The well-known read-only RBAC roles, such as `view`. The manifests need not define them.
     pub read_only_roles: Words,
     /// The name suffixes of such roles.
     pub read_only_role_suffixes: Words,
@@ -77,7 +79,7 @@ pub struct Ports {
     pub https: List<i32>,
     /// The ports of gRPC.
     pub grpc: List<i32>,
-    /// The words in port names and `appProtocol` values that name a protocol other than HTTP.
+    /// The words that name a protocol other than HTTP. They occur in port names and `appProtocol` values.
     pub tcp_names: Words,
     /// The words that name HTTP/1.
     pub http_names: Words,
@@ -85,7 +87,7 @@ pub struct Ports {
     pub https_names: Words,
     /// The words that name HTTP/2 without TLS.
     pub http2_names: Words,
-    /// The endings of the Ingress and Service annotations that name the protocol of the pods.
+    /// The key suffixes of annotations that name the pods' protocol. These annotations are on an Ingress or a Service.
     pub protocol_annotations: Words,
     /// The names of ports that serve users.
     pub user_names: Words,
@@ -97,17 +99,18 @@ pub struct Ports {
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Commands {
-    /// The substrings of a Job's name, image or command that mark it as a database migration.
+    /// The substrings that mark a Job as a database migration. They occur in its name, image or command.
     pub migration_jobs: Words,
     /// The commands, in lower case, that fail if they run a second time.
     pub creating_commands: Words,
     /// The commands that generate a password or a key.
     pub random_commands: Words,
-    /// The substrings, such as `||`, that suggest that a script is safe to run a second time.
+    /// The substrings, such as `||`, that mark a script as probably safe to run a second time.
     pub repetition_guards: Words,
-    /// The words in the name of a setting that is a credential.
+    /// The words that mark a setting as a credential. They occur in the setting's name.
     pub credential_words: Words,
-    /// The words, such as `host` or `bucket`, that mark a setting as tying an app to its data or its peers.
+    /// The words, such as `host` or `bucket`, that mark a connection setting. Such a setting ties an app to its data or
+    /// its peers.
     pub binding_words: Words,
     /// The words, such as `version` or `loglevel`, that mark a setting as safe to change. Such a setting changes with
     /// every release, or only affects the log.
@@ -126,15 +129,15 @@ pub struct Commands {
     pub wrappers: Words,
     /// The init programs, which pass a signal on to the rest of their command line.
     pub inits: Words,
-    /// The programs that replace themselves with a command that runs as another user.
+    /// The programs, such as `gosu`, that switch to another user and then `exec` a command.
     pub user_switchers: Words,
-    /// The programs with an `exec` subcommand, which must not be mistaken for the shell builtin.
+    /// The programs with an `exec` subcommand. That subcommand is not the shell's `exec` builtin.
     pub package_managers: Words,
     /// The programs that run the scripts of `package.json` with `sh -c`.
     pub script_runners: Words,
     /// The messages of a program that cannot reach a host outside the cluster.
     pub network_errors: Words,
-    /// The programs with which a container can install further programs when it starts.
+    /// The installers that a container may run at startup to add programs.
     pub installers: Words,
     /// The flags that precede a host name in the commands of probes.
     pub host_flags: Words,
@@ -150,18 +153,18 @@ pub struct Commands {
     pub embedded_databases: Words,
     /// The options that turn leader election on or off. If one name is a prefix of another, the longer one comes first.
     pub leader_election_options: Words,
-    /// The words that follow a feature's name in an option that turns the feature on.
+    /// The words that turn a feature on. In an option, they follow the feature's name.
     pub enabling_words: Words,
-    /// The words that precede or follow a feature's name in an option that turns the feature off.
+    /// The words that turn a feature off. In an option, they precede or follow the feature's name.
     pub disabling_words: Words,
     /// The words that suggest that a pod reloads changed files. They occur in a name, an image or a flag.
     pub reload_words: Words,
-    /// The substrings, such as `quitquitquit`, that show that a mesh proxy will exit with its app. Either the pod stops
-    /// the proxy itself, or the mesh injects it as a native sidecar.
+    /// The signs, such as `quitquitquit`, that a mesh proxy will exit with its app. Either the pod stops the proxy
+    /// itself, or the mesh injects it as a native sidecar.
     pub proxy_stoppers: Words,
     /// How programs print the error `EROFS`.
     pub read_only_errors: Words,
-    /// The texts that show that an `EROFS` error is about the kernel's files, such as `/proc/`.
+    /// The substrings, such as `/proc/`, that link an `EROFS` error to the kernel's files.
     pub kernel_files: Words,
 }
 
@@ -178,20 +181,20 @@ pub struct Infrastructure {
     pub nginx_namespaces: Words,
     /// The namespaces into which Traefik is usually installed.
     pub traefik_namespaces: Words,
-    /// The namespaces into which controllers that are built on Envoy are usually installed.
+    /// The namespaces into which Envoy-based controllers are usually installed.
     pub envoy_namespaces: Words,
-    /// The words in a NetworkPolicy peer that suggest an ingress controller, besides the names of ingress proxies.
+    /// The words that mark a NetworkPolicy peer as an ingress controller. The names of ingress proxies also count.
     pub controller_peers: Words,
     /// The words that mark a load balancer as watching endpoints instead of checking nodes.
     pub watching_balancers: Words,
     /// The prefixes of the readiness gates that load balancers set.
     pub readiness_gates: Words,
-    /// The substrings that mark an annotation as asking a controller to restart the workload after a configuration
-    /// change.
+    /// The substrings that mark a reloader annotation. Such an annotation asks a controller to restart the workload
+    /// after a configuration change.
     pub reloader_annotations: Words,
     /// The words, such as `pool`, that mark a node label as shared by many nodes.
     pub node_group_labels: Words,
-    /// The words in a label, an annotation or a taint of a node that mark an autoscaler.
+    /// The words that reveal a node autoscaler. They occur in a node's labels, annotations or taints.
     pub node_autoscalers: Words,
     /// The words that mark volumes as usable from any node. They occur in the name of a provisioner, a driver or a
     /// class.
