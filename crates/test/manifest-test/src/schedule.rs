@@ -16,7 +16,7 @@ use crate::plan::{Batch, Setup, ShapeFinder, Variant, batches, has_shapes, may_a
 /// The number of seeds for a check whose result depends on where the pods run.
 const PLACEMENT_SEEDS: u64 = 3;
 
-/// Limits on the number of seeds, by workload and check. A limit of zero skips the check.
+/// The maximum number of seeds for each workload and check. A limit of zero skips the check.
 pub type SeedLimits = BTreeMap<(usize, Check), u64>;
 
 /// One check to run on one cluster.
@@ -65,8 +65,9 @@ pub fn jobs<'a>(subjects: &[Subject<'a>]) -> Vec<Job<'a>> {
 }
 
 impl<'a> Subject<'a> {
-    /// Makes a separate group for each repeated shape (see `plan::shape`). Such a shape probably occurs elsewhere in
-    /// the test too. If it has been simulated there, the group's job is skipped.
+    /// Makes a separate group for each repeated shape. Workloads have the same shape if a simulation cannot tell them
+    /// apart (see `plan::shape`). A repeated shape probably occurs elsewhere in the test too. If it has been simulated
+    /// there, the group's job is skipped.
     fn split_by_shape(&self, workloads: &[usize]) -> Vec<Vec<usize>> {
         if self.is_exhaustive || workloads.len() < 3 {
             return vec![workloads.to_vec()];
@@ -115,8 +116,8 @@ impl<'a> Subject<'a> {
         jobs
     }
 
-    /// Returns the number of seeds. One is enough for a one-replica workload or a DaemonSet, whose pods can be placed
-    /// in only one way. Real processes have no seed, and also run once.
+    /// Returns the number of seeds. One is enough for a one-replica workload or a DaemonSet, because their pods can be
+    /// placed in only one way. A check on real processes has no seed, and also runs once.
     fn seeds(&self, check: Check, model: &Model, workload: &Workload) -> u64 {
         let may_differ = workload.kind != WorkloadKind::DaemonSet
             && workload.replicas > 1
@@ -130,8 +131,8 @@ impl<'a> Subject<'a> {
     }
 }
 
-/// Whether a workload needs different steps in a check than most workloads do. If a budget is known to block the drain,
-/// the check gives up early. If the workload has only one pod, the check places that pod on the node that fails.
+/// Whether `check` needs special steps for a workload. If a budget is known to block the drain, the check gives up
+/// early. If the workload has only one pod, the check places that pod on the node that fails.
 fn runs_apart(check: Check, model: &Model, workload: &Workload) -> bool {
     (check == Check::Drain && model.blocking_budget(workload).is_some())
         || (check == Check::NodeLost && workload.has_one_pod())
@@ -150,8 +151,8 @@ fn groups_that_fit_one_node(model: &Model, workloads: Vec<usize>) -> Vec<Vec<usi
     groups
 }
 
-/// Whether one seed is enough, because the check always hits some of a workload's pods and never all of them. The
-/// workload needs enough pods, and no constraint that keeps the scheduler from spreading them.
+/// Whether one seed is enough for `check`. With enough pods and no placement constraints, the check always hits some of
+/// the workload's pods but never all of them.
 fn is_always_hit_alike(check: Check, model: &Model, workload: &Workload) -> bool {
     let pod = workload.pod();
     let is_constrained = pod.affinity.as_deref().is_some_and(|affinity| *affinity != Affinity::default())

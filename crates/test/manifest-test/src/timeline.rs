@@ -50,7 +50,7 @@ impl Timeline {
                         .any(|condition| condition.reason == "ProgressDeadlineExceeded");
                     timelines.entry(title).or_default().deadlines.extend(is_late.then_some(change.at));
                 }
-                // The test deploys only valid Rollouts, so a degraded Rollout that was not aborted has missed its
+                // The test deploys only valid Rollouts. `Degraded` therefore means either an abort or a missed
                 // deadline.
                 Subject::ArgoRollout(rollout) if rollout.phase == "Degraded" && !rollout.is_aborted => {
                     let Some(title) = rollout.metadata.annotations.get(WORKLOAD_ANNOTATION) else { continue };

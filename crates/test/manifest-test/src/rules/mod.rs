@@ -2,7 +2,7 @@
 //! function here is pure.
 //!
 //! Each rule is a directory with its declaration, detection, fix, manual page and cases, and has one line in the
-//! registry below. The files beside those directories hold what several rules share. `CONTRIBUTING.md` shows how to
+//! registry below. The other files in this directory hold code that several rules share. `CONTRIBUTING.md` shows how to
 //! add a rule.
 
 mod basis;
@@ -74,8 +74,8 @@ macro_rules! registry {
     };
 }
 
-// The rules are listed in report order. Put a new rule before `stuck` and `lost_requests`, which report the failures
-// that no other rule explains.
+// The rules are listed in report order. Put a new rule before `stuck` and `lost_requests`. Those two rules report any
+// failure that the earlier rules do not explain.
 registry! {
     refused,
     duplicate,
@@ -150,7 +150,8 @@ registry! {
     wrong_guess,
 }
 
-/// Returns the findings about one version of a target. `behaviors` has one entry for each workload.
+/// Returns the findings about one version of a target (a chart, an overlay or a group of manifests). `behaviors` has
+/// one entry for each workload.
 #[must_use]
 pub fn find(model: &Model, behaviors: &[Behavior]) -> Vec<Finding> {
     DETECTION.of_target(model, behaviors)
@@ -169,12 +170,12 @@ pub fn find_in_upgrade(
     findings
 }
 
-/// Adds the findings for the failures of an application to the other `findings` of its target.
+/// Adds findings for `failures` to `findings`. The failures come from simulating all workloads together.
 pub fn add_failures(model: &Model, failures: &[TracedFailure], findings: &mut Vec<Finding>) {
     outcomes::add(Rule::ALL, model, failures, findings);
 }
 
-/// Returns the findings of the check `upgrade` that can be traced to a cause in the manifests.
+/// Returns the upgrade findings that have a known cause in the manifests.
 pub fn of_transition(transition: &Transition<'_>, behaviors: &[Behavior]) -> Vec<Finding> {
     DETECTION.of_upgrade(transition, behaviors)
 }

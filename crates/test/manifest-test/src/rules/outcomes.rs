@@ -1,7 +1,7 @@
 //! Turns the failures of an application (all workloads, simulated together) into findings.
 //!
-//! Another rule may already report the same failure. If its finding is at least as severe, the cause is added to that
-//! finding instead.
+//! Another rule may already report the same failure. If that rule's finding is at least as severe, this module only
+//! adds the failure's cause to it.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use crate::check::Check;
 use crate::finding::{Finding, Severity, Status};
 use crate::rule::{Property, Rule};
 
-/// The maximum number of callers that a finding lists. The same limit applies to the changes that caused a failure.
+/// The maximum length of a finding's lists: the affected callers, and the changes that caused the failure.
 const MAX_LISTED: usize = 5;
 
 /// Adds the findings for `failures` to `findings`, which holds the findings of the other rules.
@@ -40,7 +40,8 @@ pub fn add(rules: &[Rule], model: &Model, failures: &[TracedFailure], findings: 
         // unrelated flaws.
         let is_new_image = parts(traced).iter().all(|part| part.site.pointer.ends_with("/image"));
         let key = if lines.is_empty() || (is_new_image && traced.is_evident) { &*traced.failure.key } else { "" };
-        // Ignore the location of a `new-requirement` finding, so that it is reported once and not for each workload.
+        // Report each `new-requirement` finding once, not once per workload. To do so, leave its location out of the
+        // comparison.
         lines.extend((traced.failure.outcome != Outcome::NeedsNothingNew).then(|| finding.location.clone()));
         if !causes.insert((lines, key)) {
             continue;
@@ -107,8 +108,8 @@ fn finding(rule: Rule, model: &Model, traced: &TracedFailure) -> Finding {
     finding.advice_if(is_unproven)
 }
 
-/// Adds a note that lists which callers fail while a workload is down. The note is omitted if the workload has a
-/// finding about a drain, because that finding already lists the callers.
+/// Adds a note that lists the callers affected by a workload's outage. A finding about a drain already lists these
+/// callers, so a workload with such a finding gets no note.
 fn add_impact(rule: Rule, model: &Model, failure: &Failure, findings: &mut Vec<Finding>) {
     let workload = workload_index(model, &failure.subject);
     let verb = if failure.callers.len() == 1 { "fails" } else { "fail" };

@@ -10,8 +10,8 @@ pub const START_CHECKS: [Check; 7] =
     [Check::Rollout, Check::NeverReady, Check::SlowStart, Check::Failover, Check::Scale, Check::Undo, Check::Drain];
 /// How long the proposed startup probe waits, in seconds.
 pub const STARTUP_SECONDS: u32 = 300;
-/// The period of the proposed readiness probe, in seconds. With the default of 10 s, adding the probe would make new
-/// pods ready later. After an eviction, that delay can cause an outage.
+/// The period of the proposed readiness probe, in seconds. With the default of 10 s, the probe would delay the
+/// readiness of new pods. After an eviction, that delay can cause an outage.
 pub const READINESS_PERIOD_SECONDS: u32 = 1;
 
 pub fn depends_on_back_end(case: &Case<'_>, probe: &Probe) -> bool {

@@ -49,7 +49,7 @@ spec:
 @
 ";
 
-/// The alternatives for each `@`. Repetitions make the common ones more likely.
+/// The alternatives for each `@`. Common alternatives are repeated, so that they are chosen more often.
 const CHOICES: [&[&str]; 19] = [
     &["Deployment", "Deployment", "Deployment", "Deployment", "StatefulSet", "DaemonSet"],
     &["", "namespace: default", "annotations: {a: b}"],
@@ -148,7 +148,7 @@ fn differences(old: &Value, new: &Value, pointer: &str, found: &mut Vec<String>)
     }
 }
 
-/// Returns [`worst_behaviors`], in which every check goes wrong, and adds a stalled rollout in the check `no-room`.
+/// Returns results in which every check goes wrong: [`worst_behaviors`], plus a stalled rollout in the check `no-room`.
 fn behaviors(model: &Model) -> Vec<Behavior> {
     let mut behaviors = worst_behaviors(model);
     let no_room = behaviors.iter_mut().filter_map(|behavior| behavior.observations.get_mut(&Check::NoRoom));
@@ -156,7 +156,7 @@ fn behaviors(model: &Model) -> Vec<Behavior> {
     behaviors
 }
 
-/// Checks every fix for some manifests, and returns the rules that proposed one.
+/// Checks every fix for the manifests in `text`. Returns the rules that proposed a fix.
 fn check_fixes(text: &str) -> Vec<Rule> {
     let context = Context::default();
     let model = Model::new(target(text), &context);

@@ -28,7 +28,7 @@ pub struct Conflict {
     /// The field that causes the conflict.
     pub pointer: String,
     pub reason: String,
-    /// A way out that keeps all pods available.
+    /// An alternative remedy that keeps all pods available.
     pub alternative: &'static str,
 }
 
@@ -88,7 +88,7 @@ pub fn stall<'a>(case: &Case<'a>, check: Check) -> Option<&'a Obstacle> {
     case.behavior.observations.get(&check)?.stall.as_ref()
 }
 
-/// Returns the `checks` in which the rollout stalled. A stall counts only if its cause is a lack of room or is unknown.
+/// Returns the `checks` in which the rollout stalled. Ignores stalls with a known cause other than a lack of room.
 pub fn stuck_checks(case: &Case<'_>, checks: &[Check]) -> Option<Vec<Check>> {
     let lacks_room = |obstacle: &Obstacle| obstacle.blocker.is_none_or(|blocker| blocker == Blocker::Unschedulable);
     let stuck: Vec<Check> =

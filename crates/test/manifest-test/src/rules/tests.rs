@@ -1,5 +1,5 @@
-//! Tests variants of mistakes that the `cases` directories of the rules do not cover. These tests use invented check
-//! results, so prefer to add a case to a rule's directory.
+//! Tests for the manifest mistakes that have no example in a rule's `cases` directory. These tests use invented check
+//! results, so a new example in `cases` is usually better.
 
 use serde_json::Value;
 use squall_manifest_model::Context;

@@ -9,7 +9,7 @@ use crate::rule::Rule;
 use crate::upgrade::difference::changed_fields;
 use crate::upgrade::{Item, needs};
 
-/// Reports objects that a workload needs and that are deployed as hooks.
+/// Reports deploy hooks that a workload needs, such as a Secret with a Helm hook annotation.
 ///
 /// `problem` takes the hook and the name of the workload, and returns a message if there is a problem. Only the first
 /// problem of each workload is reported.
@@ -39,7 +39,7 @@ pub fn is_recreated_claim(case: &UpgradeCase<'_>, hook: &Item<'_>) -> bool {
 }
 
 /// Reports each workload that moves to another namespace. `harm` takes the old workload and describes the damage, or
-/// returns `None` to skip it.
+/// returns `None` to skip the workload.
 pub fn moved(case: &UpgradeCase<'_>, rule: Rule, harm: impl Fn(&Workload) -> Option<String>) -> Vec<Finding> {
     let transition = case.transition;
     let added =

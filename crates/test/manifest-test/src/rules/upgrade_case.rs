@@ -22,14 +22,15 @@ const MAX_VALUE_LEN: usize = 80;
 /// Everything that is known about an upgrade.
 pub struct UpgradeCase<'a> {
     pub transition: &'a Transition<'a>,
-    /// The check results of each *new workload*, which is a workload of the new version.
+    /// The check results of each *new workload*. That term means any workload of the new version, not only an added
+    /// one.
     pub behaviors: &'a [Behavior],
     /// The check that the findings are about.
     pub check: Check,
 }
 
 impl UpgradeCase<'_> {
-    /// Returns an error at the field `pointer` of `item`. `workload` is the index of the affected new workload.
+    /// Returns an error finding at the field `pointer` of `item`. `workload` is the index of the affected new workload.
     pub fn finding(
         &self,
         rule: Rule,
@@ -71,21 +72,22 @@ impl UpgradeCase<'_> {
         }
     }
 
-    /// Adds the caveat that `finding` holds only if an earlier upgrade has left a hook behind. The manifests do not
-    /// show whether the release was ever upgraded.
+    /// Adds a caveat to `finding`: the problem occurs only after an earlier upgrade has left a hook behind. The
+    /// manifests do not show whether the release was ever upgraded.
     pub fn if_upgraded_before(&self, mut finding: Finding) -> Finding {
         finding.details.push("the first upgrade after an installation is not affected".to_owned());
         finding.advice_if(!self.transition.is_version_bump)
     }
 
-    /// Returns a hint for a kustomization, in which a selector can change although its source line stays the same.
+    /// Returns a hint if the manifests come from a kustomization. Kustomize can change a selector although its source
+    /// line stays the same.
     pub fn selector_hint(&self) -> Option<String> {
         let hint =
             "`commonLabels` in a kustomization changes selectors too; `labels` without `includeSelectors` does not";
         (self.transition.new.model.target.kind == TargetKind::Kustomization).then(|| hint.to_owned())
     }
 
-    /// Returns who deletes an old object, as the start of a sentence such as `Helm deletes`.
+    /// Returns the first words of a message about the deletion of `old`, such as `Helm deletes`.
     pub fn deletes(&self, old: &Item<'_>) -> String {
         match self.transition.fate(old) {
             Fate::Deleted => format!("{} deletes", self.transition.tool_of(old).title()),
@@ -93,7 +95,7 @@ impl UpgradeCase<'_> {
         }
     }
 
-    /// Lowers a finding about the deletion of `old` to advice, if the deploy tool leaves that object in the cluster.
+    /// Downgrades `finding` to advice if the deploy tool does not actually delete `old`.
     pub fn if_deleted(&self, old: &Item<'_>, mut finding: Finding) -> Finding {
         let is_abandoned = self.transition.fate(old) == Fate::Abandoned;
         let tool = self.transition.tool_of(old).title();

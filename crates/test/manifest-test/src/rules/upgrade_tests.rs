@@ -1,4 +1,4 @@
-//! Tests the variants of changes that the `cases` directories of the rules do not cover, without a simulation.
+//! Tests for the changes that have no example in a rule's `cases` directory. These tests run no simulation.
 
 use squall_manifest_files::deploy_tool::DeployTool;
 
@@ -29,7 +29,8 @@ pub fn versions(text: &str) -> [String; 2] {
     })
 }
 
-/// Asserts which rules report a change. In `expected`, a question mark after a rule means that it is not an error.
+/// Asserts which rules report a change. In `expected`, a question mark after a rule means that its finding is not an
+/// error.
 #[track_caller]
 pub fn assert_rules(tool: DeployTool, text: &str, expected: &str) {
     let [old, new] = versions(text);

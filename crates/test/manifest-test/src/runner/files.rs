@@ -89,7 +89,7 @@ pub fn pack(directory: &Path) -> anyhow::Result<Vec<u8>> {
     Ok(packed)
 }
 
-/// Creates a directory with the files that [`pack`] has returned.
+/// Restores a directory from the output of [`pack`].
 pub fn unpack(mut packed: &[u8], directory: &Path) -> anyhow::Result<()> {
     fs::create_dir_all(directory)?;
     while !packed.is_empty() {

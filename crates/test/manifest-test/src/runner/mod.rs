@@ -1,10 +1,10 @@
 //! Runs [`Job`]s on several clusters in parallel. This is the only module that starts clusters.
 //!
-//! Each job becomes a [`Plan`], which has the steps of its check. A *run* executes one plan with one seed.
+//! Each job becomes a [`Plan`], which lists the steps of the job's check. A *run* executes one plan with one seed.
 //!
-//! The module `run` executes one run, and `files` manages its directory. `results` keeps a simulation from running
-//! twice, and `sharing` lets workloads of the same shape (see `plan::shape`) share one simulation. `progress` defines
-//! what the user sees meanwhile.
+//! The module `run` executes one run, and `files` manages its directory. `results` prevents a simulation from running
+//! twice. `sharing` simulates only one of several equivalent workloads (see `plan::shape`). `progress` defines what the
+//! user sees meanwhile.
 
 mod applications;
 mod files;
@@ -39,14 +39,14 @@ use crate::plan::{Batch, MeasurementPlan, Plan, Variant};
 use crate::redaction::SecretValues;
 use crate::schedule::Job;
 
-/// The default number of clusters of real processes for each CPU. They mostly wait, so several fit on one CPU.
+/// The default number of real-process clusters per CPU. Such clusters mostly wait, so several fit on one CPU.
 const PROCESS_CLUSTERS_PER_CPU: usize = 4;
 const MAX_PROCESS_CLUSTERS: usize = 16;
-/// How many simulations are started beyond the number that can run in parallel. A simulation may have to wait for its
+/// The number of extra simulations to start, beyond the limit on parallel runs. A simulation may have to wait for its
 /// checkpoint, a saved cluster state. The extra simulations use the CPUs meanwhile.
 const WAITING_SIMULATIONS: usize = 8;
 
-/// What the results of jobs are needed for.
+/// The reason for running a set of jobs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
     /// The report shows the results, and refers to the files of the runs.
@@ -55,7 +55,7 @@ pub enum Purpose {
     Verification,
 }
 
-/// Runs jobs, and numbers the runs of a whole test.
+/// Executes the jobs of a whole test, and gives each run a number.
 pub struct Runner<'a> {
     options: &'a Options,
     pub progress: ProgressCallback,
@@ -72,7 +72,7 @@ pub struct Runner<'a> {
 #[derive(Debug, Default)]
 pub struct ReportedRuns {
     runs: BTreeMap<usize, Run>,
-    /// The HTML section of each run, if a report needs them.
+    /// Each run's section of the HTML report. This is empty if no report needs the sections.
     pub timelines: BTreeMap<usize, String>,
 }
 
@@ -124,8 +124,8 @@ impl<'a> Runner<'a> {
         let (runner, options) = (&*self, self.options);
         let mut finished: BTreeMap<usize, FinishedRun> = BTreeMap::new();
         let mut reported = BTreeMap::new();
-        // The workloads that failed to start on real processes, as (`job.subject`, workload index). Later jobs leave
-        // them out instead of waiting for them again.
+        // The workloads that failed to start on real processes, as (`job.subject`, workload index). Later jobs skip
+        // these workloads instead of waiting for them again.
         let broken = &RefCell::new(BTreeSet::new());
         // The backends take turns, because simulations use all CPUs and would disturb the timing of real processes.
         for backend in [Backend::Simulation, Backend::Processes] {
@@ -134,8 +134,8 @@ impl<'a> Runner<'a> {
             let mut incomplete = own.clone().peekable();
             let mut batches: Vec<_> = own.map(|((job, assigned), number)| (job, &assigned.batch, number)).collect();
             if backend == Backend::Simulation {
-                // Runs that need their own kind of cluster take the longest, so start them first. If they came last,
-                // the other CPUs would be idle.
+                // Start the slowest runs first: those that need a special kind of cluster. If they came last, the other
+                // CPUs would be idle.
                 batches.sort_by_key(|(job, ..)| !job.setup.has_own_cluster(job.check));
             }
             let planned = parallel::map(&batches, |(job, batch, number)| plan(job, batch, *number, options));

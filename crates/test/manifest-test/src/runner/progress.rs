@@ -14,7 +14,8 @@ const WAITING_INTERVAL: Duration = Duration::from_secs(15);
 /// A progress event of a running test. The order of events does not depend on which run finishes first.
 #[derive(Debug)]
 pub enum Progress<'a> {
-    /// The manifests alone show an error. The report will have it again, with its effect and its fix.
+    /// An error was found in the manifests, without a simulation. The final report repeats the error, with its effect
+    /// and its fix.
     Found {
         /// The rule.
         rule: Rule,
@@ -32,8 +33,8 @@ pub enum Progress<'a> {
         /// An estimate of the time that the remaining targets take.
         left: Duration,
     },
-    /// This many runs were missing from the shards (the parts of a split test). They were simulated here or read from
-    /// the cache.
+    /// The shards (the parts of a split test) had no result for this many runs. Those runs were simulated here or read
+    /// from the cache.
     NotFromShards(usize),
     /// The Service of a workload responds.
     Serving {

@@ -84,7 +84,7 @@ impl<'a> Results<'a> {
             Some(finished) => finished,
             None => slot.insert(run.await?).clone(),
         };
-        // Do not store a result with warnings. They may be due to this machine, such as a lack of file descriptors.
+        // Do not store a result with warnings. A warning may have a local cause, such as a lack of file descriptors.
         if finished.result.warnings.is_empty() {
             if is_new {
                 self.write(|cache| cache.put(key, &encode(&finished)));
@@ -96,7 +96,7 @@ impl<'a> Results<'a> {
         Ok(finished)
     }
 
-    /// Reports how many runs were missing from the shards, and trims the cache to its size limit.
+    /// Reports how many runs had no result in the shards, and trims the cache to its size limit.
     pub fn finish(&self) {
         if self.missing.get() > 0 {
             (self.progress)(Progress::NotFromShards(self.missing.get()));

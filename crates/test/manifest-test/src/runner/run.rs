@@ -74,7 +74,8 @@ pub fn run_options(options: &Options, plan: &Plan) -> RunOptions {
     let programs = &options.context.programs;
     RunOptions {
         backend: plan.setup.backend,
-        // Real images need `Isolated`. In any other mode, a node without Linux namespaces would silently simulate them.
+        // Real images need `Isolated`. In any other mode, a node would silently simulate the containers if Linux
+        // namespaces were unavailable.
         process_images: if plan.runs_images { ProcessImages::Isolated } else { programs.mode },
         program_directory: Some(programs.project.clone()),
         ..RunOptions::new(TimingProfile::K8s, None, plan.scenario.dir.clone())

@@ -1,12 +1,12 @@
 //! Simulates only one workload of each [shape](ShapeFinder), and copies its result to the others. Workloads have the
 //! same shape if a simulation cannot tell them apart.
 //!
-//! A [`Job`] is skipped if all of its shapes have been simulated. Otherwise it runs one workload of each shape,
-//! including the shapes that already have a result. A job therefore runs the same workloads regardless of the other
+//! A [`Job`] is skipped if all of its shapes have been simulated. Otherwise the job runs one workload of each shape,
+//! even if some of the shapes already have a result. A job therefore runs the same workloads regardless of the other
 //! manifests in the test.
 //!
-//! This matters when a test is split into shards. The final merge plans the same run as the shard did, and so can reuse
-//! the shard's result.
+//! This matters when a test is split into shards. The step that merges the shards then plans the same runs as the
+//! shards did, and can reuse their results.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +25,7 @@ use crate::schedule::Job;
 #[derive(Default)]
 pub struct Shapes(BTreeMap<Key, Rc<Original>>);
 
-/// A workload that is simulated.
+/// The workload that is simulated on behalf of all workloads of its shape.
 struct Original {
     names: Names,
     /// The workload's result and the warnings of its run. This is empty until the run has finished.
@@ -41,15 +41,15 @@ pub struct Assignment {
 }
 
 impl Shapes {
-    /// Returns the assignment of each job. A job that appears in the report (`is_reported`) copies results only from
-    /// other such jobs, because the files of all other runs are removed.
+    /// Returns the assignment of each job. A job in the report (`is_reported`) copies results only from other jobs in
+    /// the report. Only those jobs keep their files.
     pub fn assign(&mut self, jobs: &[Job<'_>], is_reported: impl Fn(&Job<'_>) -> bool + Sync) -> Vec<Assignment> {
         let finders: BTreeMap<_, _> = jobs.iter().map(|job| (job.subject, ShapeFinder::new(job.model))).collect();
         let keys = parallel::map(jobs, |job| shape_keys(job, &finders[&job.subject], is_reported(job)));
         let mut assignments: Vec<Assignment> =
             jobs.iter().zip(keys).map(|(job, keys)| self.assign_one(job, keys)).collect();
-        // Jobs that had the same batch must still deploy the same workloads, so that they can start from the same saved
-        // cluster state.
+        // If jobs deployed the same workloads before the assignment, keep it that way. They can then start from the
+        // same saved cluster state.
         let mut needed: BTreeMap<_, BTreeSet<usize>> = BTreeMap::new();
         for (job, assignment) in jobs.iter().zip(&assignments).filter(|(job, _)| has_shapes(job.check, job.setup)) {
             needed.entry((job.subject, &job.batch.deployed)).or_default().extend(&assignment.batch.deployed);
@@ -104,7 +104,8 @@ impl Shapes {
     }
 }
 
-/// Returns the key of each observed workload that has a shape. Workloads with the same key have the same result.
+/// Returns a key for each observed workload, or `None` for a workload without a shape. Workloads with the same key have
+/// the same result.
 fn shape_keys(job: &Job<'_>, finder: &ShapeFinder<'_>, is_reported: bool) -> Vec<Option<Key>> {
     let key = |shape: String| Key::of(&[shape.as_bytes(), &job.trial.to_le_bytes(), &[is_reported.into()]]);
     let shape = |index: &usize| finder.shape(*index, &job.batch.deployed, job.check, job.setup);
@@ -117,7 +118,7 @@ impl Assignment {
         Self { batch: job.batch.clone(), originals: Vec::new(), copies: Vec::new() }
     }
 
-    /// Adds the copied workload results to the result of the job. All earlier jobs must be complete.
+    /// Adds the copied workload results to the result of the job. Call this for all earlier jobs first.
     pub fn complete(&self, model: &Model, result: &mut RunResult) {
         for (index, original) in &self.originals {
             original.outcome.get_or_init(|| (result.workloads.get(index).cloned(), result.warnings.clone()));
@@ -133,7 +134,7 @@ impl Assignment {
     }
 }
 
-/// The names of a workload that its result may contain.
+/// The names that may appear in a workload's result.
 struct Names {
     title: String,
     /// The names of the workload, its Service and its namespace.

@@ -13,7 +13,7 @@ use super::apply::{Conflict, LiveObject, Method};
 use super::difference::{json_of, overlay};
 use super::release::Item;
 
-/// Stands for the address that a cluster has assigned to a Service. It is from a range for documentation.
+/// A placeholder for the cluster IP of a Service. The address is from a range that is reserved for documentation.
 const ASSIGNED_ADDRESS: &str = "192.0.2.1";
 /// The `spec` fields that an update replaces as a whole instead of merging. Only the manifest sets them.
 const ATOMIC_SPEC_FIELDS: [&str; 2] = ["selector", "volumeClaimTemplates"];
@@ -34,7 +34,7 @@ const FROZEN_SPEC_FIELDS: [&str; 10] = [
 /// Why a cluster rejects an update.
 #[derive(Debug, Clone)]
 pub struct Rejection {
-    /// The JSON pointer of the field that may not change.
+    /// The JSON pointer of the field that must not change.
     pub field: String,
     /// The JSON pointers of all changed values under `field` or another immutable field.
     pub changes: Vec<String>,
@@ -44,9 +44,9 @@ pub struct Rejection {
 /// What is wrong with the field of a [`Rejection`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reason {
-    /// It may not change.
+    /// The field must not change.
     Immutable,
-    /// An autoscaler owns it.
+    /// An autoscaler owns the field.
     Owned,
     /// The manifest is valid, but conflicts with fields that remain from the live object. The string is the server's
     /// error.
@@ -189,8 +189,8 @@ fn fields_of(error: &FieldError) -> Vec<String> {
     }
 }
 
-/// Returns the immutable fields of a CRD that the update changes. Immutability depends on the CRD's status, which
-/// manifests lack, so this assumes an established CRD with stored objects.
+/// Returns the changed immutable fields of a CRD. Immutability depends on the CRD's status, but manifests have no
+/// status. This function therefore assumes an established CRD with stored objects.
 fn frozen_definition_fields(stored: &Value, updated: &Value) -> Vec<String> {
     let is_changed = |field: &&str| stored.pointer(field).is_some_and(|old| Some(old) != updated.pointer(field));
     let is_dropped = |old: &Value| items(updated, "/spec/versions").all(|new| new["name"] != old["name"]);

@@ -1,4 +1,5 @@
-//! Merges a manifest into a live object as a deploy tool does, with the code of Squall's apiserver and client.
+//! Merges a manifest into a live object in the same way as a deploy tool. The merge uses the code of Squall's apiserver
+//! and client.
 
 use serde_json::Value;
 use squall_api::apply::{self, Manager, OnConflict};
@@ -11,7 +12,7 @@ use squall_api::{Kind, Object};
 /// How a deploy tool sends an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Method {
-    /// As a patch that it computes from the previous manifest, the new one and the live object.
+    /// As a patch. The tool computes the patch from the previous manifest, the new manifest and the live object.
     ClientSide,
     /// By server-side apply.
     ServerSide(OnConflict),
@@ -49,7 +50,8 @@ impl<'a> LiveObject<'a> {
         }
     }
 
-    /// Returns the object that the server validates when the tool sends a manifest; `None` if the manifest is malformed.
+    /// Returns the live object with `manifest` merged in; `None` if the manifest is malformed. The apiserver validates
+    /// this merged object.
     pub fn merge(&self, manifest: &Value) -> Result<Option<Value>, Conflict> {
         let kind = self.object.kind();
         let merged = match self.method {

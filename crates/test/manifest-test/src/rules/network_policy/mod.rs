@@ -23,8 +23,8 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(network_policy)];
 
-/// Reports NetworkPolicies that keep the edge (the ingress controller or load balancer) from reaching the pods. Only
-/// the user may decide to relax a policy.
+/// Reports NetworkPolicies that keep the edge (the ingress controller or load balancer) from reaching the pods. Squall
+/// proposes no automatic fix, because relaxing a policy is the user's decision.
 fn network_policy(case: &Case<'_>) -> Option<Finding> {
     let (entry, edge) = (case.workload.entry.as_ref()?, case.workload.edge.as_ref()?);
     let (block, port) = (edge.block.as_ref()?, entry.container_port?);
@@ -80,7 +80,7 @@ fn network_policy(case: &Case<'_>) -> Option<Finding> {
     })
 }
 
-/// Returns the JSON pointer of the port in `policy` that matches the Service port's `number` or `name`.
+/// Finds the Service port's `number` or `name` in `policy`, and returns the JSON pointer of that entry.
 fn pointer_of_port(policy: &NetworkPolicy, number: i32, name: &str) -> Option<String> {
     let is_meant = |allowed: &PolicyPort| {
         let port = allowed.port.as_ref().filter(|_| allowed.end_port.is_none());
@@ -94,7 +94,8 @@ fn pointer_of_port(policy: &NetworkPolicy, number: i32, name: &str) -> Option<St
 /// Returns a policy that allows only the edge to reach `port` of the workload; `None` if the edge's namespace is
 /// unknown.
 fn allowing_policy(case: &Case<'_>, edge: &Edge, port: i32) -> Option<Value> {
-    // The charts of these controllers use the controller's name as the namespace and as the name label.
+    // In the charts of these controllers, the namespace and the value of the name label both equal the controller's
+    // name.
     let usual = matches!(edge.profile.name, ProfileName::IngressNginx | ProfileName::Traefik);
     let usual = usual.then(|| edge.profile.name.to_string());
     let namespace = edge.settings.namespace.as_ref().or(usual.as_ref())?;

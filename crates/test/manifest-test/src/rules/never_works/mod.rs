@@ -17,8 +17,8 @@ use crate::rules::diagnosis::{quote_log, with_diagnosis};
 pub const DETECTORS: &[Detector] =
     &[Detector::Workload(read_only::read_only_root), Detector::Workload(regression), Detector::Workload(never_works)];
 
-/// Whether a finding explains why the real containers of `workload` fail. A failure that no finding explains may be due
-/// to a limitation of the test cluster.
+/// Whether a finding explains why the real containers of `workload` fail. If none does, the cause may be a limitation
+/// of the test cluster.
 pub fn explains_failed_start(model: &Model, workload: &Workload) -> bool {
     matches!(&workload.measurement, Some(Err(failure)) if read_only::is_cause(workload, failure))
         || blame::regression(model, workload).is_some()
@@ -31,7 +31,7 @@ fn regression(case: &Case<'_>) -> Option<Finding> {
         blame::regression(case.model, case.workload).filter(|one| !read_only::is_cause(case.workload, one))?;
     let reason = failure.reason.split_whitespace().collect::<Vec<_>>().join(" ");
     let problem = "the old version works in the test cluster, and the new one does not";
-    // The diagnosis of a pod that keeps running is too long for a message.
+    // If the container keeps running, `reason` is a long diagnosis. Put it in the details instead of the message.
     let (message, diagnosis) = match failure.exited {
         Some(_) => (format!("{problem}: {reason}"), None),
         None => (problem.to_owned(), Some(reason)),

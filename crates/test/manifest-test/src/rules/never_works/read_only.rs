@@ -8,8 +8,8 @@ use crate::rules::case::{Case, POD};
 use squall_manifest_model::Workload;
 use squall_manifest_model::knowledge::COMMANDS;
 
-/// How many lines at the end of a log are searched for the cause of an exit. This includes the line in which Squall
-/// itself records the exit.
+/// How many lines at the end of a log are searched for the cause of an exit. One of these lines is Squall's own record
+/// of the exit.
 const LAST_WORDS: usize = 4;
 
 /// Whether `readOnlyRootFilesystem` is the cause of a real container's failure.

@@ -35,8 +35,8 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(not_ready_addresses)];
 const REPLACING_CHECKS: [Check; 7] =
     [Check::Rollout, Check::Drain, Check::NeverReady, Check::SlowStart, Check::Failover, Check::Scale, Check::Undo];
 
-/// Reports `publishNotReadyAddresses` on the Service that carries user traffic. With that field, neither a readiness
-/// probe nor a `preStop` hook keeps requests away from a pod that does not listen.
+/// Reports `publishNotReadyAddresses` on the Service that carries user traffic. With that field, a pod receives
+/// requests even when it is not listening. Neither a readiness probe nor a `preStop` hook prevents that.
 fn not_ready_addresses(case: &Case<'_>) -> Option<Finding> {
     let purpose = case.model.unready_addresses(case.workload).filter(|_| case.overlaps_during_rollout())?;
     let entry = case.workload.entry.as_ref().filter(|entry| is_first_server(case, entry))?;

@@ -26,8 +26,8 @@ const HARDEN: &str = "Make the listed changes, if the images work with them. A p
 const RELOCATE: &str = "Remove the listed privileges, if the app works without them. Otherwise deploy it to a namespace \
                         of its own with the level privileged.";
 
-/// Reports each object whose pods violate the `enforce` or `warn` level of their namespace. This includes Jobs and
-/// other kinds that Squall does not otherwise test.
+/// Reports each object whose pods violate the `enforce` or `warn` level of their namespace. This includes kinds that
+/// Squall does not otherwise test, such as Jobs.
 fn findings(model: &Model) -> Vec<Finding> {
     let objects = model.objects_and_stand_ins();
     objects

@@ -43,11 +43,11 @@ struct Policies {
 struct Block<'a> {
     policy: &'a Policy,
     description: String,
-    /// Whether the connection stays blocked between the new pods, which may be the purpose of the change.
+    /// Whether the connection is blocked between the new pods too. A permanent block may be the purpose of the change.
     is_permanent: bool,
 }
 
-/// Reports each workload that a client can reach before the upgrade, but not during it.
+/// Reports each workload that becomes unreachable for a client during the upgrade.
 fn blocked_connections(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let remaining = transition.old.items().filter(|old| matches!(transition.fate(old), Fate::Abandoned | Fate::Spared));
@@ -64,7 +64,7 @@ fn blocked_connections(case: &UpgradeCase<'_>) -> Vec<Finding> {
         let block = blocks.min_by_key(|block| block.is_permanent);
         let is_blocked = block.is_some();
         // If a policy stops selecting the old pods, a default-deny policy may then block them. Blame the changed
-        // policy.
+        // policy, not the default-deny policy.
         let block = match (block, policies.deselection(transition.new.model, Versions { old, new })) {
             (Some(block), Some(Block { policy, .. })) => Block { policy, ..block },
             (block, deselection) => block.or(deselection)?,
@@ -79,8 +79,8 @@ fn parse<'a>(items: impl Iterator<Item = &'a Item<'a>>) -> Vec<Policy> {
 }
 
 impl Policies {
-    /// Returns a policy that stops selecting the old pods, and selects the new ones. That cuts the old pods off if the
-    /// namespace has a default-deny policy. The manifests rarely show whether it has one.
+    /// Returns a policy whose selector moves from the old pods to the new ones. A default-deny policy in the namespace
+    /// would then cut off the old pods. The manifests rarely show whether such a policy exists.
     fn deselection(&self, model: &Model, workload: Versions<'_>) -> Option<Block<'_>> {
         let [old, new] = [workload.old, workload.new].map(|workload| view(model, workload));
         let covers = |policy: &Policy, pod: &PodView| policy.isolates(pod, Direction::Ingress);
@@ -96,16 +96,16 @@ impl Policies {
         Some(Block { policy, description, is_permanent: false })
     }
 
-    /// Finds a connection from `client` to `server` that the old policies allow and the new ones block. A `client` of
-    /// `None` stands for an unknown pod in another namespace.
+    /// Finds a connection that the old policies allow but the new policies block. The connection goes from `client` to
+    /// `server`. A `client` of `None` stands for an unknown pod in another namespace.
     fn block(&self, model: &Model, client: Option<Versions<'_>>, server: Versions<'_>) -> Option<Block<'_>> {
         let (old_client, new_client) = (client.map(|client| client.old), client.map(|client| client.new));
         let is_peer = old_client.is_some_and(|client| client.title == server.old.title);
         let entry_port = |workload: &Workload| workload.entry.as_ref()?.container_port;
         let declared = server.old.running_containers().flat_map(|container| &container.ports);
         let peer_ports = declared.filter(|port| is_peer && server.new.owner_of_port(port.container_port).is_some());
-        // If both the Service port and the container port change, the old and the new port carry different connections,
-        // so do not compare them.
+        // Do not compare the old and the new container port if the Service port changes too. The two ports then carry
+        // different connections.
         let [old_front, new_front] = [server.old, server.new].map(|it| it.entry.as_ref().map(|entry| entry.port.port));
         let ports = entry_port(server.old).zip(entry_port(server.new)).into_iter();
         let ports = ports.filter(|(old, new)| old == new || old_front == new_front);

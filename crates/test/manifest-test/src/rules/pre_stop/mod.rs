@@ -39,11 +39,11 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(pre_stop), Detector::Unexplained(untested_hook)];
 
-/// A fix gives an app at least this long to exit. The kubelet never allows less.
+/// The minimum time that a proposed fix leaves for the app to exit. The kubelet never allows less.
 const MIN_EXIT_SECONDS: u64 = 2;
 /// The minor version of Kubernetes from which the `sleep` action is on by default.
 const SLEEP_ACTION_SINCE: u32 = 30;
-/// From this minor version of Kubernetes on, a node without a ready pod sends requests to a terminating pod.
+/// The first minor version of Kubernetes in which a node falls back to terminating pods when it has no ready pod.
 const TERMINATING_ENDPOINTS_SINCE: u32 = 26;
 
 /// Reports pods that exit too soon after their deletion. They lose the requests that still arrive from nodes or from
@@ -98,7 +98,7 @@ fn pre_stop(case: &Case<'_>) -> Option<Finding> {
     Some(finding.with_fix(changes, Symptom::Misrouted, Some(&trade_off)))
 }
 
-/// Returns a remark that the edge's retries hid the failed requests from its clients; `None` if they did not.
+/// Returns a remark if the edge's retries hid the failed requests from its clients.
 fn hidden_by_edge(case: &Case<'_>) -> Option<Vec<String>> {
     let edge = case.workload.edge.as_ref().filter(|edge| edge.profile.tries > 1)?;
     let rollout = case.behavior.observations.get(&Check::Rollout).filter(|rollout| EARLY_END.measure(rollout) > 0)?;
@@ -110,7 +110,7 @@ fn hidden_by_edge(case: &Case<'_>) -> Option<Vec<String>> {
     is_hidden.then(|| vec![format!("{} {effect}", edge.title())])
 }
 
-/// Returns the grace period that goes with a hook of `hook` seconds; `None` if the default is enough.
+/// Returns the grace period needed for a `preStop` sleep of `hook` seconds; `None` if the default is enough.
 ///
 /// The hook uses up part of the grace period. The period therefore grows by as much as the hook does, so that the app
 /// keeps its full shutdown time.
@@ -161,8 +161,8 @@ fn longer_hook(case: &Case<'_>, hook: &PreStop, pointer: &str, seconds: u64) -> 
     }
 }
 
-/// Notes a hook that Squall cannot run. Otherwise the user might take a rollout without failures as proof that the hook
-/// works.
+/// Adds a note if Squall cannot run the `preStop` hook. Without the note, the user might take a rollout without
+/// failures as proof that the hook works.
 fn untested_hook(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
     let is_opaque = matches!(PreStop::of(case.workload.container()), PreStop::Opaque { .. });
     let is_simulated = !case.runs_real_program() && case.workload.measurement.is_none();

@@ -55,7 +55,7 @@ fn small_quota(case: &Case<'_>) -> Option<Finding> {
     })
 }
 
-/// Returns how much of a quota's resource the containers of one pod use, in thousandths.
+/// Returns how much one pod counts against the quota for `resource`, in thousandths.
 fn usage(workload: &Workload, resource: &str) -> i128 {
     if ["pods", "count/pods"].contains(&resource) {
         return 1_000;

@@ -27,7 +27,8 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(readiness_gate)];
 
-/// Reports pods that count as ready before an AWS load balancer uses them, so that the old pods are removed too early.
+/// Reports new pods that count as ready before an AWS load balancer uses them. The rollout then removes the old pods
+/// too early.
 fn readiness_gate(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let edge = workload.edge.as_ref().filter(|edge| !edge.has_readiness_gates && !edge.is_broken)?;

@@ -22,7 +22,8 @@ pub const RULE: Rule = Rule(&Declaration {
 pub const DETECTORS: &[Detector] =
     &[Detector::Target(rejected_objects), Detector::Workload(services), Detector::Upgrade(in_next_version)];
 
-/// Reports an Argo Rollout whose strategy names a Service that is missing or does not select the Rollout's pods.
+/// Reports an invalid Service in the strategy of an Argo Rollout. The Service is either missing or does not select the
+/// Rollout's pods.
 fn services(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let rollout = workload.rollout()?;

@@ -18,7 +18,7 @@ use crate::upgrade::{Item, Transition};
 pub const DETECTORS: &[Detector] =
     &[Detector::Upgrade(certificates::mismatches), Detector::Upgrade(regenerated), Detector::Upgrade(inline)];
 
-/// The number of keys that a finding describes besides the first.
+/// The maximum number of further keys in a finding's details. The first key is in the message.
 const MAX_FURTHER_KEYS: usize = 4;
 
 /// Reports each Secret or ConfigMap whose values the upgrade regenerates. The finding names the most harmful key.
@@ -78,7 +78,7 @@ fn of_key(case: &UpgradeCase<'_>, secret: &Item<'_>, key: &str) -> Option<Findin
             (format!("{} restarts with it while {} keeps the old one", name(one), name(other)), !is_certificate)
         }
         (None, None, Some(one)) => (format!("the pods of {} were started with the old one", name(one)), false),
-        // A random value in a ConfigMap may be there just to restart the pods, so do not report it.
+        // The only purpose of a random value in a ConfigMap may be to restart the pods, so do not report it.
         (None, _, None) if !secret.key.is("Secret") => return None,
         (None, Some(one), None) => (format!("the old pods and the clients of {} have the old one", name(one)), false),
         (None, None, None) => {

@@ -97,7 +97,7 @@ fn has_hash_suffix(key: &Key) -> bool {
         && (suffix.chars().all(|c| c.is_ascii_hexdigit()) || !suffix.contains(['a', 'e', 'i', 'o', 'u']))
 }
 
-/// Reports an object or a key that the new pods need but do not get. Only a fresh installation would add it.
+/// Reports an object or a key that only a fresh installation adds. The new pods need it, but the upgrade skips it.
 fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let mut seen = BTreeSet::new();
@@ -138,7 +138,7 @@ fn recreated_accounts(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.into_iter().map(|finding| finding.recurring().advice_if(true)).collect()
 }
 
-/// Reports a hook that a workload still needs after the deploy tool has deleted it.
+/// Reports an object that is deployed as a hook and then deleted, although a workload still needs it.
 fn deleted_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let tool = case.transition.tool;
     transition_findings::needed_hooks(case, RULE, |hook, name| {

@@ -1,4 +1,4 @@
-//! Finds deleted objects that the new version evidently still needs, although no pod spec refers to them.
+//! Finds deleted objects that no pod spec requires, but that the new version evidently still needs.
 
 use squall_manifest_files::config;
 
@@ -23,7 +23,8 @@ pub fn deleted(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let deleted = transition.old.items().filter(|old| transition.fate(old) == Fate::Deleted).filter(is_unreferenced);
     let findings = deleted.filter_map(|old| {
         let (reason, text) = match transition.new.get(&old.key) {
-            // A Job that runs only at installation may have its own accounts and roles. They are deleted on purpose.
+            // A Job that runs only at installation may have its own accounts and roles. Those objects are deleted on
+            // purpose.
             Some(new) if new.is_install_only && new.data().is_empty() => return None,
             Some(new) if !transition.tool.leaves_in_place(new) => return None,
             Some(new) if new.is_install_only => (
@@ -46,8 +47,8 @@ pub fn deleted(case: &UpgradeCase<'_>) -> Vec<Finding> {
 
 /// Describes a field, a variable or a flag that refers to the object `old`.
 ///
-/// The setting's name must contain the object's kind, and the setting's value must be the object's name, as in
-/// `--tls-secret=web-tls`.
+/// An example is `--tls-secret=web-tls`. The setting's name contains the object's kind, and the setting's value is the
+/// object's name.
 fn naming_field(transition: &Transition<'_>, old: &Item<'_>) -> Option<String> {
     if !(old.key.is("Secret") || old.key.is("ConfigMap")) || transition.new.generates_secret(&old.key) {
         return None;
@@ -62,8 +63,8 @@ fn naming_field(transition: &Transition<'_>, old: &Item<'_>) -> Option<String> {
                     && format!("{path}{name}").to_lowercase().replace(['-', '_'], "").contains(&kind)
             })
         })?;
-        // The caller has ruled out required references, so any reference in the pod spec is optional. A pod with an
-        // optional reference can do without the object, so report nothing.
+        // Report nothing if the pod spec refers to the object. The caller has ruled out required references, so this
+        // reference is optional.
         let is_optional = user.needs().iter().any(|need| need.object == old.key && need.reaches_containers());
         (!is_optional).then(|| format!("`{path}` of {}", user.key))
     })

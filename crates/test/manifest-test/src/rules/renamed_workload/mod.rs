@@ -24,7 +24,8 @@ pub const DETECTORS: &[Detector] = &[Detector::Upgrade(replaced), Detector::Upgr
 const WITH_DATA: &str = "Keep the old name and kind. Two workloads cannot serve the same data side by side, so otherwise \
                          plan an outage in which the data moves.";
 
-/// Reports a workload that gets another name or kind, or that the deploy tool deletes and recreates.
+/// Reports a workload that is replaced instead of rolled out. Either its name or kind changes, or the deploy tool
+/// deletes and recreates it.
 fn replaced(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let tool = transition.tool;
@@ -93,7 +94,7 @@ fn removed(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports a workload without PVCs that moves to another namespace. Its Services cannot move with it.
+/// Reports a workload that moves to another namespace and has no PVCs. Its Services cannot move with it.
 fn moved(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     transition_findings::moved(case, RULE, |old| {

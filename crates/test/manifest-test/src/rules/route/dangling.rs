@@ -1,13 +1,14 @@
-//! Routes to a Service that the manifests do not define.
+//! Finds routes whose backend Service is missing from the manifests.
 
 use super::declaration::RULE;
 use crate::finding::{Finding, Guess};
 use squall_manifest_model::{DanglingBackend, Model};
 
-/// Reports a route whose backend does not exist, if the route probably means a Service with a similar name.
+/// Reports a route that names a missing Service and probably means a similar one.
 ///
-/// The similar Service must have no route, and its name must be the backend's name plus a prefix or a suffix. Charts
-/// prefix a Service's name with the release name, and may forget that prefix in the route.
+/// A Service is similar if the two names differ only by a prefix or a suffix. For example, a chart may prefix a
+/// Service's name with the release name, and forget that prefix in the route. Services that already have a route do not
+/// count.
 pub fn backends(model: &Model) -> Vec<Finding> {
     let findings = model.dangling_backends.iter().filter_map(|DanglingBackend { document, backend, similar }| {
         let (written, meant) = (&backend.service, &model.services[(*similar)?].object);

@@ -22,7 +22,7 @@ pub const DETECTORS: &[Detector] =
 /// Reports a route that cannot deliver its requests to one of the workload's Services.
 fn route(case: &Case<'_>) -> Option<Finding> {
     let faults = &case.workload.edge.as_ref()?.faults;
-    // If a Service selects several workloads, report each faulty route only for the first workload that it affects.
+    // A Service may select several workloads. Report each faulty route only for the first affected workload.
     let is_own = |fault: &&RouteFault| {
         let has_it = |index: &&usize| case.model.workloads[**index].edge.iter().any(|edge| edge.faults.contains(fault));
         case.model.services[fault.service].workloads.iter().find(has_it) == Some(&case.index)
@@ -98,9 +98,9 @@ fn with_corrected_backends(case: &Case<'_>, finding: Finding, first: &RouteFault
     }
 }
 
-/// Returns the change that corrects the name or the port of a backend; `None` if there is no evident one.
+/// Returns the change that corrects the name or the port of a backend; `None` if no correction is evident.
 fn correction(case: &Case<'_>, fault: &RouteFault) -> Option<Change> {
-    // An AWS load balancer action has its backends in the text of an annotation, so there is no field to set.
+    // The backends of an AWS load balancer action are part of an annotation's text, so there is no field to set.
     if !fault.pointer.starts_with("/spec/") {
         return None;
     }
@@ -122,7 +122,8 @@ fn correction(case: &Case<'_>, fault: &RouteFault) -> Option<Change> {
     }
 }
 
-/// Returns the JSON pointer of a field of a backend. An Ingress has the fields one level deeper than other routes.
+/// Returns the JSON pointer of a field of a backend. An Ingress nests these fields under `service`; other kinds of
+/// route do not.
 fn field_pointer(case: &Case<'_>, fault: &RouteFault, field: &str) -> String {
     let nested = format!("{}/service", fault.pointer);
     match case.model.document(fault.document).has(&nested) {

@@ -1,4 +1,4 @@
-//! Ingresses that their controller does not serve.
+//! Explains why a controller does not serve an Ingress.
 
 use squall_edge::Refusal;
 

@@ -6,7 +6,7 @@ use crate::rules::case::Case;
 use squall_manifest_files::change::escape;
 use squall_manifest_model::GATEWAY_PLUGIN;
 
-/// Reports an HTTPRoute in which the Gateway API plugin of Argo Rollouts cannot set the traffic weights.
+/// Reports an HTTPRoute whose traffic weights cannot be set by Argo Rollouts' Gateway API plugin.
 pub fn http_route(case: &Case<'_>) -> Option<Finding> {
     let rollout = case.workload.rollout()?;
     let pointer = format!("/trafficRouting/plugins/{}", escape(GATEWAY_PLUGIN));

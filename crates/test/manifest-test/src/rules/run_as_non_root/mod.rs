@@ -20,7 +20,7 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Containers(forbidden_users)];
 
-/// Reports the containers that the kubelet refuses to start, because it cannot tell that their user is not root.
+/// Reports the containers whose user fails the `runAsNonRoot` check. The kubelet refuses to start them.
 fn forbidden_users(case: &Case<'_>) -> Vec<Finding> {
     let findings = image_defects::defects(case).into_iter().filter_map(|found| {
         let finding = |why: &str| {

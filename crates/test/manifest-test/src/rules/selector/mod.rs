@@ -25,12 +25,12 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(selector)];
 
-/// Reports a Service that selects no pod but is evidently meant for this workload. The workload must have no other
-/// Service.
+/// Reports a Service that selects no pod but is evidently meant for this workload. A workload that already has a
+/// Service is skipped.
 fn selector(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
-    // Skip an app with write access to the Kubernetes API, because it may add the label to its pods at run time. Some
-    // databases label their leader that way.
+    // Skip an app with write access to the Kubernetes API. Such an app may add the missing label to its pods at run
+    // time. Some databases label their leader that way.
     if !workload.services.is_empty() || workload.permissions.writes {
         return None;
     }
@@ -77,7 +77,8 @@ fn edit_distance(service: &Service, workload: &Workload) -> Option<usize> {
     distances.sum()
 }
 
-/// Whether a Service is named after a workload, or its selector is one typo away from the workload's labels.
+/// Whether a Service is evidently meant for a workload. Either the names match, or a target port matches and the
+/// selector has a single typo.
 fn is_meant_for(service: &Service, workload: &Workload) -> bool {
     let has_typo = || {
         let declares = |port: &ServicePort| {

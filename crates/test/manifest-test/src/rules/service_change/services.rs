@@ -1,4 +1,4 @@
-//! Changes to a Service that cut off the running pods, or the Service's clients.
+//! Finds the Service changes that cut off either the running pods or the clients.
 
 use squall_api::core::v1::ServicePort;
 use squall_api::labels::Selector;
@@ -14,13 +14,14 @@ use squall_manifest_files::change::{self, Change};
 use squall_manifest_model::knowledge::NAMES;
 use squall_manifest_model::{Service, Workload, is_operational_port};
 
-/// A Service that reaches none of the running pods once it is updated.
+/// A Service whose update cuts it off from all running pods.
 pub struct Cutoff<'a> {
     pub old: &'a Service,
     pub new: &'a Service,
     /// The index of the old workload that the Service reached.
     pub workload: usize,
-    /// The index of the new port that the old pods do not serve; `None` if the cause is the new selector.
+    /// The index of the Service port that the old pods cannot serve after the update. `None` means that the new
+    /// selector causes the cutoff.
     pub port: Option<usize>,
 }
 
@@ -58,7 +59,7 @@ fn user_ports(service: &Service) -> impl Iterator<Item = (usize, &ServicePort)> 
     service.spec.ports.iter().enumerate().filter(move |(_, port)| is_for_users && !is_operational_port(&port.name))
 }
 
-/// Returns the port of the old Service that corresponds to `port` of the new Service.
+/// Given a `port` of the new Service, returns the corresponding port of the old Service.
 fn former_port<'a>(old: &'a Service, new: &Service, port: &ServicePort) -> Option<&'a ServicePort> {
     let ports = || old.spec.ports.iter().filter(|former| former.protocol == port.protocol);
     let is_only = old.spec.ports.len() == 1 && new.spec.ports.len() == 1;
@@ -67,7 +68,7 @@ fn former_port<'a>(old: &'a Service, new: &Service, port: &ServicePort) -> Optio
         .or_else(|| ports().find(|former| is_only || former.name == port.name))
 }
 
-/// Whether the pods of the workload `old` listen on the `targetPort` of `port`, which is a port of the new Service.
+/// Whether the workload `old` listens on the target of `port`. `port` belongs to the new Service.
 fn serves(transition: &Transition<'_>, old: usize, port: &ServicePort) -> bool {
     let model = transition.old.model;
     let workload = &model.workloads[old];
@@ -80,8 +81,8 @@ fn serves(transition: &Transition<'_>, old: usize, port: &ServicePort) -> bool {
         || successor.is_some_and(|new| !transition.replaces_pods(workload, new))
 }
 
-/// Whether a Service is updated in a later Argo CD sync wave than its new pods, and keeps serving its users until that
-/// wave.
+/// Whether Argo CD's sync waves make the change safe. The new pods come in an earlier wave than the Service. Meanwhile,
+/// the old Service keeps serving its users.
 fn follows_its_pods(transition: &Transition<'_>, cutoff: &Cutoff<'_>) -> bool {
     let stage = |document: usize| transition.tool.stage(transition.new.item(document));
     let fits_old_service = |new: &Workload| {
@@ -183,7 +184,7 @@ fn selector_finding(case: &UpgradeCase<'_>, cutoff: &Cutoff<'_>, workload: Optio
     }
 }
 
-/// Whether the selector of `service` matches exactly the same pods of the new version after `labels` are removed.
+/// Whether `labels` can be dropped from the selector of `service` without selecting more pods of the new version.
 fn selects_same_without(transition: &Transition<'_>, service: &Service, labels: &[&str]) -> bool {
     let mut reduced = service.spec.selector.clone();
     reduced.retain(|key, _| !labels.contains(&key.as_str()));

@@ -67,14 +67,16 @@ fn shared_disk(case: &Case<'_>) -> Option<Finding> {
     Some(Finding { assumption, ..finding }.advice_if(stall.is_none() || may_be_one_node))
 }
 
-/// Gives advice if two pods may use a ReadWriteOnce claim at once, although nothing got stuck in the test cluster.
+/// Gives advice if two pods may use a ReadWriteOnce claim at once. This covers the cases that do not get stuck in the
+/// test cluster.
 fn possibly_shared_disk(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let mut disks = workload.placement.disks.iter().filter(|disk| !disk.is_template);
     let other_user = workload.contended_disk().and_then(|disk| Some((disk, disk.other_user.as_ref()?)));
     if let Some((disk, other)) = other_user {
         let mut others = case.model.workloads.iter().filter(|one| one.title == *other);
-        // If pod affinity or pinning keeps the other workload on one node, the two are meant to share that node.
+        // Pod affinity or a node constraint may keep the other workload on one node. Both workloads are then meant to
+        // share that node.
         if disk.is_for_one_pod || !others.any(|other| other.stays_on_one_node()) {
             let message = format!("{other} also uses {}, and only one of the two may be able to start", describe(disk));
             let text = "Use a ReadWriteMany volume, or keep both workloads on one node with required pod affinity.";

@@ -36,7 +36,7 @@ fn shared_selector(case: &Case<'_>) -> Option<Finding> {
         selected.partition(|workload| model.is_intruder(service, &entry.port, workload));
     let jobs: Vec<_> = model.intruding_jobs(entry).collect();
     let first = intruders.first().map(|workload| &workload.object).or(jobs.first().map(|job| job.object))?;
-    // Look for `Unknown` too, which is recorded when a pod refuses a connection long after it became ready.
+    // Look for `Unknown` too. That cause is recorded if a pod refuses a connection long after becoming ready.
     let shown = [CauseKind::Unknown, CauseKind::EarlyStart].into_iter().find_map(|cause_kind| {
         let symptom = Symptom::Lost(cause_kind);
         Some((symptom, case.checks_showing(symptom, &[Check::Rollout, Check::Drain, Check::Scale, Check::Undo])?))
@@ -87,8 +87,8 @@ fn may_listen(workload: &Workload) -> bool {
     workload.running_containers().all(|container| container.ports.is_empty())
 }
 
-/// Returns a label that the pods of all `servers` have and all `unwanted` pods lack. Only labels that name a role, such
-/// as `component`, qualify, because others may change with a release.
+/// Returns a label that separates the pods of `servers` from the `unwanted` pods. Only role labels such as `component`
+/// qualify, because other labels may change with a release.
 fn separating_label<'a>(servers: &[&'a Workload], unwanted: &[&Labels]) -> Option<(&'a str, &'a str)> {
     let labels = servers.first()?.template.metadata.labels.iter();
     let separating = labels.filter(|(key, value)| {
@@ -102,14 +102,14 @@ fn separating_label<'a>(servers: &[&'a Workload], unwanted: &[&Labels]) -> Optio
     ranked.min().map(|(_, key, value)| (key, value))
 }
 
-/// Whether a workload declares the target of any port of a Service.
+/// Whether `workload` declares any of the target ports of `service`.
 fn serves_any_port(service: &Service, workload: &Workload) -> bool {
     let mut numbers = service.spec.ports.iter().filter_map(|port| workload.resolve_port(&port.target_port));
     numbers.any(|number| workload.owner_of_port(number).is_some())
 }
 
-/// Whether adding the label `key=value` to the selector of `service` would drop untested pods that declare ports. An
-/// example is the idle half of a blue-green pair.
+/// Whether adding `key=value` to the selector of `service` would drop servers that Squall does not test. An example is
+/// the idle half of a blue-green pair. Any pod with a declared port counts as a server, except the pod of a Job.
 fn selects_custom_pods(case: &Case<'_>, service: &Service, (key, value): (&str, &str)) -> bool {
     let target = &case.model.target;
     let is_tested =
@@ -158,7 +158,7 @@ mod tests {
         described.collect::<Vec<_>>().join(", ")
     }
 
-    /// Returns a Deployment whose pods the Service `web` selects.
+    /// Returns a Deployment whose pods match the selector of the Service `web`.
     fn neighbor(name: &str, container: &str) -> String {
         format!(
             "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: {name}}}, spec: {{selector: {{matchLabels: \

@@ -28,7 +28,7 @@ fn shell_signal(case: &Case<'_>, member: &Member) -> Option<Finding> {
     let workload = case.workload;
     let inspection = workload.inspections.get(&member.name).filter(|_| member.is_behind_shell)?;
     let FirstProcess::Shell { shell, file, last_command } = &inspection.first_process else { return None };
-    // Skip a container that exited by itself when it was measured. It evidently does not run until it is killed.
+    // Skip a container that exited by itself during the measurement. Such a container does not have to be killed.
     if matches!(&workload.measurement, Some(Err(failure)) if failure.exited.as_ref() == Some(&member.name)) {
         return None;
     }
@@ -102,7 +102,7 @@ fn launcher(case: &Case<'_>, member: &Member) -> Option<Finding> {
     )
 }
 
-/// Returns the change that puts `exec` before the last command of a script in the manifest.
+/// Returns the change that adds `exec` to the last command of an inline script.
 fn insert_exec(case: &Case<'_>, member: &Member, last: &str) -> Option<Change> {
     ["/args", "/command"].into_iter().find_map(|field| {
         let pointer = container_edits::pointer(member, field);

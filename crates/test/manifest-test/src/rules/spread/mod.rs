@@ -51,8 +51,8 @@ fn spread(case: &Case<'_>) -> Option<Finding> {
             && constraints.all(|constraint| constraint.topology_key != key_of(*check))
     });
     let domain = if *checks.first()? == Check::Zone { "in one zone" } else { "on one node" };
-    // The scheduler spreads pods by default. Unless an affinity outweighs that, the pods were co-located by chance, and
-    // the finding is only advice.
+    // The scheduler spreads pods by default. Without an affinity that draws them together, the pods were co-located by
+    // chance. The finding is then only advice.
     let is_attracted = pod.affinity.as_ref().is_some_and(|affinity| {
         let prefers_nodes = affinity
             .node_affinity

@@ -63,8 +63,8 @@ fn stale(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports each hook that runs before its configuration is updated. An example is a migration Job. `blocked-upgrade`
-/// reports hooks that cannot start.
+/// Reports each deploy hook, such as a migration Job, that runs before its configuration is updated. If a hook cannot
+/// start at all, the rule `blocked-upgrade` reports it.
 fn early_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let (transition, tool) = (case.transition, case.transition.tool);
     let is_tested = !transition.is_version_bump && !transition.fails;
@@ -99,7 +99,8 @@ fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
             let before = Some(transition.old.get(&new.key)?.data()).filter(|data| !data.is_empty())?;
             let needs =
                 Vec::from_iter(transition.applied().flat_map(Item::needs).filter(|need| need.object == new.key));
-            // If a pod names a key that the old object lacks, `removed-config` reports it.
+            // A pod may refer to a key that is missing from the old object. The rule `removed-config` reports that
+            // case.
             let is_read = |key: &str| {
                 needs.iter().any(|need| need.key.as_deref().is_none_or(|it| it == key && before.contains_key(key)))
             };
@@ -140,12 +141,12 @@ fn frozen_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// An entry of a ConfigMap or a Secret that differs between the versions.
+/// A changed entry of a ConfigMap or a Secret.
 struct ChangedEntry<'a> {
     item: &'a Item<'a>,
     key: &'a str,
-    /// Whether both versions have the key. An added or removed key is often harmless: it may be added one release
-    /// before its first use, or removed one release after its last.
+    /// Whether both versions have the key. An added or removed key is often harmless: it may be unused in this release,
+    /// and needed only by the next or the previous one.
     is_in_both: bool,
 }
 
@@ -171,8 +172,8 @@ fn changed_entry<'a>(transition: &'a Transition<'_>, need: &Need) -> Option<Chan
     entries.filter(is_comparable).min_by_key(|entry| !entry.is_in_both)
 }
 
-/// Whether the pods restart anyway, because of a controller such as Reloader, or because their template contains the
-/// release's revision.
+/// Whether the pods restart anyway. Either a controller such as Reloader restarts them, or their template contains the
+/// Helm release's revision.
 fn is_restarted_otherwise(item: &Item<'_>, workload: &Workload) -> bool {
     let mut annotations = item.content.metadata.annotations.iter().chain(&workload.template.metadata.annotations);
     let asks_for_restart = |(name, value): (&String, &String)| {
@@ -180,14 +181,14 @@ fn is_restarted_otherwise(item: &Item<'_>, workload: &Workload) -> bool {
             name.ends_with("/ignore") || name.ends_with("/exclude") || ["", "false"].contains(&value.as_str());
         INFRASTRUCTURE.reloader_annotations.occurs_in(name) && !is_opt_out
     };
-    // In a comparison with a cluster, `helm template` renders `.Release.Revision` as 1. A real upgrade increments the
-    // revision, which restarts the pods.
+    // `helm template` renders `.Release.Revision` as 1, even if the old version comes from a cluster. A real upgrade
+    // increments the revision, which restarts the pods.
     let mut pod = workload.template.metadata.annotations.iter().chain(&workload.template.metadata.labels);
     let has_revision = pod.any(|(name, value)| name.to_lowercase().contains("revision") && value == "1");
     annotations.any(asks_for_restart) || has_revision
 }
 
-/// Whether a sidecar or a flag suggests that changed files are read again.
+/// Whether a sidecar or a flag suggests that the app reloads its files.
 fn reloads_files(workload: &Workload) -> bool {
     // Match whole words, so that `--preload` does not count. Also exclude `--no-reload`.
     let suggests_it = |text: &String| {

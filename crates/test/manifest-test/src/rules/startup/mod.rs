@@ -62,7 +62,7 @@ fn measured_start(case: &Case<'_>, member: &Member) -> Option<Finding> {
     Some(finding.caused_by(&member.name).with_basis(basis).advice_if(!is_certain).with_decision(text, vec![change]))
 }
 
-/// Reports a liveness probe that kills a slowly starting app, because there is no startup probe to delay it.
+/// Reports a liveness probe that kills a slow-starting app. The cause is a missing startup probe.
 fn startup(case: &Case<'_>) -> Option<Finding> {
     let container = case.workload.container();
     let liveness = container.liveness_probe.as_deref().filter(|_| container.startup_probe.is_none())?;

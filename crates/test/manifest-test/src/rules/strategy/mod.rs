@@ -28,7 +28,7 @@ fn strategy(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let limits = workload.limits();
     let is_recreate = workload.strategy == Strategy::Recreate;
-    // The user may have chosen this strategy to keep two pods from running together, even if nothing else says so.
+    // The strategy itself may be the only sign that two pods must not run together.
     let may_be_deliberate = workload.role == Role::Singleton(Singleton::NoOverlap);
     if !(case.overlaps_during_rollout() || may_be_deliberate)
         || !(is_recreate || limits.is_some_and(|limits| limits.max_unavailable >= workload.replicas))
@@ -56,8 +56,8 @@ fn strategy(case: &Case<'_>) -> Option<Finding> {
     let value = match is_recreate {
         _ if case.has_exclusive_volume() => None,
         true => may_surge.then(|| "RollingUpdate".into()),
-        // Prefer `maxUnavailable: 0`. Use 1 if the workload has several replicas with resource requests. An old pod
-        // then makes room for its replacement.
+        // Prefer `maxUnavailable: 0`. If the workload has several replicas and requests resources, use 1 instead. An
+        // old pod then makes room for its replacement.
         false if may_surge && (workload.replicas == 1 || workload.placement.requests == Amounts::default()) => {
             Some(serde_json::Value::from(0))
         }

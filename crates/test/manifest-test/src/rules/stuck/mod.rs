@@ -28,8 +28,8 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(stuck), Detector::BothDi
 /// Reports an ordinary rollout that does not finish.
 fn stuck(case: &Case<'_>) -> Option<Finding> {
     let stall = case.behavior.observations.get(&Check::Rollout)?.stall.as_ref();
-    // If the rollout of a simulated app times out without a known blocker, the test cluster is at fault. That case is
-    // reported as a warning instead.
+    // A simulated app's rollout may time out without a known blocker. The test cluster is then at fault, so Squall
+    // prints a warning instead of a finding.
     let obstacle = stall.filter(|obstacle| obstacle.blocker.is_some() || case.runs_real_program())?;
     let is_for_lack_of_nodes =
         obstacle.blocker == Some(Blocker::Unschedulable) && !case.workload.placement.is_conclusive;

@@ -32,7 +32,8 @@ fn surge_room(case: &Case<'_>) -> Option<Finding> {
         placement.requests.formatted().map(|(name, amount)| format!("{amount} {name}")).collect();
     let requests = amounts.join(" and ");
     let pointer = case.in_container("/resources");
-    // The checks ran with fewer pods than declared, and those pods fit. Test whether the declared replicas fit too.
+    // The checks may have run with fewer pods than the manifest declares. Make sure that the nodes can hold all
+    // declared replicas too.
     let is_oversized = |capacity: &i32| *capacity < workload.replicas && !case.behavior.observations.is_empty();
     if let Some(capacity) = placement.capacity.filter(is_oversized) {
         let message = format!("the nodes hold only {capacity} of its {} pods, at {requests} each", workload.replicas);

@@ -26,8 +26,8 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(target_port), Detector::
 
 const CORRECT_OR_REMOVE: &str = "Correct the name, or remove the port if nothing uses it.";
 
-/// Reports a Service whose target port is not mentioned anywhere in the pod. A numeric target port is reported only if
-/// the pod declares another port that no Service uses.
+/// Reports a Service whose target port is not mentioned anywhere in the pod. A port number needs further evidence: the
+/// pod declares a different port, and no Service uses that port.
 fn target_port(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let entry = workload.entry.as_ref()?;
@@ -111,8 +111,8 @@ fn undeclared_port_name(case: &Case<'_>) -> Option<Finding> {
     })
 }
 
-/// Returns a declared container port that no Service points to. Only ports that may serve users count. Returns `None`
-/// unless there is exactly one such port.
+/// Returns the only declared container port that no Service uses; `None` if there are none or several. Ports that
+/// cannot serve users are ignored.
 fn unused_port<'a>(case: &Case<'a>) -> Option<&'a ContainerPort> {
     let workload = case.workload;
     let service_ports = workload.services.iter().flat_map(|index| &case.model.services[*index].spec.ports);
@@ -124,8 +124,8 @@ fn unused_port<'a>(case: &Case<'a>) -> Option<&'a ContainerPort> {
     unused.next().filter(|_| unused.next().is_none())
 }
 
-/// Whether a port evidently serves users. That is the case if its name is `http` or `web`. An unnamed port serves users
-/// if a probe opens a plain connection to it or requests `/` from it.
+/// Whether a port evidently serves users. A named port does if it is called `http` or `web`. An unnamed port does if it
+/// has a probe, unless that probe requests an HTTP path other than `/`.
 fn serves_users(workload: &Workload, port: &ContainerPort) -> bool {
     let is_probed = workload.running_containers().flat_map(probes).any(|probe| {
         let is_this_port =

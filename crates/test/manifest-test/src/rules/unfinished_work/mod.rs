@@ -46,8 +46,8 @@ fn killed_workers(case: &Case<'_>) -> Vec<Finding> {
     case.workload.chain.members().filter_map(|member| killed_worker(case, member)).collect()
 }
 
-/// Reports a real container that takes no requests, and still runs when its grace period ends. Squall cannot see
-/// whether it then loses work.
+/// Reports a real worker container that is still running at the end of its grace period. A worker is a container that
+/// serves no requests. Squall cannot see whether the kill loses any work.
 fn killed_worker(case: &Case<'_>, member: &Member) -> Option<Finding> {
     let workload = case.workload;
     let takes_requests = workload.measured(&member.name)?.protocol.is_some() && workload.role != Role::Worker;

@@ -18,7 +18,7 @@ pub const RULE: Rule = Rule(&Declaration {
 pub const DETECTORS: &[Detector] = &[Detector::Unexplained(wrong_guess)];
 
 /// Notes the errors that appear only if Squall's lenient guesses are wrong. A lenient guess makes the test easier to
-/// pass, such as the guess that the workload has no users.
+/// pass. For example, Squall may guess that the workload has no users.
 fn wrong_guess(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
     let errors = case.behavior.errors_without_guesses.iter();
     let errors: Vec<_> = errors.filter(|(rule, _)| findings.iter().all(|finding| finding.rule.id != **rule)).collect();
