@@ -69,8 +69,8 @@ fn tested_kind(object: &Object) -> Option<WorkloadKind> {
     }
 }
 
-/// Records that `source` gets no test of its own, because the Argo Rollout `rollout` uses its pod template. Both
-/// arguments are indexes of documents.
+/// Excludes `source` from the tests, because it supplies the pod template of the Argo Rollout `rollout`. Both arguments
+/// are indexes of documents.
 fn set_aside(manifests: &mut Manifests, source: usize, rollout: usize) {
     let (document, rollout) = (manifests.document(source), manifests.document(rollout));
     let is_scaled_down = ["onsuccess", "progressively"].contains(&rollout.text("/spec/workloadRef/scaleDown"));
@@ -145,8 +145,8 @@ fn testable(manifests: &mut Manifests, specs: Vec<WorkloadSpec>) -> Vec<Workload
     specs
 }
 
-/// Returns an error message if a readiness or startup probe uses a port name that its container does not declare.
-/// Such a probe can never succeed.
+/// Returns an error message if a readiness or startup probe uses an undeclared port name. Such a probe can never
+/// succeed.
 fn undeclared_probe_port(spec: &WorkloadSpec) -> Option<String> {
     spec.running_containers().find_map(|container| {
         let mut ports =

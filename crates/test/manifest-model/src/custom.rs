@@ -51,7 +51,7 @@ pub struct Field {
 }
 
 impl Custom {
-    /// Returns the kind in a form that cannot be mistaken for a built-in one.
+    /// Returns a name for the kind, such as `Knative Service`. The name cannot be mistaken for a built-in kind.
     #[must_use]
     pub fn title(&self) -> String {
         match (&self.dialect, self.kind.as_str()) {
@@ -61,7 +61,8 @@ impl Custom {
         }
     }
 
-    /// Returns the JSON pointer of the mapping with `maxSurge` and `maxUnavailable`, if they have an effect.
+    /// Returns the JSON pointer of the mapping that holds `maxSurge` and `maxUnavailable`; `None` if those fields have
+    /// no effect.
     pub(super) fn limits_pointer(&self) -> Option<&'static str> {
         match &self.dialect {
             Dialect::Rollout(rollout) => (rollout.method == Method::Canary).then_some("/spec/strategy/canary"),

@@ -1,4 +1,4 @@
-//! Reads the durations in what the user states about an app.
+//! Parses the durations in the user's settings for an app.
 
 use std::time::Duration;
 

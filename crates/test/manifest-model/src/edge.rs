@@ -21,7 +21,7 @@ pub struct Edge {
     /// Whether GKE's load balancer is assumed to send requests directly to the pods. GKE does so by default, but some
     /// clusters use the Service's node port instead.
     pub assumes_endpoint_groups: bool,
-    /// The health checks of a load balancer that sends only to nodes with pods.
+    /// The health checks with which a load balancer finds the nodes that have pods.
     pub node_checks: Option<NodeChecks>,
     /// The host name of the requests; empty if any will do.
     pub host: String,
@@ -33,12 +33,13 @@ pub struct Edge {
     pub route_document: Option<usize>,
     /// The mistakes in the routes to the workload's Services.
     pub faults: Vec<RouteFault>,
-    /// How the NetworkPolicies block the edge's connections to the pods, if they do.
+    /// How the NetworkPolicies block the edge's connections to the pods; `None` if the connections may get through.
     pub block: Option<PolicyBlock>,
-    /// Whether the manifests alone show that requests fail. A rule reports why, and no requests are sent through the
-    /// edge.
+    /// Whether the manifests alone show that requests fail. In that case, a finding explains why, and the test sends no
+    /// requests through the edge.
     pub is_broken: bool,
-    /// Whether a readiness gate keeps a new pod unready until the edge has registered it. Always false if `is_broken`.
+    /// Whether a readiness gate keeps a new pod unready until the edge has registered the pod. Always false if
+    /// `is_broken`.
     pub has_readiness_gates: bool,
 }
 
@@ -73,7 +74,7 @@ impl Edge {
 /// How the NetworkPolicies block an edge's connections to a workload's pods.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PolicyBlock {
-    /// The index of the document with the policy that comes closest to allowing the edge.
+    /// The document index of the policy that comes closest to allowing the edge.
     pub document: usize,
     /// What the policies lack.
     pub reason: BlockReason,

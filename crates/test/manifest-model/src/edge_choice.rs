@@ -136,13 +136,13 @@ impl Finder<'_> {
         Some(edge)
     }
 
-    /// Returns what the user states about the edge of a workload. The project-wide settings fill in the rest, unless
-    /// the app and the project name different kinds of edge (`profile`).
+    /// Returns what the user states about the edge of a workload. Unset fields come from the project-wide settings.
+    /// Those settings are ignored if their `profile` differs from the app's.
     fn stated(&self, workload: &App) -> Settings {
         layered(workload.facts.edge.clone(), self.project.clone())
     }
 
-    /// Returns a candidate for each route to an entry, and one for the load balancer of its Service.
+    /// Returns one candidate for each route to an entry, and one for the load balancer of the entry's Service.
     fn candidates(&self, workload: &App, entry: &Entry) -> Vec<Candidate<'_>> {
         let references = self.references.get(&entry.service).into_iter().flatten();
         let mut seen = BTreeSet::new();
@@ -174,8 +174,8 @@ impl Finder<'_> {
         } else if balancer.is_some() || (candidates.is_empty() && is_stated) {
             candidates.extend(self.candidate(workload, entry.service, None));
         }
-        // Mistakes in routes are reported as part of an edge. So a faulty route to any of the workload's Services needs
-        // an edge, even if no route leads to the entry. That edge gets no requests.
+        // Mistakes in routes are reported as part of an edge. If no route leads to the entry, add an edge just to
+        // report faulty routes to the workload's Services. That edge gets no requests.
         let mut others = workload.services.iter().filter_map(|index| self.references.get(index)).flatten();
         if candidates.is_empty() && others.any(|reference| self.fault_kind(workload, reference).is_some()) {
             let basis = "no route leads to its entry".to_owned();
@@ -190,8 +190,8 @@ impl Finder<'_> {
         candidates
     }
 
-    /// Returns the candidate for a route, or for the Service's load balancer. Returns `None` if such a load balancer
-    /// would behave like the Service itself, which every check tests anyway.
+    /// Returns the candidate for a route, or for the Service's load balancer. A load balancer that behaves like the
+    /// Service itself gets no candidate, because every check already tests the Service.
     fn candidate<'r>(&self, workload: &App, service: usize, reference: Option<&'r Reference>) -> Option<Candidate<'r>> {
         let service = &self.services[service].object;
         let route = reference.map(|reference| self.manifests.document(reference.document));
@@ -225,7 +225,7 @@ impl Finder<'_> {
         let fault = |reference: &Reference| {
             let kind = self.fault_kind(workload, reference)?;
             let is_certain = match kind {
-                // ingress-nginx also looks a port up by the Service's `targetPort`.
+                // ingress-nginx also accepts the Service's `targetPort` as the port of a backend.
                 FaultKind::Port { is_target_port, .. } => !(is_target_port && self.is_nginx(workload, reference)),
                 FaultKind::Grant { has_all_grants } => has_all_grants,
                 FaultKind::Name { is_typo, .. } => is_typo,
@@ -238,12 +238,12 @@ impl Finder<'_> {
             let pointer = reference.backend.pointer.clone();
             Some(RouteFault { document, pointer, service, port_index, kind, is_certain, may_be_nginx })
         };
-        // A backend appears once for each host name and match of its rule, so skip the repeats.
+        // Skip repeats. A backend is listed once for each host name and each match condition in its rule.
         references.filter(|one| seen.insert((one.document, &one.backend.pointer))).filter_map(fault).collect()
     }
 
-    /// Returns what is wrong with a backend. The restrictions of the detected controller do not apply if the user
-    /// states a different controller.
+    /// Returns what is wrong with a backend. If the user states a different controller, the restrictions of the
+    /// detected controller are ignored.
     fn fault_kind(&self, workload: &App, reference: &Reference) -> Option<FaultKind> {
         reference.fault.clone().or_else(|| {
             let service = &self.services[reference.service].object;
@@ -256,7 +256,8 @@ impl Finder<'_> {
         })
     }
 
-    /// Whether the settings of a GKE cluster, and not the manifests, decide how an Ingress reaches its Service.
+    /// Whether GKE may send the Ingress's requests to instance groups instead of directly to pods. The cluster's
+    /// settings then decide, because the manifests leave the choice open.
     fn may_use_instance_groups(&self, reference: &Reference) -> bool {
         let service = &self.services[reference.service];
         self.manifests.document(reference.document).kind() == "Ingress"
@@ -270,8 +271,8 @@ impl Finder<'_> {
             && candidate.is_some_and(|candidate| candidate.settings.profile == Some(ProfileName::IngressNginx))
     }
 
-    /// Returns a fault if the edge times out before the app responds. Every route must allow the time of a usual
-    /// request (`answersIn`). Only one route has to allow the time of the longest request (`longestRequest`).
+    /// Returns a fault if the edge times out before the app responds. A timeout below `answersIn` is always a fault. A
+    /// timeout below `longestRequest` is a fault only if no route waits long enough.
     fn timeout_fault(&self, workload: &App, entry: &Entry, edge: &Edge) -> Option<RouteFault> {
         let answers_in = workload.facts.answers_in.unwrap_or_default();
         let needed = answers_in.max(workload.facts.traffic.longest_request.unwrap_or_default());
@@ -317,7 +318,7 @@ impl Finder<'_> {
     }
 }
 
-/// Fills in the unset fields of `settings` from `fallback`, unless the two name different profiles.
+/// Fills in the unset fields of `settings` from `fallback`. A `fallback` with a conflicting profile is ignored.
 fn layered(settings: Settings, fallback: Settings) -> Settings {
     let is_other_profile = settings.profile.zip(fallback.profile).is_some_and(|(one, other)| one != other);
     if is_other_profile { settings } else { settings.or(fallback) }

@@ -15,7 +15,7 @@ use super::profile::knowledge::{INFRASTRUCTURE, ProxyKind, proxies};
 use super::profile::traffic::Entry;
 use super::reading::network_policy::PolicyPeer;
 
-/// The label in which the apiserver repeats the name of each namespace.
+/// The label that holds a namespace's name. The apiserver adds it to every namespace.
 pub const NAMESPACE_NAME_LABEL: &str = "kubernetes.io/metadata.name";
 /// The maximum number of peers (`from` items) in the policies of one workload. With more, the edge is assumed to get
 /// through.
@@ -131,8 +131,8 @@ impl<'a> Policies<'a> {
         Some(self.manifests.namespace(name)?.content.metadata.labels.clone())
     }
 
-    /// Returns the pods that could be the ingress controller. If the controller's namespace or labels are unknown, they
-    /// are assumed to match `peers`.
+    /// Returns the pods that could be the ingress controller. An unknown namespace or label is assumed to match
+    /// `peers`.
     fn places(&self, workload: &App, edge: &Edge, peers: &[(&Object, &PolicyPeer)]) -> Vec<Peer> {
         let peers = peers.iter().map(|(_, peer)| *peer);
         if let Some(namespace) = &edge.settings.namespace {
@@ -175,8 +175,8 @@ fn is_outside(edge: &Edge) -> bool {
     edge.profile.is_cloud() || edge.profile.name == ProfileName::KubeProxy
 }
 
-/// Reports the edge as possibly blocked if `peers` allow the usual namespace of the wrong controller. For example, they
-/// allow only Traefik's namespace, but `profile` is ingress-nginx.
+/// Reports the edge as possibly blocked if `peers` allow the usual namespace of the wrong controller. For example, the
+/// peers allow only Traefik's namespace, but `profile` is ingress-nginx.
 fn other_controller(profile: ProfileName, peers: &[(&Object, &PolicyPeer)]) -> Option<PolicyBlock> {
     let named = |peer: &PolicyPeer| {
         let wanted = wanted(peer.namespace_selector.as_ref());

@@ -115,7 +115,7 @@ pub enum ContainerRole {
 }
 
 impl ContainerRole {
-    /// Returns the value of `role` that states this role.
+    /// Returns the role as it is written in the `role` setting.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -151,7 +151,7 @@ impl Shutdown {
     /// The other plausible behaviors of an unknown app.
     pub const ALTERNATIVES: [Self; 4] = [Self::Immediate, Self::Delay, Self::Drain, Self::Ignore];
 
-    /// Returns the value of `onSigterm` that states this behavior.
+    /// Returns the behavior as it is written in the `onSigterm` setting.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -203,7 +203,7 @@ impl Program {
         Self { command: vec![path.trim().into()], ..Self::default() }
     }
 
-    /// Returns the program that an image `process:PATH[:TAG]` names; `None` for any other image.
+    /// Returns the program for an image of the form `process:PATH[:TAG]`; `None` for any other image.
     #[must_use]
     pub fn from_image(image: &str) -> Option<Self> {
         process_path_and_tag(image).map(|(path, _)| Self::from_path(path))

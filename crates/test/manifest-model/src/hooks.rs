@@ -37,7 +37,7 @@ pub enum PreStop {
 pub struct MalformedSleep {
     /// Describes the mistake. The text completes the sentence "the `preStop` hook of container web ...".
     pub mistake: &'static str,
-    /// The intended duration, if the hook is evidently meant to do nothing but sleep.
+    /// The intended duration. This is set only if the hook is evidently meant just to sleep.
     pub intended: Option<Duration>,
 }
 
@@ -48,7 +48,7 @@ pub struct MissingProgram {
     pub hook: &'static str,
     /// The name of the program.
     pub program: String,
-    /// The mistake in the command, if the hook would fail regardless of the image.
+    /// The mistake in the command; `None` if the failure depends on the image.
     pub malformed: Option<MalformedSleep>,
 }
 
@@ -99,7 +99,7 @@ pub fn standard_program(hook: &LifecycleHandler) -> Option<&str> {
     (COMMANDS.shells.contains(name) || COMMANDS.utilities.contains(name)).then_some(name)
 }
 
-/// Returns the mistake of a hook whose `sleep` command cannot work.
+/// Returns the mistake in a hook's `sleep` command; `None` if no mistake is found.
 #[must_use]
 pub fn malformed_sleep(hook: &LifecycleHandler) -> Option<MalformedSleep> {
     let command = &hook.exec.as_ref()?.command;
@@ -135,7 +135,7 @@ pub fn malformed_sleep(hook: &LifecycleHandler) -> Option<MalformedSleep> {
     Some(MalformedSleep { mistake, intended })
 }
 
-/// Whether a script starts with a `sleep` whose operands are invalid, and has no later command that could wait instead.
+/// Whether a script starts with an invalid `sleep` command, and no later command could wait instead.
 fn fails_in_first_statement(script: &str, statements: &[Vec<&str>]) -> bool {
     let [first, rest @ ..] = statements else { return false };
     let [_, time, operands @ ..] = first.as_slice() else { return false };

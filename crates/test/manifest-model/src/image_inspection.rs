@@ -34,7 +34,7 @@ pub struct Inspection {
     pub id: String,
     /// Whether the user and the host allow the image to run.
     pub may_run: bool,
-    /// The container with the image's defaults for its command, its variables and its stop signal.
+    /// The container, with the image's default command, variables and stop signal filled in.
     pub effective: Container,
     /// The signal that stops the container.
     pub stop_signal: String,
@@ -111,7 +111,7 @@ fn defines_path(manifests: &Manifests) -> bool {
     objects.any(|object| object.content.data().contains_key("PATH"))
 }
 
-/// Returns the usual name of the signal that a Dockerfile's `STOPSIGNAL` gives by name or by number.
+/// Converts a Dockerfile's `STOPSIGNAL`, such as `3` or `quit`, to a signal name such as `SIGQUIT`.
 fn signal_name(written: Option<&str>) -> String {
     let written = written.filter(|text| !text.is_empty()).unwrap_or(DEFAULT_SIGNAL).to_ascii_uppercase();
     let name = match written.trim_start_matches("SIG") {

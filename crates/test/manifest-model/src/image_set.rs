@@ -1,5 +1,5 @@
-//! Adds real images to a model. The model still simulates its containers, and [`Model::with_real_containers`] returns a
-//! copy that runs them.
+//! Adds real images to a model. The model still simulates its containers. [`Model::with_real_containers`] returns a
+//! copy of the model that runs the images.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ impl Model {
         self.reanalyze(|model, _, workload| App { inspections: model.inspect(workload), ..workload.app.clone() });
     }
 
-    /// Copies the images and the measurements of `original`, which is this model before fixes were applied. The
+    /// Copies the images and the measurements from `original`. That argument is the same model without the fixes. The
     /// measurements remain valid, because no fix changes what a container runs.
     pub fn inherit_images(&mut self, original: &Self) {
         let Some(images) = &original.images else { return };
@@ -46,7 +46,7 @@ impl Model {
         });
     }
 
-    /// Returns the model in which every workload that can run its real images does so.
+    /// Returns a copy of the model in which the workloads run their real images wherever possible.
     #[must_use]
     pub fn with_real_containers(&self) -> Self {
         let mut model = self.clone();

@@ -1,8 +1,8 @@
-//! The typed model of a target (a set of objects that are deployed together). The model is built once and is the only
-//! input from which `squall test` plans its checks, applies its rules and writes its reports.
+//! The typed model of a target (a set of objects that are deployed together). The model is built once. `squall test`
+//! uses only the model to plan checks, apply rules and write reports.
 //!
-//! [`Model::new`] in `assembly` builds it in layers. Each layer is finished before the next one starts, and uses only
-//! earlier layers. The lower-case names below are modules.
+//! [`Model::new`] in `assembly` builds the model in layers. Each layer is finished before the next one starts, and uses
+//! only earlier layers. The lower-case names below are modules.
 //!
 //! 1. [`Manifests`]: `reading` decides which objects a cluster accepts, and turns each document into its [`Content`].
 //!    No other code sees JSON.

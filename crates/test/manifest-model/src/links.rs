@@ -85,8 +85,8 @@ impl Deref for LinkedWorkload {
 }
 
 impl LinkedWorkload {
-    /// Whether the manifest or the cluster keeps all pods on one node. Pod affinity counts only if it selects the
-    /// workload's own pods, or another workload with the same volume claim.
+    /// Whether the manifest or the cluster keeps all pods on one node. Pod affinity counts in two cases: it selects the
+    /// workload's own pods, or it selects another workload with the same volume claim.
     #[must_use]
     pub fn stays_on_one_node(&self) -> bool {
         self.restriction() == Some(Pin::Node)
@@ -95,7 +95,7 @@ impl LinkedWorkload {
             || self.placement.disks.iter().any(|disk| disk.follows_other_user)
     }
 
-    /// Whether the pods have a node selector for a custom label. Such a selector often pins them to one node.
+    /// Whether the pods have a node selector for a custom label. Such a selector often pins the pods to one node.
     #[must_use]
     pub fn may_select_one_node(&self) -> bool {
         self.placement.nodes.is_none()
@@ -160,8 +160,8 @@ impl PodIndex {
         index
     }
 
-    /// Returns the indexes of the documents whose pods match `selector`. `required` holds labels that the selector
-    /// requires, and only serves to narrow the search.
+    /// Returns the indexes of the documents whose pods match `selector`. `required` holds labels that every match has.
+    /// These labels only speed up the search.
     fn select(&self, namespace: &str, required: &Labels, selector: &Selector) -> Vec<usize> {
         let lists = required.iter().map(|(key, value)| self.by_label.get(&[namespace, key, value].map(str::to_owned)));
         let shortest =
@@ -209,8 +209,8 @@ fn services(manifests: &Manifests, specs: &[WorkloadSpec], pods: &PodIndex) -> V
     let runtime_labels: BTreeSet<&str> = phase_labels.map(String::as_str).chain(ORDINAL_LABELS).collect();
     let service = |object: &Object| {
         let mut spec = object.content.service()?.clone();
-        // Argo Rollouts adds a hash label to the selector of a Service, and a Service that was exported from a cluster
-        // still has it. No pod template has that label, so ignore it.
+        // A Service exported from a cluster may select the hash label of Argo Rollouts. No pod template has that label,
+        // so ignore it.
         spec.selector.remove(ROLLOUT_HASH_LABEL);
         if spec.selector.is_empty() || spec.r#type == "ExternalName" {
             return None;
@@ -240,7 +240,7 @@ fn budgets(manifests: &Manifests, specs: &[WorkloadSpec], pods: &PodIndex) -> Ve
     manifests.objects_of("PodDisruptionBudget").filter_map(budget).collect()
 }
 
-/// Returns the indexes of the workloads that `documents` define. `specs`, `documents` and the result are all in
+/// Maps the indexes of documents to the indexes of their workloads. `specs`, `documents` and the result are all in
 /// document order.
 fn workloads_of(specs: &[WorkloadSpec], documents: &[usize]) -> Vec<usize> {
     documents.iter().filter_map(|index| specs.binary_search_by_key(index, |spec| spec.object.document).ok()).collect()

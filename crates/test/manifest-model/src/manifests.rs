@@ -1,4 +1,4 @@
-//! The documents of a [`Target`], classified as accepted by a cluster, rejected, or of a custom kind.
+//! Sorts the documents of a [`Target`] into objects that a cluster accepts, rejected objects, and custom objects.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use super::reading::webhooks::Webhook;
 /// The maximum number of workloads in one target.
 pub const MAX_WORKLOADS: usize = 500;
 
-/// The validated documents of a target, with their problems and the workloads that are not tested.
+/// The validated documents of a target. This also lists their problems and the untested workloads.
 #[derive(Debug, Clone, Default)]
 pub struct Manifests {
     /// The documents as the user wrote them. The other fields refer to a document by its index.
@@ -73,7 +73,7 @@ impl Manifests {
         &self.target.documents[index]
     }
 
-    /// Returns the content of a document, with Kubernetes' defaults if it is an accepted object.
+    /// Returns the content of a document. The content of an accepted object includes Kubernetes' defaults.
     #[must_use]
     pub fn content(&self, index: usize) -> &Content {
         &self.contents[index]
@@ -94,15 +94,15 @@ impl Manifests {
         self.objects_of("MutatingWebhookConfiguration").chain(self.objects_of("ValidatingWebhookConfiguration"))
     }
 
-    /// Returns each admission webhook with its configuration, and its index in that configuration.
+    /// Returns each admission webhook, together with its configuration object and the webhook's index there.
     pub fn webhooks(&self) -> impl Iterator<Item = (&Object, usize, &Webhook)> {
         self.webhook_configurations().flat_map(|object| {
             object.content.webhooks().iter().enumerate().map(move |(index, webhook)| (object, index, webhook))
         })
     }
 
-    /// Returns the namespace and the name of each Service to which the apiserver sends requests, for an admission
-    /// webhook or an aggregated API.
+    /// Returns the namespace and the name of each Service that the apiserver calls. Such a Service provides an
+    /// admission webhook or an aggregated API.
     pub(super) fn apiserver_callees(&self) -> impl Iterator<Item = [&str; 2]> {
         let apis = self.objects.iter().filter_map(|object| {
             let Details::ApiService(service) = &object.content.details else { return None };

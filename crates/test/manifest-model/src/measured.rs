@@ -20,7 +20,7 @@ const FAST_START: Duration = Duration::from_millis(500);
 const MIN_DELAY: Duration = Duration::from_secs(2);
 /// The measurement error of a shutdown delay. The last successful connection may start this long before the delay ends.
 const DELAY_TOLERANCE: Duration = Duration::from_millis(300);
-/// The bounds of the time for which a measurement waits for an exit, in seconds.
+/// The shortest and the longest timeout for a measured container to exit, in seconds.
 const STOP_TIMEOUT_SECONDS: [i64; 2] = [8, 60];
 
 /// The result of running a workload's real images: each measured container by name, or why the pods did not work.
@@ -31,7 +31,8 @@ pub type Measurement = Result<BTreeMap<String, Measured>, Failure>;
 pub struct Measured {
     /// The protocol of its port; `None` if no port responded.
     pub protocol: Option<Protocol>,
-    /// Its start time, rounded down to its class. It is rounded down because a busy machine can only slow a start.
+    /// How long it takes to start, rounded down to its class. Rounding up would be wrong, because a busy machine only
+    /// makes a start slower.
     pub starts_in: Option<Duration>,
     /// After the container starts, its liveness probe fails for at least this long. Without a liveness probe, this time
     /// refers to the startup probe.
@@ -40,8 +41,8 @@ pub struct Measured {
     pub runs_for: Duration,
     /// Whether it exits by itself after its stop signal.
     pub exits: bool,
-    /// What it does on its stop signal; `None` if it has no port. Also `None` if it stops accepting connections, but
-    /// the measurement did not show what happens to open requests.
+    /// What it does on its stop signal; `None` if it has no port. The value is also `None` if the container stops
+    /// accepting connections and its handling of open requests is unknown.
     behavior: Option<Shutdown>,
     delay: Duration,
     closes_idle: Option<bool>,

@@ -1,5 +1,5 @@
-//! Finds the proxy that a service mesh injects into a pod, from the labels and annotations of the pod and of its
-//! Namespace. The settings of the mesh as a whole are not in the manifests, so their defaults are assumed.
+//! Finds the proxy that a service mesh injects into a pod. The evidence is the labels and annotations of the pod and
+//! its Namespace. The settings of the mesh as a whole are not in the manifests, so their defaults are assumed.
 
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ const CONSUL_STARTUP: &str = "consul.hashicorp.com/sidecar-proxy-lifecycle-start
 const KUMA_INJECT: &str = "kuma.io/sidecar-injection";
 const ISTIO_NATIVE: &str = "sidecar.istio.io/nativeSidecar";
 const ISTIO_INJECT: &str = "sidecar.istio.io/inject";
-/// The names that Linkerd's annotation for a native sidecar has had.
+/// The current and former names of Linkerd's annotation for a native sidecar.
 const LINKERD_NATIVE: [&str; 3] = [
     "config.linkerd.io/proxy-enable-native-sidecar",
     "config.beta.linkerd.io/proxy-enable-native-sidecar",
@@ -58,7 +58,7 @@ pub enum MeshKind {
 pub struct Mesh {
     /// The mesh.
     pub kind: MeshKind,
-    /// How long the proxy accepts requests after the pod's deletion; `None` if it waits until they stop.
+    /// How long the proxy accepts requests after the pod's deletion; `None` if the proxy waits until the requests stop.
     pub serves_for: Option<Duration>,
     /// Whether the other containers start only when the proxy is ready; `None` if the manifests do not say.
     pub holds_app: Option<bool>,
@@ -92,8 +92,8 @@ impl MeshKind {
         }
     }
 
-    /// Describes the assumption that the proxy is an ordinary container, and the setting with which the user can
-    /// correct it.
+    /// Describes the assumption that the proxy is an ordinary container. The text also tells the user how to correct
+    /// the assumption.
     #[must_use]
     pub fn assumption(self) -> String {
         let (version, annotation) = match self {
@@ -215,7 +215,7 @@ fn is_istio_injected(workload: &App, namespace: Option<&ObjectMeta>) -> bool {
     }
 }
 
-/// Returns how long Istio's proxy drains, and whether the app waits for it to start.
+/// Returns how long Istio's proxy drains, and whether the app waits until the proxy has started.
 fn istio_settings(annotation: Option<&String>) -> (Option<Duration>, Option<bool>) {
     let config = annotation.map(|text| IstioConfig::read(text)).unwrap_or_default();
     ((!config.waits_for_connections).then_some(config.drain.unwrap_or(ISTIO_DRAIN)), config.holds_app)

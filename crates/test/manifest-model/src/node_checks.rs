@@ -16,11 +16,10 @@ const AWS_PREFIX: &str = "service.beta.kubernetes.io/aws-load-balancer-";
 const AWS_INTERVAL: u64 = 10;
 /// The default number of failed checks after which that controller's load balancers drop a node.
 const AWS_THRESHOLD: u64 = 2;
-/// How long an unknown load balancer is assumed to take to drop a node: three checks of 8 s, as in Google's cloud
-/// provider.
+/// The assumed time until an unknown load balancer drops a node: three checks of 8 s, as in Google's cloud provider.
 const ASSUMED_SECONDS: u64 = 24;
 
-/// What is known about the health checks with which a load balancer finds the nodes that have pods.
+/// What is known about a load balancer's health checks of nodes. The checks show which nodes have pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeChecks {
     /// The manifests or the user say how long the checks take to drop a node.
@@ -29,9 +28,9 @@ pub enum NodeChecks {
     Assumed,
 }
 
-/// Returns the settings of an [`Edge`](crate::Edge) that imitates the load balancer of `service`. Returns `None` unless
-/// that load balancer checks the health of nodes. `detected` holds the edge settings that the Service's annotations
-/// imply.
+/// Returns the settings of an [`Edge`](crate::Edge) that imitates the load balancer of `service`. Returns `None` if
+/// that load balancer does not check the health of nodes. Also returns `None` if each new pod becomes available on the
+/// same node before the old pod stops. `detected` holds the edge settings that the Service's annotations imply.
 pub fn find(
     workload: &LinkedWorkload,
     service: &Service,

@@ -110,7 +110,7 @@ pub enum VolumeKind {
     Shared,
 }
 
-/// A node of the test cluster that stands in for a node that the user has stated.
+/// A node in the test cluster. It represents one of the nodes in the project file.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TestNode {
     /// The labels and the taints. The node has no name yet, and its hostname label is empty.
@@ -223,7 +223,7 @@ impl Amounts {
         [("cpu", self.cpu.map(|amount| amount.0)), ("memory", self.memory.map(|amount| amount.0))]
     }
 
-    /// Returns the amounts that are set, as Kubernetes writes them, with the names of their resources.
+    /// Returns each resource's name with its amount in Kubernetes notation. Unset amounts are left out.
     pub fn formatted(self) -> impl Iterator<Item = (&'static str, String)> {
         let cpu = self.cpu.map(|amount| ("cpu", quantity::decimal(amount.0)));
         cpu.into_iter().chain(self.memory.map(|amount| ("memory", quantity::binary(amount.0))))

@@ -22,13 +22,13 @@ const TRANSIENT_TAINTS: [&str; 6] = [
     "karpenter.sh/disrupt",
     "karpenter.sh/unregistered",
 ];
-/// A label is ignored if more than this many nodes have it, each with a different value. Such a label identifies a
-/// node, and would prevent grouping.
+/// A label that differs on every node would prevent grouping. Such a label is ignored if it has more than this many
+/// values.
 const MAX_DISTINCT_VALUES: usize = 8;
 /// The number of levels of free capacity: 0 to 25% free, 25 to 50% free, and so on. Nodes that are otherwise equal are
 /// grouped only if they are at the same level.
 const FREE_LEVELS: i128 = 4;
-/// One mebibyte, to which memory is rounded up.
+/// One mebibyte, in thousandths of a byte. Memory is rounded up to whole mebibytes.
 const MEBIBYTE: i128 = (1 << 20) * 1_000;
 
 impl ClusterShape {

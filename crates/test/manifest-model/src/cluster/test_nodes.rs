@@ -1,7 +1,7 @@
 //! Chooses the nodes of the test cluster.
 //!
 //! The user can describe their cluster's nodes in the project file. These are the *stated nodes*. A small cluster is
-//! copied. A large one is scaled down: each workload gets a few nodes that can run it, from as many zones as possible.
+//! copied. A large one is scaled down: each workload gets a few suitable nodes in as many zones as possible.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -10,9 +10,10 @@ use squall_api::core::v1::Node;
 
 use super::shape::{ClusterShape, HOSTNAME_LABEL, NodeGroup, NodeTaint, TestNode, ZONE_LABEL};
 
-/// The zone of each node if the user states no nodes. The first zone is the one that fails.
+/// The zones of the default test nodes, which are used if there are no stated nodes. The first zone is the one that
+/// fails.
 const DEFAULT_ZONES: [&str; 4] = ["zone-a", "zone-a", "zone-b", "zone-c"];
-/// The zones over which nodes are distributed if their group specifies no zone.
+/// If a group specifies no zone, its nodes are distributed over these zones.
 const ASSUMED_ZONES: [&str; 3] = ["zone-a", "zone-b", "zone-c"];
 /// The maximum number of test nodes. Each node costs CPU time in every check.
 const MAX_TEST_NODES: usize = 10;
@@ -24,7 +25,7 @@ const KUBELET_LABELS: [[&str; 3]; 2] = [
     ["kubernetes.io/arch", "beta.kubernetes.io/arch", "amd64"],
 ];
 
-/// Equal nodes in one zone.
+/// A set of identical nodes in one zone.
 pub(super) struct Pool {
     pub count: u32,
     pub template: TestNode,
@@ -138,7 +139,8 @@ impl ClusterShape {
         // The check `node-lost` takes down the first node, so start with the node that the most workloads can use.
         chosen.sort_by_key(|pool| (Reverse(needs.iter().filter(|need| need.contains(pool)).count()), *pool));
         self.test_nodes = chosen.iter().map(|pool| pools[*pool].template.clone()).collect();
-        // Take down the zone to which the most workloads are confined. In a tie, take the one with more test nodes.
+        // Some workloads can run in only one zone. Take down the zone with the most such workloads. In a tie, take the
+        // zone with more test nodes.
         let harm = |zone: &&str| {
             let is_inside = |pool: &usize| pools[*pool].template.zone() == *zone;
             let confined = needs.iter().filter(|need| need.iter().all(is_inside)).count();

@@ -1,4 +1,4 @@
-//! Finds out on which nodes the volume of a claim can be used.
+//! Finds out which nodes can use the volume of a claim.
 //!
 //! The evidence is, in this order: the claim's access modes, a PersistentVolume in the manifests, a class in the
 //! project file, a StorageClass in the manifests, and the name of the class. Without any evidence, the volume is
@@ -21,15 +21,15 @@ pub struct Disk {
     pub kind: VolumeKind,
     /// Whether `kind` is only assumed, because nothing describes the claim's class.
     pub is_assumed: bool,
-    /// Whether the access mode is ReadWriteOncePod, which admits one pod even on the same node.
+    /// Whether the access mode is ReadWriteOncePod, which keeps out a second pod even on the same node.
     pub is_for_one_pod: bool,
     /// Whether this is a claim template of a StatefulSet, so that each pod has its own volume.
     pub is_template: bool,
     /// Whether a container uses the volume. A pod does not wait for an unused volume.
     pub is_mounted: bool,
-    /// The title of another workload that uses the claim.
+    /// The title (unique name) of another workload that uses the claim.
     pub other_user: Option<String>,
-    /// Whether the workload has pod affinity for the node of another workload that uses the claim.
+    /// Whether the workload's pod affinity puts it on the same node as another user of the claim.
     pub follows_other_user: bool,
     /// The requested size.
     pub size: String,
@@ -45,7 +45,7 @@ pub(super) struct Storage<'a> {
 }
 
 impl VolumeKind {
-    /// Returns the kind that the name of a provisioner, a driver or a class suggests.
+    /// Guesses the kind from the name of a provisioner, a driver or a class.
     pub(super) fn suggested_by(name: &str) -> Self {
         let name = name.to_ascii_lowercase();
         let kinds = [
@@ -57,8 +57,8 @@ impl VolumeKind {
         found.map_or(Self::Attached, |(kind, _)| *kind)
     }
 
-    /// Whether a volume is attached to one node at a time. The scheduler may still put a pod that needs the volume on
-    /// another node.
+    /// Whether a volume is attached to one node at a time. The scheduler may still choose another node for a pod that
+    /// needs the volume.
     #[must_use]
     pub const fn attaches(self) -> bool {
         matches!(self, Self::Attached | Self::Zonal)
@@ -92,8 +92,8 @@ impl<'a> Storage<'a> {
         }
         let class = claim.class.as_deref();
         let known = self.kind_of_volume(claim).or_else(|| self.kind_of_class(class));
-        // If a claim asks for an existing volume that the manifests do not describe, the volume could be of any kind.
-        // Assume a shared volume, which does not restrict the pods.
+        // An existing volume outside the manifests could be of any kind. Assume a shared volume, which does not
+        // restrict the pods.
         let is_static = class == Some("") || !claim.spec.volume_name.is_empty();
         let assumed = if is_static { VolumeKind::Shared } else { VolumeKind::suggested_by(class.unwrap_or_default()) };
         Some(Disk {

@@ -1,4 +1,4 @@
-//! Finds the mismatches between a container and its image that keep the container from working.
+//! Finds the reasons why a container cannot work with its image.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use super::files::{Files, Lookup};
 use super::first_process::{FirstProcess, inline_script};
 use crate::profile::knowledge::COMMANDS;
 
-/// The commands and keywords of shells, which need no file.
+/// Shell builtins and keywords. They need no executable file.
 const BUILTINS: &str = ". : alias builtin case cd command declare echo eval exec exit export false for function hash \
                         if kill let local printf pwd read set shopt source test time trap true type ulimit umask unset \
                         until wait while";
@@ -47,7 +47,7 @@ pub enum Defect {
     },
 }
 
-/// Finds missing programs in the commands that run after the container has started: its hooks and probes.
+/// Finds missing programs in a container's hooks and probes. These commands run after the container has started.
 pub struct LaterCommands<'a> {
     files: &'a Files<'a>,
     /// The words of the container's command, entry script and `postStart` hook. This startup code may create any
@@ -98,7 +98,7 @@ impl<'a> LaterCommands<'a> {
 ///
 /// - the command's first word;
 /// - the interpreter, if the first word names a script;
-/// - the first command of a `-c` script, if a failure of that command ends the script.
+/// - the first command of a `-c` script. This counts only if a failure of that command ends the script.
 pub fn missing_program(files: &Files<'_>, command: &[String]) -> Option<String> {
     let first = command.first()?;
     let path = match files.find(first) {
@@ -134,8 +134,8 @@ pub fn of_user(files: &Files<'_>, pod: &PodSpec, container: &Container) -> Optio
     Some(if is_root { Defect::RootUser } else { Defect::NamedUser { name: name.to_owned(), uid } })
 }
 
-/// Finds the capabilities that the container drops although its executable needs them. Linux refuses to execute a file
-/// whose effective capabilities are not all in the bounding set of the process.
+/// Finds the capabilities that the executable needs but the container drops. Linux refuses to execute a file if the
+/// bounding set of the process lacks any of the file's effective capabilities.
 pub fn of_capabilities(files: &Files<'_>, container: &Container, first_process: &FirstProcess) -> Option<Defect> {
     let context = container.security_context.as_ref().filter(|context| context.privileged != Some(true))?;
     let stated = context.capabilities.as_ref()?;

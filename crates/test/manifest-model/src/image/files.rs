@@ -1,11 +1,11 @@
-//! Looks programs up in an image, as a container would. A path that a volume covers has unknown contents.
+//! Looks up programs in an image, as a container would. The contents of paths under a volume mount are unknown.
 
 use std::path::{Path, PathBuf};
 
 use squall_api::core::v1::Container;
 use squall_image::{DEFAULT_PATH, Image};
 
-/// The size of the longest script that is analyzed.
+/// The maximum size of a script to analyze.
 const MAX_SCRIPT_BYTES: usize = 256 << 10;
 /// How many bytes of a shell's binary are searched for a string, such as the name of a BusyBox applet.
 const MAX_BUSYBOX_BYTES: u64 = 4 << 20;
@@ -77,7 +77,7 @@ impl<'a> Files<'a> {
         Lookup::Missing
     }
 
-    /// Returns a text file of the image; `None` if it is missing, hidden, binary or too long.
+    /// Returns a text file of the image; `None` if the file is missing, hidden by a volume, binary or too long.
     pub fn text(&self, path: impl AsRef<Path>) -> Option<String> {
         let path = self.unmounted(&Path::new(self.working_directory).join(path))?;
         let bytes = self.image.read_file(path, MAX_SCRIPT_BYTES as u64).ok()??;
@@ -101,8 +101,7 @@ impl<'a> Files<'a> {
         strings.clone().any(|text| text.starts_with(b"BusyBox")) && strings.any(|text| text == program.as_bytes())
     }
 
-    /// Whether `shell` is a copy of dash. It is recognized by the message "Illegal option", which only dash
-    /// capitalizes.
+    /// Whether `shell` is a copy of dash. Only dash contains the message "Illegal option" with a capital I.
     pub fn is_dash(&self, shell: &Path) -> bool {
         let Ok(Some(binary)) = self.image.read_file(shell, MAX_BUSYBOX_BYTES) else { return false };
         binary.split(|byte| *byte == 0).any(|text| text == b"Illegal option -o %s")
@@ -125,7 +124,7 @@ impl<'a> Files<'a> {
     }
 }
 
-/// Follows the links in the part of a path that exists.
+/// Resolves the symbolic links in the existing part of a path.
 fn canonical(image: &Image, path: &Path) -> PathBuf {
     let resolve = |ancestor: &Path| {
         let mut resolved = image.resolve(ancestor).ok()??;

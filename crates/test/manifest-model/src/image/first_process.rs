@@ -12,7 +12,7 @@ use crate::reading::package;
 
 /// The maximum number of programs that a command is followed through.
 const MAX_DEPTH: usize = 8;
-/// The words that start a statement without being its command.
+/// The words that can come before the command in a statement.
 const KEYWORDS: [&str; 9] = ["!", "builtin", "command", "do", "elif", "else", "if", "then", "{"];
 /// The commands that only prepare for the app, and cannot be the app itself.
 const PREPARATIONS: [&str; 7] = ["cd", "echo", "export", "mkdir", "set", "ulimit", "umask"];
@@ -30,11 +30,12 @@ pub enum FirstProcess {
         shell: String,
         /// The file that the shell runs; `None` for the script of `-c`.
         file: Option<String>,
-        /// The script's last command, which starts the app. `None` unless an `exec` in front would make the app PID 1.
+        /// The script's last command, which starts the app. This is set only if adding `exec` to that command would
+        /// make the app PID 1.
         last_command: Option<String>,
     },
-    /// An init program or a package manager whose child is a shell without a signal handler. The shell exits on
-    /// SIGTERM, which ends the container.
+    /// An init program or a package manager. Its child is a shell without a signal handler. The shell exits on SIGTERM,
+    /// which ends the container.
     Launcher {
         /// The name of the shell's parent.
         name: String,
@@ -112,8 +113,8 @@ fn follow(files: &Files<'_>, line: &[String], depth: usize) -> Option<FirstProce
     }
 }
 
-/// Returns the `package.json` script that a package manager's arguments select; `None` if a shell other than `sh` may
-/// run it.
+/// Returns the `package.json` script that a package manager runs for `arguments`. Returns `None` if the script might
+/// run in a shell other than `sh`.
 fn package_script(files: &Files<'_>, arguments: &[String]) -> Option<String> {
     if files.text(".yarnrc.yml").is_some() || files.text(".npmrc").is_some_and(|text| text.contains("shell")) {
         return None;
@@ -123,8 +124,8 @@ fn package_script(files: &Files<'_>, arguments: &[String]) -> Option<String> {
     package::script(&files.text("package.json")?, name)
 }
 
-/// Splits the arguments of a shell into the letters of its flags, and its operands. Returns `None` for a shell that
-/// reads further files or standard input.
+/// Splits the arguments of a shell into flag letters and operands. Returns `None` for a shell that reads further files
+/// or standard input.
 fn split_flags(arguments: &[String]) -> Option<(String, &[String])> {
     let mut flags = String::new();
     let mut rest = arguments;
@@ -175,8 +176,8 @@ fn run(files: &Files<'_>, script: &Invocation<'_>, depth: usize) -> Option<First
 
 /// Whether a shell certainly keeps running during the last statement of its `-c` script.
 ///
-/// If that statement is a simple command, bash and BusyBox implicitly `exec` it. So does dash from 0.5.11, except on
-/// Debian and Ubuntu, which patch that out.
+/// If that statement is a simple command, bash and BusyBox implicitly `exec` it. Since version 0.5.11, dash does too,
+/// but Debian and Ubuntu remove that behavior.
 fn stays_after_inline_script(files: &Files<'_>, shell: &str, last: &str) -> bool {
     let unquoted = shlex::split(last).unwrap_or_default();
     let has = |operator: &str| unquoted.iter().any(|word| word == operator);
