@@ -1,11 +1,11 @@
-//! Finds the pod templates in an object of a custom kind, whose schema Squall does not know.
+//! Finds the pod templates in a custom resource, without knowing its schema.
 
 use serde_json::Value;
 
 use crate::change::escape;
 use crate::target::Document;
 
-/// How many levels below `spec` a pod template is looked for.
+/// The maximum depth of a pod template below `spec`.
 const MAX_DEPTH: usize = 5;
 
 /// Returns the first two pod templates of an object, each with its JSON pointer.

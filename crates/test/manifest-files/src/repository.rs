@@ -1,4 +1,4 @@
-//! Paths relative to the root of the repository, which stay the same wherever a test is started.
+//! Makes paths relative to the root of the repository. Such paths do not depend on the working directory.
 
 use std::path::{Component, Path, PathBuf};
 

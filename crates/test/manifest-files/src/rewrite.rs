@@ -1,4 +1,4 @@
-//! Reads the files that fixes change, and replaces them. Nothing outside the project is ever written.
+//! Reads and replaces files in order to apply fixes. Nothing outside the project is ever written.
 
 use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
@@ -41,7 +41,7 @@ pub struct File {
     pub content: YamlText,
 }
 
-/// Changes to the objects of one file.
+/// A list of changes to the objects in one file.
 #[derive(Debug, Clone)]
 pub struct FileChanges {
     pub file: Rc<File>,
@@ -70,7 +70,7 @@ impl Files {
         real_path(path).strip_prefix(&self.root).is_ok_and(|inner| inner.iter().all(|part| part != ".git"))
     }
 
-    /// Reads a file. Fails if it must not be edited.
+    /// Reads a file. Fails if Squall may not edit the file.
     pub fn open(&mut self, path: &Path) -> Result<Rc<File>> {
         let real = real_path(path);
         if let Some(file) = self.opened.get(&real) {
@@ -113,8 +113,8 @@ impl Files {
     }
 }
 
-/// Resolves the symbolic links in the path of a file that need not exist. If the parent directory is missing, returns
-/// the path unchanged.
+/// Resolves the symbolic links in a path. The file need not exist. If the parent directory is missing, returns the path
+/// unchanged.
 pub fn real_path(path: &Path) -> PathBuf {
     let in_directory = || Some(Path::new(".").join(path).parent()?.canonicalize().ok()?.join(path.file_name()?));
     path.canonicalize().ok().or_else(in_directory).unwrap_or_else(|| path.to_owned())
@@ -164,7 +164,7 @@ impl Rewrite {
         format!("--- {old}\n+++ {}\n", self.label("b"))
     }
 
-    /// Returns the rest of a unified diff of the edit.
+    /// Returns the edit as a unified diff, without the lines of [`Self::file_names`].
     pub fn hunks(&self) -> String {
         TextDiff::from_lines(&self.file.content.text, &self.text).unified_diff().to_string()
     }

@@ -19,8 +19,8 @@ const OTHER_EXTENSIONS: &str = "adoc asciidoc htm html ipynb log markdown md mdx
 /// The extensions of languages that generate manifests.
 const GENERATOR_EXTENSIONS: [&str; 6] = ["cue", "dhall", "jsonnet", "k", "libsonnet", "pkl"];
 
-/// The API groups of files that configure tools and are not applied to a cluster. Groups that end in `.config.k8s.io`
-/// are treated the same way.
+/// The API groups that tools use for their configuration files. Such files are not applied to a cluster. Groups that
+/// end in `.config.k8s.io` are treated the same way.
 const TOOL_GROUPS: [&str; 17] = [
     "builtin",
     "skaffold",

@@ -1,4 +1,4 @@
-//! Reads all files of a chart into memory, within limits and within the [`Boundary`].
+//! Reads all files of a chart into memory, up to a size limit. Only the paths that the [`Boundary`] permits are read.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -21,7 +21,7 @@ const MAX_ENTRIES: usize = 20_000;
 pub struct Contents {
     /// The content of each file, by its relative path. If only one file was read, its path is empty.
     pub files: BTreeMap<PathBuf, Vec<u8>>,
-    /// The relative paths of the symbolic links that were not followed, because they leave the boundary.
+    /// The relative paths of the symbolic links that leave the boundary. These links were not followed.
     pub refused: Vec<PathBuf>,
     bytes: u64,
     entries: usize,
@@ -109,7 +109,7 @@ impl Contents {
         Ok(())
     }
 
-    /// Unpacks an archive as Helm does, so that Helm sees no file that Squall has not seen.
+    /// Unpacks an archive as Helm does, so that Squall and Helm see the same files.
     fn unpack(&mut self, archive: &[u8], directory: &Path) -> anyhow::Result<()> {
         for entry in tar::Archive::new(MultiGzDecoder::new(archive).take(MAX_BYTES)).entries()? {
             let entry = entry?;

@@ -8,8 +8,10 @@ use super::workspace::Workspace;
 use super::{kustomize, rounds, surroundings};
 use crate::boundary::{Boundary, NamedPaths, resolve};
 
-/// Returns the [`Boundary`], which limits the files that a command may read. If a kustomization on the command line
-/// belongs to no project, its bases may be read too.
+/// Returns the [`Boundary`], which limits the files that a command may read.
+///
+/// The command line may name a kustomization outside any project. The boundary then includes that kustomization's
+/// bases.
 #[must_use]
 pub fn boundary(working_directory: &Path, named: &NamedPaths) -> Boundary {
     let boundary = Boundary::new(working_directory, named);

@@ -9,6 +9,6 @@ pub struct Entry {
     pub path: PathBuf,
     /// The absolute path with symbolic links resolved, which identifies the entry.
     pub real: PathBuf,
-    /// Whether the user named this path directly, as opposed to a directory above it.
+    /// Whether the user named this exact path. False if the user named only a directory above it.
     pub is_named: bool,
 }

@@ -1,4 +1,4 @@
-//! Asks git which files it tracks and which have changed, and exports the manifests of a revision to a temporary
+//! Asks git for the tracked files and the changed files. Also exports the manifests of a revision to a temporary
 //! directory. The work tree and the index are only read.
 
 use std::collections::HashSet;
@@ -14,7 +14,7 @@ use crate::boundary::{self, Boundary};
 
 /// The maximum number of paths in one command line.
 const PATHS_PER_COMMAND: usize = 1_000;
-/// The maximum length of a chain of symbolic links that an export follows.
+/// An export follows at most this many symbolic links in a row.
 const MAX_LINK_DEPTH: usize = 8;
 /// If a directory contains one of these files, any file below that directory may affect the rendered manifests.
 pub(crate) const DEFINITIONS: [&str; 4] = ["Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization"];
@@ -140,7 +140,8 @@ impl Git {
         let mut wanted: HashSet<PathBuf> = definitions.filter_map(|it| it.path.parent().map(Path::to_owned)).collect();
         wanted.extend(named.iter().filter_map(|path| path.strip_prefix(&self.root).ok().map(Path::to_owned)));
 
-        // Check out through a separate index, so that git converts line endings and decrypts files as in the work tree.
+        // A checkout makes git convert line endings and decrypt files, as in the work tree. Use a separate index, so
+        // that the user's index stays unchanged.
         let index = workspace.directory()?.join("index");
         let settings = OFFLINE_SETTINGS.iter().filter(|_| boundary.is_offline).flat_map(|setting| ["-c", setting]);
         let with_index =

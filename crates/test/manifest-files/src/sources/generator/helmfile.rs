@@ -16,7 +16,7 @@ use crate::sources::workspace::Workspace;
 use crate::sources::{appearance, helm, paths};
 use crate::target::Document;
 
-/// The directory whose files helmfile reads together.
+/// The `helmfile` program reads all files in a directory with this name.
 const DIRECTORY: &str = "helmfile.d";
 /// The template for output paths. Each path includes the release's namespace, because most charts set no namespace on
 /// their objects.
@@ -39,7 +39,7 @@ pub fn is_helmfile(file: &Path) -> bool {
         || file.parent().is_some_and(|directory| directory.ends_with(DIRECTORY))
 }
 
-/// Removes the helmfiles from a list of files, and returns those that no other helmfile includes.
+/// Removes all helmfiles from `files`, and returns the top-level ones. A top-level helmfile is not included by another.
 pub fn take(files: &mut Vec<Entry>) -> Vec<PathBuf> {
     let is_state = |file: &Entry| appearance::is_helmfile_text(&appearance::sample(&file.path));
     let mut roots: Vec<PathBuf> = Vec::new();
@@ -98,8 +98,8 @@ pub fn documents(releases: Releases) -> Vec<Document> {
 
 /// Returns the objects that a release has in its second revision.
 ///
-/// `helmfile template` renders only the first revision, so this function gives helmfile a copy of the chart that sets
-/// `.Release.Revision` to 2.
+/// `helmfile template` renders only the first revision, so this function gives helmfile a modified copy of the chart.
+/// The copy sets `.Release.Revision` to 2.
 pub async fn second_revision(
     helmfile: impl Fn() -> Invocation,
     Release { namespace, name }: &Release,

@@ -46,7 +46,7 @@ impl Generator {
         helmfile::take(files).into_iter().map(generator).collect()
     }
 
-    /// Returns the path after which the target is named.
+    /// Returns the path that serves as the target's name.
     pub fn path(&self) -> &Path {
         if self.script.is_some() { &self.directory } else { &self.file }
     }
@@ -164,8 +164,8 @@ impl Generator {
     }
 }
 
-/// Replaces the random parts of strings by [`FIXED_VALUE`], so that they do not count as changes. A part is random if
-/// it differs in `again`, the output of a second run.
+/// Replaces the random parts of strings by [`FIXED_VALUE`], so that they do not count as changes. `again` is the output
+/// of a second run, and shows which parts are random.
 fn fix_random_values(value: &mut Value, again: &Value) {
     match (value, again) {
         (Value::Object(fields), _) => fields.iter_mut().for_each(|(key, it)| fix_random_values(it, &again[key])),

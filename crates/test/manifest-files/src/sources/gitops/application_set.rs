@@ -36,7 +36,7 @@ pub async fn expand(
     files: &mut Vec<PathBuf>,
 ) -> Result<Target> {
     // Squall may have mistaken a Go template variable, such as `$name`, for an `envsubst` placeholder and replaced it.
-    // So use the object as it was written, unless it has a real `${VAR}` placeholder.
+    // So use the object as it was written. Only an object with a real `${VAR}` placeholder keeps the replacements.
     let spec = &set.symbolic.as_ref().filter(|it| !it.to_string().contains("${")).unwrap_or(&set.json)["spec"];
     let templates = Templates::new(spec, workspace);
     let mut generators = Generators { templates, request, files, runs: 0, has_unmatched_pattern: false };
@@ -63,8 +63,8 @@ pub async fn expand(
     Ok(Target { documents, assumptions, ..Target::default() })
 }
 
-/// Removes the empty fields from a generator's template. Argo CD requires some fields in every template, so an empty
-/// field stands for the value in the main template.
+/// Removes the empty fields from a generator's template. Argo CD requires some fields in every template. Users leave
+/// such a field empty to inherit its value from the main template.
 fn without_empty_fields(template: &Value) -> Value {
     let Value::Object(fields) = template else { return template.clone() };
     let stated = fields.iter().filter(|(_, value)| !value.is_null() && *value != "");
@@ -209,8 +209,8 @@ impl Generators<'_> {
             for file in pattern.candidates(root, &self.request.boundary).map_err(Error::msg)? {
                 let is_listed = |path: &&Path| match wildcard {
                     Wildcard::Path => *path == file,
-                    // Skip a directory without manifests, because it deploys nothing. Squall does not export such a
-                    // directory from the old git revision, so the directory would always look new.
+                    // Skip a directory without manifests, because it deploys nothing. Such a directory would also
+                    // always look new, because Squall's export of the old git revision omits it.
                     Wildcard::Name => *path != file && is_visible(path) && appearance::has_manifest_extension(&file),
                 };
                 found.extend(file.ancestors().filter(is_listed).filter(|it| pattern.matches(it)).map(Path::to_owned));

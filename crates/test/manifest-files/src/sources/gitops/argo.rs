@@ -16,7 +16,7 @@ use crate::target::{Document, HelmOptions};
 
 /// The finalizer that makes Argo CD delete an `Application`'s objects along with it.
 pub const FINALIZER: &str = "resources-finalizer.argocd.argoproj.io";
-/// A file whose name has this prefix overrides the source settings of an `Application`.
+/// The name prefix of the files that override an `Application`'s source settings.
 const OVERRIDE_FILE: &str = ".argocd-source";
 
 /// Returns whether an object is an `Application`.
@@ -74,7 +74,7 @@ pub fn with_overrides(
     Ok((merged, files))
 }
 
-/// Applies a JSON merge patch, in which a list replaces a list. If the whole patch is null, nothing changes.
+/// Applies a JSON merge patch. Lists are replaced, not merged. If the whole patch is null, nothing changes.
 pub fn merge(value: &mut Value, patch: &Value) {
     match (value, patch) {
         (_, Value::Null) => {}
@@ -111,7 +111,8 @@ pub fn expand_variables(text: &str, application: &Document, source: &Value) -> S
     })
 }
 
-/// Returns the chart of a source. Returns `None` if the source is an ordinary directory or only provides files.
+/// Returns the chart of a source. Returns `None` if the source is an ordinary directory, or only provides files to
+/// other sources.
 fn chart_source(source: &Value, scope: &Scope<'_>) -> Option<Result<ChartSource, String>> {
     let url = source["repoURL"].as_str().unwrap_or_default();
     let revision = scalar(&source["targetRevision"]).unwrap_or_default();

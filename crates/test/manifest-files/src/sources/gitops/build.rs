@@ -15,7 +15,7 @@ use crate::target::{Document, Input};
 pub struct Build {
     /// The directory and its settings.
     pub synced: Synced,
-    /// The kustomization with those settings, or the reason why there is none.
+    /// The kustomization with the settings of `synced`, or the reason why it cannot be created.
     pub overlay: Result<Overlay, String>,
 }
 
@@ -25,7 +25,7 @@ impl Synced {
         self.is_overlay || self.tool.program == Program::Flux
     }
 
-    /// Returns the `resources` that Flux generates for a directory that has no kustomization file.
+    /// Returns the `resources` that Flux generates for a directory without a kustomization file.
     fn resources(&self, request: &Request) -> Result<Vec<String>, String> {
         let mut resources: Vec<PathBuf> = Vec::new();
         for file in patterns::files_below(&self.path, &request.boundary)? {
@@ -90,8 +90,8 @@ impl Build {
     }
 }
 
-/// Finds the names and namespaces that contain a substituted variable. Maps each to the name that Squall would make up
-/// if the variable were unknown.
+/// Finds the names and namespaces that contain a substituted variable. Without the variable's value, Squall would make
+/// up a name instead. The result maps each real name to that made-up name.
 fn names_without_variables(documents: &[Document], request: &Request) -> HashMap<String, String> {
     let mut names = HashMap::new();
     for document in documents {

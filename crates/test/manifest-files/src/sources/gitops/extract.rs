@@ -1,5 +1,5 @@
-//! Removes the releases (Flux and Argo CD objects that install a chart) from the [targets](crate::target) that contain
-//! them.
+//! Removes the releases from their [targets](crate::target). A *release* is a Flux or Argo CD object that installs a
+//! chart.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -17,8 +17,8 @@ pub const MARKERS: [&str; 2] = ["toolkit.fluxcd.io/v", "repoURL"];
 /// Charts often have no template for these kinds, so users define such objects next to the release.
 const NEIGHBOR_KINDS: [&str; 3] = ["PodDisruptionBudget", "HorizontalPodAutoscaler", "ScaledObject"];
 
-/// Removes the objects that install a chart from the targets, and returns them. `requests` maps the name of each target
-/// to the [`Request`] that found it.
+/// Removes the releases from `targets`, and returns the releases. `requests` holds the [`Request`] of each target, by
+/// target name.
 pub fn take_releases(targets: &mut [Target], requests: &HashMap<String, Arc<Request>>) -> Vec<Release> {
     let releases = read_releases(targets, requests);
     for target in targets {
@@ -59,8 +59,8 @@ pub fn read_releases(targets: &[Target], requests: &HashMap<String, Arc<Request>
     releases
 }
 
-/// Returns whether a Flux object takes values from an object that none of the targets defines. This covers the
-/// `valuesFrom` of a `HelmRelease`, and the `substituteFrom` ConfigMaps of a `Kustomization`.
+/// Returns whether a Flux object takes values from an object outside `targets`. This covers the `valuesFrom` of a
+/// `HelmRelease`, and the `substituteFrom` ConfigMaps of a `Kustomization`.
 pub fn lacks_values(targets: &[Target]) -> bool {
     let catalog = Catalog::new(targets);
     targets.iter().any(|target| {

@@ -1,11 +1,11 @@
-//! Reads the objects with which Flux and Argo CD deploy other manifests.
+//! Reads the Flux and Argo CD objects that deploy other manifests.
 //!
 //! A *release* is a Flux `HelmRelease`, or an Argo CD `Application` with a chart. The modules are:
 //!
 //! - `flux` and `argo` read what a release installs, and `scope` resolves its references.
 //! - `rendering` turns a release into a [target](crate::target).
 //! - `synced` reads the objects that apply a directory, and `build` renders the directory with their settings.
-//! - `tools` infers which tool deploys each directory that is applied without such settings.
+//! - `tools` infers the deploy tool of the directories that `build` does not render.
 //! - `application_set` generates `Application` objects.
 //! - `owner` says which objects Flux and Argo CD delete.
 

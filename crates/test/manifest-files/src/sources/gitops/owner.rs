@@ -1,4 +1,5 @@
-//! What Flux and Argo CD delete together with an *owner*: an object that deploys other objects.
+//! Decides which objects Flux and Argo CD delete together with their *owner*. An owner is an object that deploys other
+//! objects.
 
 use serde_json::Value;
 
@@ -34,7 +35,7 @@ impl OwnerKind {
         }
     }
 
-    /// Returns whether deleting `owner` also deletes `object`, which it deploys.
+    /// Returns whether deleting `owner` also deletes `object`, one of the objects that `owner` deploys.
     pub fn cascades(self, owner: &Document, object: &Document) -> bool {
         let spec = &owner.json["spec"];
         let is_active = spec["suspend"] != true;
@@ -64,7 +65,7 @@ impl OwnerKind {
         }
     }
 
-    /// Returns whether an owner deletes an object that was removed from its manifests.
+    /// Returns whether `owner` deletes `object` after the user removes `object` from the manifests.
     pub fn prunes(self, owner: &Document, object: &Document) -> bool {
         let tool = match self {
             Self::Application => DeployTool::of_application(owner),
@@ -89,7 +90,7 @@ impl OwnerKind {
         }
     }
 
-    /// Returns the setting that keeps an owner from pruning the objects that were removed from its manifests.
+    /// Describes the setting that turns off pruning for an owner's objects.
     pub const fn sparing(self) -> &'static str {
         match self {
             Self::Application | Self::Kustomization => "with `prune: false`",

@@ -18,7 +18,7 @@ pub struct Release {
     pub parent: String,
     /// What it installs, or the reason why it cannot be tested.
     pub installation: Result<Installation, String>,
-    /// The PodDisruptionBudgets and autoscalers next to the object, which may apply to the workloads of the chart.
+    /// The PodDisruptionBudgets and autoscalers in the same target as `object`. They may select the chart's workloads.
     pub neighbors: Arc<Vec<Document>>,
 }
 
@@ -37,7 +37,7 @@ pub struct Installation {
     pub tool: DeployTool,
     /// Further files that supply settings. The release object's own file and the values files are not listed.
     pub files: Vec<PathBuf>,
-    /// Describes the settings that Squall could not apply.
+    /// A note for each setting that Squall could not apply.
     pub assumptions: Vec<String>,
 }
 
@@ -96,7 +96,8 @@ pub fn scalar(value: &Value) -> Option<String> {
     }
 }
 
-/// Returns the argument of `--set` for one value. Commas are escaped, unless the value is a list such as `{a,b}`.
+/// Returns the argument of `--set` for one value. A list such as `{a,b}` stays as it is. In any other value, commas are
+/// escaped.
 pub fn assignment(path: &str, value: &str) -> String {
     if value.starts_with('{') && value.ends_with('}') {
         return format!("{path}={value}");

@@ -76,7 +76,8 @@ async fn render_chart(
     Ok(target)
 }
 
-/// Returns a file for each layer of values. The layers that are not files yet are written to `directory`.
+/// Returns a file for each layer of values. Inline values and files from the chart's archive are written to
+/// `directory`.
 fn write_values(installation: &Installation, chart: &Path, directory: &Path) -> anyhow::Result<Vec<PathBuf>> {
     let needs_archive = installation.values.iter().any(|values| matches!(values, Values::Packaged { .. }));
     let archive = if needs_archive { Contents::read_copy(chart)? } else { Contents::default() };
@@ -108,8 +109,8 @@ fn write_values(installation: &Installation, chart: &Path, directory: &Path) -> 
     Ok(files)
 }
 
-/// Returns whether a failure to render would also happen in the cluster. The cluster might succeed if the chart needs a
-/// value that Squall cannot read, or an API that only the cluster has.
+/// Returns whether a failure to render would also happen in the cluster. Some charts fail only in Squall, because they
+/// need a value or an API that only the cluster has.
 fn is_fault_of_manifests(message: &str, release: &Release, installation: &Installation) -> bool {
     let original = release.object.symbolic.as_ref().unwrap_or(&release.object.json);
     let has_all_values = installation.assumptions.is_empty() && !original.to_string().contains("${");
@@ -134,7 +135,7 @@ fn version_of(archive: &Path) -> Option<String> {
     scalar(&manifest::parse(str::from_utf8(&definition).ok()?).ok()?["version"])
 }
 
-/// Returns whether a PodDisruptionBudget or an autoscaler applies to a workload of a target.
+/// Returns whether a PodDisruptionBudget or an autoscaler selects a workload in `target`.
 fn applies_to(neighbor: &Document, target: &Target) -> bool {
     let selector = neighbor.json["spec"]["selector"]["matchLabels"].as_object();
     target.documents.iter().any(|document| {

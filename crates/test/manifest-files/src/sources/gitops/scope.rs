@@ -1,4 +1,5 @@
-//! Resolves what a Flux or Argo CD object refers to: other objects, and paths. A path never leaves the [`Boundary`].
+//! Resolves the object references and the paths in a Flux or Argo CD object. Only the paths that the [`Boundary`]
+//! permits are resolved.
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -27,7 +28,7 @@ pub struct Scope<'a> {
     pub roots: Roots,
 }
 
-/// The directories that may be the root of the repository, in the order in which they are tried.
+/// The directories that may be the root of the repository. They are tried in order.
 pub struct Roots {
     pub directories: Vec<PathBuf>,
     pub boundary: Boundary,

@@ -1,5 +1,5 @@
-//! Reads which directories of the repository a Flux `Kustomization` or an Argo CD `Application` applies, and with which
-//! settings.
+//! Finds the directories that a Flux `Kustomization` or an Argo CD `Application` applies. Also reads the settings for
+//! each directory.
 
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
@@ -17,7 +17,7 @@ use crate::sources::workload::items;
 use crate::sources::{helm, kustomize, paths};
 use crate::target::{Document, Target};
 
-/// The source that `flux bootstrap` creates for the repository that configures the cluster.
+/// The source that `flux bootstrap` creates. It points to the repository with the cluster's configuration.
 const BOOTSTRAP_SOURCE: &str = "GitRepository flux-system";
 
 /// A directory that a Flux `Kustomization` or an Argo CD `Application` applies.
@@ -39,15 +39,15 @@ pub struct Synced {
     pub tool: DeployTool,
     /// The kustomize settings of `object`, such as its patches and images.
     pub customization: Customization,
-    /// The files that the settings were read from, besides the file that defines `object`.
+    /// Further files that supply settings. The file of `object` itself is not listed.
     pub files: Vec<PathBuf>,
     /// The Secrets that supply variables.
     pub secrets: Vec<Document>,
-    /// Describes the settings that Squall could not apply.
+    /// A note for each setting that Squall could not apply.
     pub assumptions: Vec<String>,
 }
 
-/// Returns the directories of the work tree that Flux or Argo CD applies, according to the objects in `targets`.
+/// Returns the local directories that the Flux and Argo CD objects in `targets` apply.
 pub fn synced_directories(targets: &[Target], requests: &HashMap<String, Arc<Request>>) -> Vec<Synced> {
     let mut catalog = None;
     let mut all = Vec::new();
@@ -156,8 +156,8 @@ fn of_kustomization(object: &Document, scope: &Scope<'_>) -> Option<Synced> {
     for field in ["namePrefix", "nameSuffix"] {
         result.set(field, spec[field].clone());
     }
-    // The kustomization file may set the same image. Keep the name and version from that file, unless the Flux object
-    // overrides them.
+    // The kustomization file may set the same image. `*` keeps that file's name or version where the Flux object sets
+    // none.
     let images = items(spec, "/images").iter().map(|own| {
         let version = own.get("newTag").or(own.get("digest")).is_none().then_some("*");
         let mut image = json!({"newName": "*"});

@@ -11,7 +11,7 @@ use crate::sources::contents::Contents;
 use crate::sources::tool::{Invocation, Network, Tool};
 use crate::sources::workspace::Workspace;
 
-/// The maximum size of all templates of one `ApplicationSet` after they have been filled in.
+/// The maximum total size of the filled-in templates of one `ApplicationSet`.
 const MAX_BYTES: usize = 32 << 20;
 /// What a Go template prints for a missing parameter.
 const NO_VALUE: &str = "<no value>";
@@ -67,7 +67,7 @@ impl<'a> Templates<'a> {
         Ok(rows.iter().map(|_| map_templates(template, &mut |_| results.next().unwrap_or_default())).collect())
     }
 
-    /// Counts generated text against the limit.
+    /// Adds `bytes` to the size of the generated text. Fails if the total exceeds [`MAX_BYTES`].
     pub fn count(&mut self, bytes: usize) -> Result<()> {
         self.bytes = self.bytes.saturating_add(bytes);
         ensure!(self.bytes <= MAX_BYTES, "it generates more than {} MiB", MAX_BYTES >> 20);

@@ -18,7 +18,7 @@ use crate::target::{Document, Input, Skipped, Target, TargetKind};
 /// The annotations that only Argo CD reads.
 const ARGO_ANNOTATIONS: [&str; 3] =
     ["argocd.argoproj.io/sync-options", "argocd.argoproj.io/sync-wave", "argocd.argoproj.io/hook"];
-/// The fields with which a Flux `Kustomization` changes the manifests that it applies.
+/// The fields of a Flux `Kustomization` that modify the applied manifests.
 const FLUX_MODIFIERS: [&str; 8] =
     ["patches", "images", "components", "postBuild", "namePrefix", "nameSuffix", "commonMetadata", "targetNamespace"];
 
@@ -40,12 +40,12 @@ pub struct UntestedSync {
     pub skipped: Skipped,
 }
 
-/// Sets the tool of each [target](crate::target) that is not a chart. `others` has the absolute paths of the targets
-/// that were not rendered.
+/// Sets the deploy tool of each [target](crate::target), except for charts. `others` has the absolute paths of the
+/// unrendered targets.
 ///
 /// Also removes each `Application` and Flux `Kustomization` from its target, and returns the untested ones. The objects
-/// in `built` count as tested, because they have targets of their own. `built` identifies each object by its parent
-/// target's name and its ID.
+/// in `built` count as tested, because they have targets of their own. Each entry of `built` is the name of the
+/// containing target, and the object's ID.
 pub fn infer_tools(
     targets: &mut [Target],
     requests: &HashMap<String, Arc<Request>>,

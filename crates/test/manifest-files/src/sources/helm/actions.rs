@@ -23,7 +23,7 @@ impl Replacement<'_> {
 
     /// Copies `rest` to `result` up to the `}}` that ends the current action, and returns what follows.
     fn copy_action<'t>(&self, mut rest: &'t str, result: &mut String) -> &'t str {
-        // Each level of parentheses has an entry, which is true while a replaced call there still needs its `tail`.
+        // There is one entry for each level of parentheses. True means that a replaced call still needs its `tail`.
         let mut open_calls = vec![false];
         while !rest.is_empty() {
             let token;

@@ -14,7 +14,7 @@ use crate::sources::request::Request;
 use crate::sources::tool::Outcome;
 use crate::target::{ChartInput, Document, HelmOptions, Target};
 
-/// A chart with the options that it was tested with.
+/// A chart and the Helm options of its test.
 pub struct ChartRenderer<'a> {
     pub input: &'a ChartInput,
     pub target: &'a Target,
@@ -31,8 +31,8 @@ impl ChartRenderer<'_> {
         Ok(layers)
     }
 
-    /// Renders the chart with one more values file, and with `set` in place of the user's `--set` flags. The inner error
-    /// is Helm's message if it rejects the values.
+    /// Renders the chart with one more values file, and with `set` in place of the user's `--set` flags. If Helm
+    /// rejects the values, the inner `Result` holds Helm's message.
     ///
     /// [`Document::file`] is set to the template's path in the chart. CustomResourceDefinitions are left out, because
     /// parsing them would take most of the time.

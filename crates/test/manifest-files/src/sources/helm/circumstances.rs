@@ -1,4 +1,5 @@
-//! Gives `helm template` what only a real upgrade has: a cluster for `lookup`, a later revision, and a later time.
+//! Makes `helm template` behave like a real upgrade. The chart sees a cluster for `lookup`, a later revision, and a
+//! later time.
 //!
 //! Squall copies the chart, and adds a template that holds the installed objects. Each call of `lookup` is rewritten to
 //! read that template. Helm therefore needs no connection, and the chart cannot reach a real cluster.
@@ -19,8 +20,8 @@ use crate::target::{Document, Target, TargetKind};
 pub const FOREIGN_LOOKUP: &str = "squall: lookup outside the release: ";
 const LOOKUP: Replacement<'_> =
     Replacement { function: "lookup", head: "list", tail: " | include `squall.lookup` | fromJson " };
-/// How far a chart's clock is moved forward: a year, a month, a day, an hour and 90 seconds. Each part of a timestamp
-/// changes.
+/// How far a chart's clock is moved forward: a year, a month, a day, an hour and 90 seconds. This step changes every
+/// part of a timestamp.
 const CLOCK_STEP_SECONDS: u32 = (365 + 31 + 1) * 86_400 + 3_690;
 
 /// Whether a chart may render an upgrade differently from an installation.
@@ -55,7 +56,7 @@ pub fn advance_clock(chart: &mut Contents) {
     replace(chart, &Replacement { function: "now", head, tail: "" });
 }
 
-/// Disables `required` and `fail`, so that a chart renders even with values that it would reject.
+/// Disables `required` and `fail`, so that a chart cannot reject its values with these functions.
 pub fn disable_refusals(chart: &mut Contents) {
     replace(chart, &Replacement { function: "required", head: "default", tail: "" });
     replace(chart, &Replacement { function: "fail", head: "and ``", tail: "" });
@@ -81,7 +82,8 @@ pub fn set_second_revision(chart: &mut Contents) {
     chart.files.insert(Path::new("templates").join(directories).join("squall.yaml"), template.into_bytes());
 }
 
-/// Replaces a function in all templates. The default values count too, because `tpl` can render them.
+/// Replaces a function in all templates. Also replaces it in `values.yaml`, because `tpl` can render a value as a
+/// template.
 pub fn replace(chart: &mut Contents, replacement: &Replacement<'_>) {
     for (_, bytes) in chart.files.iter_mut().filter(|(path, _)| is_source(path)) {
         if let Some(text) = str::from_utf8(bytes).ok().filter(|text| text.contains(replacement.function)) {

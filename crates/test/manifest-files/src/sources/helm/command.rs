@@ -21,8 +21,8 @@ pub fn release(options: &HelmOptions) -> &str {
     options.release.as_deref().unwrap_or(DEFAULT_RELEASE)
 }
 
-/// Fails if a values file does not exist, or may not be read. This is checked up front, so that the error is not blamed
-/// on a chart.
+/// Fails if a values file does not exist, or if reading it is not permitted. This is checked up front, so that the
+/// error is not blamed on a chart.
 pub fn check_values_files(request: &Request) -> anyhow::Result<()> {
     for file in request.helm.values_files() {
         check_values_source(&file, request)?;
@@ -31,13 +31,13 @@ pub fn check_values_files(request: &Request) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Fails if Helm may not read values from a file or a URL.
+/// Checks that Helm is permitted to read values from `file`, which can also be a URL.
 pub fn check_values_source(file: &Path, request: &Request) -> anyhow::Result<()> {
     let name = file.to_string_lossy();
     if download::is_url(&name) {
         ensure!(!request.boundary.is_offline, "the values at {name} are not downloaded, because --offline is set");
     } else if has_scheme(file) {
-        // A Helm plugin decides what such a URL reads, so only the command line may name it.
+        // A Helm plugin handles such a URL, and could read anything. So accept the URL only from the command line.
         ensure!(request.boundary.is_typed(file), "only --values can name the values {file:?}, which need a plugin");
     } else if name.contains(['"', '\n', '\r']) {
         // Helm parses the flag as CSV, so with these characters it could read a different, unchecked file.

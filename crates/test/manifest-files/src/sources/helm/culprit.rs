@@ -18,7 +18,7 @@ use crate::target::{Input, Target};
 const MAX_TRIED: usize = 24;
 /// The maximum length of a line that a message quotes.
 const MAX_QUOTED_LEN: usize = 200;
-/// After this time, the comparison of a file settles for larger hunks.
+/// The time limit for the diff of one file. A diff that reaches the limit has larger hunks.
 const DIFF_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Adjacent lines that differ between two versions of a file.
@@ -30,7 +30,8 @@ struct Hunk<'a> {
     new_lines: Range<usize>,
 }
 
-/// Explains why `new` fails to render even as an installation. Appends the responsible change to the error message.
+/// Finds the change that keeps `new` from rendering as an installation. Appends a description of that change to the
+/// error message.
 pub async fn explain_error(new: &mut Target, old: &Target, workspace: &Workspace) -> Result<()> {
     let (Input::Chart(after), Input::Chart(before), [error]) = (&new.input, &old.input, &new.errors[..]) else {
         return Ok(());
@@ -64,7 +65,7 @@ pub async fn find(
         let is_cured = match output::of_contents(chart, &request, workspace).await {
             Ok(_) => true,
             // Helm stops at the first failing template, and a later template may have the same mistake. So a hunk also
-            // counts as the cause if reverting it moves the error to another template.
+            // counts as the cause when reverting it moves the error to another template.
             Err(next) => {
                 is_failing(hunk.path)
                     && failure::position(&next.to_string()).is_some_and(|it| it.source != failing.source)
@@ -113,7 +114,7 @@ fn hunks<'a>(new: &'a Contents, old: &'a Contents) -> Vec<Hunk<'a>> {
 }
 
 impl Hunk<'_> {
-    /// Returns the new file with the old lines.
+    /// Returns the text of the new file with this hunk undone.
     fn reverted(&self) -> String {
         let old = self.old_text.lines().take(self.old_lines.end).skip(self.old_lines.start);
         let lines = self.new_text.lines().take(self.new_lines.start).chain(old);

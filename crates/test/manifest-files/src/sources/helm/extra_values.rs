@@ -20,10 +20,10 @@ pub fn is_extra_values(file: &Path) -> bool {
         && !OTHER_DIRECTORIES.iter().any(|directory| file.starts_with(directory))
 }
 
-/// Returns a reason to skip a chart if it needs values but was given none.
+/// Detects a chart that needs values but was given none. Returns the reason to skip that chart.
 ///
-/// A chart can demand values with `required`, `fail` or its schema. For a chart with extra values files, two more signs
-/// count: the chart has no default values, or a template fails on a missing value.
+/// A chart can demand values with `required`, `fail` or its schema. A chart with extra values files needs values in two
+/// more cases: it has no default values, or a template fails on a missing value.
 pub fn missing(chart: &Path, contents: Option<&Contents>, options: &HelmOptions, outcome: &Outcome) -> Option<String> {
     let output = match outcome {
         _ if !options.values.is_empty() || !options.set.is_empty() => return None,

@@ -25,17 +25,20 @@ use crate::target::{ChartInput, HelmOptions, Input, LostValue, Target};
 const MAX_VALUES: usize = 1_000;
 /// The maximum number of values that are tried. Each takes one rendering, or a few if it seems to be lost.
 const MAX_TRIED: usize = 8;
-/// The shortest string that is searched for in the rendered objects. A shorter string may occur in an object by chance.
+/// The minimum length of a string to search for in the rendered objects. A shorter string may occur in an object by
+/// chance.
 const MIN_TRACED_LEN: usize = 5;
 
-/// One version of a chart. Its generated values are frozen, so the output depends only on the user's values.
+/// One version of a chart. Generated values, such as random passwords, are replaced by constants. The output therefore
+/// depends only on the user's values.
 struct Chart {
     directory: PathBuf,
     values_file: PathBuf,
     request: Request,
     /// The text of all templates and of the default values.
     source: String,
-    /// The configuration strings of each object, joined by line breaks. The key is the object's kind and name.
+    /// The strings that [`config::texts()`] finds in each object, such as the values of a ConfigMap. They are joined by
+    /// line breaks. The key is the object's kind and name.
     objects: BTreeMap<String, String>,
 }
 
@@ -122,8 +125,8 @@ impl Chart {
     }
 }
 
-/// Returns the user's merged values. Squall lets Helm merge the values files and flags. For that, it renders a chart
-/// that has no defaults and only prints `.Values`.
+/// Returns the user's merged values. To let Helm merge the values files and flags, this function renders a minimal
+/// chart. That chart has no defaults, and only prints `.Values`.
 async fn user_values(target: &Target, input: &ChartInput, workspace: &Workspace) -> Result<Value> {
     let template = "apiVersion: v1\nkind: Values\nmetadata: {name: a}\nspec: {{ toJson .Values }}";
     let mut chart = Contents::default();

@@ -18,8 +18,8 @@ pub const SOURCE_MARKER: &str = "---\n# Source: ";
 /// The templates of a chart. Each is read once.
 pub struct Origins {
     chart: PathBuf,
-    /// The path of `Chart.yaml`, or of the chart's archive. It serves as the location of templates that are not files
-    /// on disk, such as the templates of packaged subcharts.
+    /// The path of `Chart.yaml`, or of the chart's archive. Some templates are not files on disk, such as the templates
+    /// of packaged subcharts. This path serves as their location.
     definition: PathBuf,
     boundary: Boundary,
     templates: HashMap<String, Template>,
@@ -29,7 +29,7 @@ struct Template {
     file: String,
     by_kind: HashMap<String, Candidates>,
     by_title: HashMap<String, SourceLocation>,
-    /// The position to use for an object whose kind is computed, and so does not appear literally in the template.
+    /// The position for an object whose `kind` does not appear literally in the template.
     fallback: SourceLocation,
 }
 
@@ -125,9 +125,10 @@ impl Template {
         template
     }
 
-    /// Returns the position of a rendered object in the template. An object with the same kind and name is preferred.
-    /// Otherwise, the objects of that kind are used in turn. They are reused cyclically, because a template with a loop
-    /// renders several objects from one position.
+    /// Returns the position of a rendered object in the template.
+    ///
+    /// The first choice is a position with the same kind and name. Otherwise, each call takes the next position with
+    /// that kind. Positions are reused cyclically, because a template loop renders several objects from one position.
     fn position_of(&mut self, document: &Document) -> SourceLocation {
         let Some(candidates) = self.by_kind.get_mut(document.kind()) else { return self.fallback.clone() };
         let next = candidates.positions.get(candidates.used % candidates.positions.len().max(1));

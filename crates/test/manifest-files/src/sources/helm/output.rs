@@ -62,7 +62,8 @@ pub async fn later(chart: &Contents, request: &Request, workspace: &Workspace) -
     of_contents(chart, request, workspace).await
 }
 
-/// Compares two outputs of Helm. Returns whether `upgrade` has an extra object or hook, or lacks a Job.
+/// Compares two outputs of Helm. Returns whether `upgrade` adds an object or a hook to `installation`, or omits one of
+/// the Jobs.
 pub fn has_other_objects(installation: &str, upgrade: &str) -> bool {
     let describe = |it: &Document| format!("{} {}", it.title(), it.text("/metadata/annotations/helm.sh~1hook"));
     let installed = parse(installation);

@@ -1,5 +1,5 @@
-//! Replaces the random words in a rendered chart, such as generated passwords, by fixed words, so that a test has the
-//! same output in every run.
+//! Replaces generated passwords and other random words in a rendered chart by fixed words. A test then has the same
+//! output in every run.
 
 use std::collections::HashMap;
 
@@ -56,7 +56,7 @@ impl Pseudonyms {
         Some(BASE64_STANDARD.encode(self.in_text(&text?, &again?)?))
     }
 
-    /// Returns `None` for a text that must stay valid for real programs, such as a certificate.
+    /// Returns `None` for a certificate or similar text, because real programs need it to stay valid.
     fn in_text(&mut self, text: &str, again: &str) -> Option<String> {
         let is_separator = |c: char| !c.is_ascii_alphanumeric();
         let is_key = text.contains("-----BEGIN ") || text.contains("LS0tLS1CRUdJTi") || text.contains("$2a$");
@@ -76,7 +76,8 @@ impl Pseudonyms {
         let count = self.numbers.len();
         let number = *self.numbers.entry(word.to_owned()).or_insert(count);
 
-        // Capital letters can make a name invalid. Keep them, so that the replacement does not hide that error.
+        // Capital letters can make a name invalid. Use capitals in the replacement too, so that it does not hide that
+        // error.
         let has_capital = word.bytes().chain(again.bytes()).any(|byte| byte.is_ascii_uppercase());
         let letters = if has_capital { b"ABCDEF" } else { b"abcdef" };
         let alphabet: &[u8] = if is_number { b"12345" } else { letters };

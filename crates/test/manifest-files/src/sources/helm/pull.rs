@@ -14,7 +14,7 @@ use crate::sources::request::Request;
 use crate::sources::tool::{Invocation, Network, Tool};
 use crate::sources::workspace::Workspace;
 
-/// How long a chart stays valid in the cache if it was requested by a version range, such as `1.x`.
+/// How long the cache keeps using a chart for a version range, such as `1.x`.
 const RANGE_LIFETIME: Duration = Duration::from_secs(3600);
 /// The maximum number of charts in the cache. The oldest are removed first.
 const MAX_CACHED_CHARTS: usize = 1_000;
@@ -60,7 +60,7 @@ impl RemoteChart {
         self.is_digest() || is_exact && !self.version.contains([' ', '|', ','])
     }
 
-    /// Returns the path of the chart's archive, which stays valid until `workspace` is dropped.
+    /// Returns the path of the chart's archive. The file exists until `workspace` is dropped.
     pub async fn get(&self, request: &Request, workspace: &Workspace) -> Result<PathBuf, String> {
         let describe = |error| format!("the chart {self} cannot be downloaded: {error:#}");
         let download = async { self.get_through_cache(request, workspace).await.map_err(describe) };

@@ -1,5 +1,5 @@
-//! Finds the field values in a rendered chart that contain the release name. To do so, the chart is rendered a second
-//! time with another release name.
+//! Finds where a rendered chart uses the release name. To do so, the chart is rendered a second time with another
+//! release name.
 
 use serde_json::Value;
 use squall_api::manifest;

@@ -72,8 +72,9 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
     let tells_apart = |contents: &Contents| contents.mentions(".IsUpgrade") || contents.mentions(".IsInstall");
     let is_told = role != Role::Old && target.tool.is_helm() && copy.unpacked.as_ref().is_ok_and(tells_apart);
     let upgrade = is_told.then(|| as_upgrade(&request));
-    // Without an old version, the test upgrades to a copy of the chart with higher version numbers. Render the copy and
-    // the original concurrently, unless the copy depends on the original's objects.
+    // Without an old version, the test upgrades to a copy of the chart with higher version numbers. Most copies can be
+    // rendered concurrently with the original. Some are rendered afterwards instead, because an upgrade may differ from
+    // an installation, for example through `lookup`.
     let early =
         copy.unpacked.as_ref().ok().filter(|it| role == Role::Only && !upgrade::differs_from_installation(&target, it));
     let early = OptionFuture::from(early.map(|contents| next::render(contents, &request, workspace)));
@@ -83,8 +84,8 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
     let renderings = renderings?;
     let stable_output = copy.unpacked.as_ref().ok().and_then(|contents| renderings.stable_output(contents, &request));
     let Renderings { outcome, marked, installation } = renderings;
-    // A chart that fails without values may be working as intended. So the failure is an error only if the user named
-    // the chart.
+    // A chart that fails without values may be working as intended. So skip such a chart if Squall found it by
+    // searching a directory.
     let missing = extra_values::missing(&chart.path, copy.unpacked.as_ref().ok(), &request.helm, &outcome);
     if let Some(reason) = missing.filter(|_| !chart.is_named) {
         return Ok(Rendered::Skipped(skipped(reason.replace(&*copy.path.to_string_lossy(), &name))));
@@ -152,8 +153,8 @@ fn set_next_version(target: &mut Target, next: anyhow::Result<Target>) {
     }
 }
 
-/// Returns whether an object is a hook of Argo CD that Helm would treat as an ordinary object. Such a hook shows that
-/// the chart is written for Argo CD.
+/// Returns whether an object is a hook for Argo CD, but an ordinary object for Helm. Such a hook shows that the chart
+/// is written for Argo CD.
 fn is_hook_only_for_argo(document: &Document) -> bool {
     DeployTool::ARGOCD.is_hook(document) && !DeployTool::HELM.is_hook(document)
 }
@@ -168,16 +169,16 @@ struct Renderings {
     outcome: Outcome,
     /// The output with the release name [`release::MARKER`].
     marked: Option<String>,
-    /// The output for an installation, if `outcome` is the output for an upgrade.
+    /// The output for an installation. It is set only when `outcome` holds the output for an upgrade.
     installation: Option<String>,
 }
 
 impl Renderings {
     /// Renders a chart as an installation.
     ///
-    /// If `upgrade` is given, also renders the chart as an upgrade. That output becomes the `outcome` if it has
-    /// different objects than the installation, such as a migration hook. A failed upgrade is not an error, because
-    /// many charts refuse an upgrade without the current passwords.
+    /// If `upgrade` is given, also renders the chart as an upgrade. The upgrade may have different objects, such as a
+    /// migration hook. In that case, the upgrade's output becomes the `outcome`. A failed upgrade is not an error,
+    /// because many charts refuse an upgrade without the current passwords.
     async fn make(chart: &Path, request: &Request, upgrade: Option<Request>, role: Role) -> anyhow::Result<Self> {
         let name = command::release(&request.helm);
         let gets_fixes = role != Role::Old;
@@ -205,7 +206,7 @@ impl Renderings {
     }
 }
 
-/// The [`Renderings`] of a chart that Helm could render.
+/// The [`Renderings`] of a chart after Helm has succeeded.
 struct Outputs {
     main: String,
     marked: Option<String>,

@@ -16,8 +16,8 @@ const DEFAULTS: &str = "values.yaml";
 
 /// Sets [`Target::keeps_values`]. Also checks the effect of `helm upgrade --reuse-values`.
 ///
-/// That flag keeps the old chart's default values, so the new chart may fail to render. After such a failure, the
-/// target gets an assumption: the user does not pass the flag.
+/// That flag keeps the old chart's default values, so the new chart may fail to render. After such a failure, `new`
+/// records the assumption that the user does not pass the flag.
 pub async fn examine(new: &mut Target, old: &Target, workspace: &Workspace) -> Result<()> {
     let (Input::Chart(after), Input::Chart(before)) = (&new.input, &old.input) else { return Ok(()) };
     if after.copy == before.copy || !has_same_values(&after.options, &before.options) {

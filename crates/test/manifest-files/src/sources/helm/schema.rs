@@ -19,7 +19,7 @@ const DRAFTS: [&str; 6] = [
     "json-schema.org/draft/2020-12/schema",
 ];
 
-/// Returns why Helm must not validate the values; `None` if it may.
+/// Returns the reason to turn off Helm's schema validation; `None` if validation is safe.
 ///
 /// # Errors
 /// If a schema is not valid JSON.

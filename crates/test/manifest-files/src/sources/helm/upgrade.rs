@@ -1,7 +1,7 @@
-//! Renders a chart as its deploy tool does when another version is installed.
+//! Renders a chart as an upgrade from an installed version, in the same way as the chart's deploy tool.
 //!
-//! Helm lets the chart look up the installed objects. Argo CD renders without a cluster. With either tool, a generated
-//! value changes in each upgrade unless the chart looks up the installed value.
+//! Helm lets the chart look up the installed objects. Argo CD renders without a cluster. With either tool, each upgrade
+//! generates new random values, such as passwords. A chart can keep such a value only by looking it up.
 
 use std::collections::HashSet;
 use std::path::Path;
@@ -20,11 +20,12 @@ use crate::sources::request::Request;
 use crate::sources::workspace::Workspace;
 use crate::target::{ChartInput, Document, Input, Location, Refusal, Target};
 
-/// The fields of a ConfigMap or a Secret that have its entries.
+/// The fields that hold the entries of a ConfigMap or a Secret.
 const DATA_FIELDS: [&str; 2] = ["data", "stringData"];
 /// The fields that a real cluster fills in, and that Squall's simulated `lookup` does not return.
 const SERVER_FIELDS: [&str; 6] = ["status", "clusterIP", "nodePort", "volumeName", ".uid", ".secrets"];
-/// A `lookup` outside the release may cause an error. At most this many lookups are checked, with one rendering each.
+/// The maximum number of lookups outside the release that are checked as the cause of an error. Each check takes one
+/// rendering.
 const MAX_FOREIGN_LOOKUPS: usize = 8;
 
 /// The upgrade of a release to a chart.
@@ -37,8 +38,8 @@ pub struct Upgrade<'a> {
     pub workspace: &'a Workspace,
 }
 
-/// How to treat a redeploy. Such an upgrade keeps the chart's version number, and has the same effect as deploying the
-/// old chart again.
+/// How to treat a redeploy. A *redeploy* is an upgrade that keeps the chart's version number and has the same effect as
+/// deploying the old chart again.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Redeploy {
     /// Test it as an upgrade.
@@ -92,7 +93,7 @@ pub fn differs_from_installation(target: &Target, contents: &Contents) -> bool {
     volatile::is_generating(contents) || (target.tool.is_helm() && circumstances::matter_to(contents))
 }
 
-/// Returns the keys of a ConfigMap or a Secret that have another value in a second rendering.
+/// Compares a ConfigMap or a Secret with `again`, its second rendering. Returns the keys whose values differ.
 pub fn differing_keys(document: &Document, again: &Document) -> Vec<String> {
     let entries = DATA_FIELDS.iter().flat_map(|field| {
         let entries = document.json[field].as_object().into_iter().flatten();
@@ -150,7 +151,7 @@ impl Upgrade<'_> {
         Ok([target, again])
     }
 
-    /// Converts an error of [`Self::render`] to a [`Refusal`], if a real upgrade would probably have the same error.
+    /// Converts an error of [`Self::render`] to a [`Refusal`]. Fails if the error might not occur in a real upgrade.
     pub async fn refusal(&self, error: anyhow::Error) -> anyhow::Result<Refusal> {
         let message = error.to_string();
         let is_certain = message.contains("execution error at") || message.contains("expected string");
@@ -207,7 +208,7 @@ impl Upgrade<'_> {
     async fn known_names(&self) -> Vec<String> {
         let (mut lenient, request) = self.prepare(None);
         circumstances::disable_refusals(&mut lenient);
-        // If this rendering fails, the objects that only the upgrade renders count as outside the release.
+        // If this rendering fails, the result lacks the names of the upgrade-only objects.
         let mut own = output::with_all_hooks(lenient, &request, self.workspace).await.unwrap_or_default();
         if let Input::Chart(old) = &self.installed.input
             && old.copy != self.input.copy
