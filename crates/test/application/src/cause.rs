@@ -39,8 +39,8 @@ pub fn partly_applied(old: &Target, new: &Target, applied: &BTreeSet<usize>) -> 
     Target { documents: Mixer { applied, parts: Vec::new() }.documents(old, new), other_version: None, ..new.clone() }
 }
 
-/// Returns a minimal set of parts for which `fails` is true. `fails` must be true for all `count` parts together.
-/// Finding each part takes one binary search. Returns `None` if `fails` gives up by returning `None`.
+/// Returns a minimal set of parts for which `fails` is true. The search assumes that all `count` parts together cause
+/// the failure. Finding each part takes one binary search. Returns `None` if `fails` gives up by returning `None`.
 ///
 /// # Errors
 /// If `fails` returns an error.
@@ -78,7 +78,7 @@ impl Mixer<'_> {
         let mut earlier: BTreeMap<ObjectId, &Document> = old.ids().zip(&old.documents).collect();
         let mut pairs: Vec<_> =
             new.ids().zip(&new.documents).map(|(id, new)| (earlier.remove(&id), Some(new), id)).collect();
-        // Detect renamed or moved objects: pair an added object with a removed one that differs only in metadata.
+        // If an added and a removed object differ only in metadata, treat them as one renamed or moved object.
         let content = |document: &Document| {
             let fields = document.json.as_object().into_iter().flatten().filter(|(name, _)| *name != "metadata");
             Vec::from_iter(fields.map(|(_, value)| value.to_string()))

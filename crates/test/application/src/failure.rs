@@ -13,7 +13,7 @@ pub struct Failure {
     pub subject: ObjectId,
     /// Distinguishes this failure from others of the same subject. The key is the same in each run.
     pub key: String,
-    /// The field at which the failure shows. Its cause may be elsewhere.
+    /// The field in which the failure appears. The cause may be in another field.
     pub site: Site,
     pub message: String,
     /// What the user can do.
@@ -23,11 +23,11 @@ pub struct Failure {
     pub is_stuck: bool,
     /// Whether the failure ends by itself.
     pub is_temporary: bool,
-    /// Whether its cause is a value that must not be shown.
+    /// Whether the cause is a secret value, which reports must not show.
     pub is_about_secret: bool,
     /// The first event that showed the failure.
     pub event: Event,
-    /// The workloads and Jobs that the subject needed, but that did not work.
+    /// The subject's dependencies (workloads and Jobs) that did not work.
     pub depends_on: Vec<ObjectId>,
     /// The address that the subject cannot reach, in a form that is safe to print.
     pub unreachable: Option<String>,
@@ -57,7 +57,7 @@ pub enum Outcome {
 /// How strong the evidence for a failure is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Weight {
-    /// The failure follows from facts that the user has stated, or from what is known about a well-known image.
+    /// The failure follows from the user's stated facts, or from Squall's knowledge of a well-known image.
     Certain,
     /// The failure counts as proven if the old version does not have it.
     IfNew,
@@ -78,7 +78,7 @@ pub enum Event {
     Drain,
     /// All pods are lost at once.
     ColdStart,
-    /// The objects that the deploy tool has left behind are deleted, and all pods start again, as in a new cluster.
+    /// Imitates a new cluster: the deploy tool's leftover objects are deleted, and all pods start again.
     NewCluster,
     /// The old version is deployed again.
     Rollback,
@@ -114,7 +114,7 @@ impl Failure {
         }
     }
 
-    /// Creates a failure for something that only the new version needs, and that the manifests do not provide.
+    /// Creates a failure for a new requirement: the new version needs `what`, but the manifests do not provide it.
     pub(crate) fn requirement(site: Site, what: &str) -> Self {
         let message = format!("{} needs {what}, which nothing in the manifests provides", site.object.name);
         let hint = "Make sure that it exists before you deploy. The test assumes that it does.";

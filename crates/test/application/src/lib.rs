@@ -10,7 +10,7 @@
 //! - `simulation` runs inside the simulator. It deploys the plan to a cluster, and returns each [`Failure`].
 //! - [`cause`] splits a change into parts, and finds a minimal set of parts that still causes a failure.
 //!
-//! Everything except `simulation` is pure. The caller starts the simulator, and turns failures into findings.
+//! Everything except `simulation` is pure. The caller starts the simulator, and reports the failures.
 
 pub mod cause;
 mod failure;

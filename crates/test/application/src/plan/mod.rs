@@ -14,7 +14,7 @@ use squall_objects::hosts::Hosts;
 pub use self::program::{Address, Call, DataDirectory, Handler, Lifetime, Need, Program, Resource, Task};
 use crate::failure::{Event, Failure, Site, Weight};
 
-/// The number of nodes. The last node runs only DaemonSet pods and the client pod that sends the test's requests.
+/// The number of nodes. The last node runs only DaemonSet pods and the test's own client pod.
 pub const NODES: usize = 4;
 /// The label that tells which [`Component`] a pod belongs to.
 pub const COMPONENT_LABEL: &str = "squall.test/component";
@@ -44,14 +44,14 @@ pub struct Version {
     /// The Services, by `NAME.NAMESPACE`.
     pub services: BTreeMap<String, Service>,
     pub entries: Vec<Entry>,
-    /// How certain it is that a connection blocked in the simulation is also blocked in the user's cluster. The
-    /// simulation may lack some facts that the policies depend on.
+    /// How certain it is that the user's cluster blocks the same connections as the simulation does. The simulation may
+    /// lack some facts that the network policies depend on.
     pub policy_weight: Weight,
     /// The failures that the manifests show without a simulation.
     pub failures: Vec<Failure>,
 }
 
-/// A step of the deploy tool: a phase and a wave.
+/// A step of the deploy tool: a phase (such as the pre-upgrade hooks) and a sync wave or hook weight.
 pub type Step = (u8, i64);
 
 /// An object for the test cluster.
@@ -85,14 +85,14 @@ pub struct Component {
     pub kind: ComponentKind,
     /// The value of [`COMPONENT_LABEL`].
     pub label: String,
-    /// Changes whenever the pods or their configuration do.
+    /// A hash that changes whenever the pods or their configuration change.
     pub revision: String,
     /// The number of pods in the test cluster.
     pub pods: usize,
     /// Where the pod spec is in the manifests.
     pub site: Site,
     pub programs: Vec<Program>,
-    /// The workloads that its running containers call.
+    /// The workloads that its long-running containers call.
     pub callees: BTreeSet<ObjectId>,
     pub membership: Option<Membership>,
     pub resolver: Resolver,
@@ -133,7 +133,7 @@ pub enum Resolver {
 /// How the pods of a workload depend on each other.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Membership {
-    /// The workload works while a majority of its members do.
+    /// The workload is available while a majority of its members are up.
     Quorum {
         members: usize,
         /// From this event on, a member becomes ready only if there is a quorum.
@@ -180,8 +180,8 @@ pub struct Entry {
     pub address: Address,
     /// The labels of the pods that may get the request.
     pub subset: Labels,
-    /// The container that serves `address`. It is set only if the check `rollout` sends no requests to the container.
-    /// This simulation then watches for failed requests while the container restarts.
+    /// `Some` only if the `rollout` check sends no requests to the container behind `address`. The simulation then
+    /// watches for failed requests while that container restarts.
     pub unwatched: Option<(String, Site)>,
 }
 
@@ -252,7 +252,7 @@ impl Component {
     }
 }
 
-/// Returns the image under which a container of a component runs in the test cluster.
+/// Returns the image name that a container has in the test cluster.
 pub fn image(revision: &str, container: &str) -> String {
     format!("squall.test/{revision}:{container}")
 }

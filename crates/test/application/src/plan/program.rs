@@ -1,4 +1,4 @@
-//! The behavior of the program in one container, which the simulation imitates.
+//! Describes how the program in one container behaves. The simulation imitates this behavior.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,13 +17,13 @@ pub struct Program {
     pub lifetime: Lifetime,
     /// Whether this is the main container of its pod.
     pub is_main: bool,
-    /// Whether the old version has the same image and executable, so that the program is known to work.
+    /// Whether the old version has the same image and executable. If so, the program is known to work.
     pub is_proven: bool,
     /// Whether its command is a shell script.
     pub has_script: bool,
-    /// Whether a script starts a program in the background, which may listen on any port.
+    /// Whether a script starts a background program. Such a program may listen on any port.
     pub starts_daemon: bool,
-    /// Whether the manifests have all of its variables and mounted files.
+    /// Whether the manifests define all of the program's variables and mounted files.
     pub has_known_inputs: bool,
     /// Whether the test cluster has the real values of those variables and files, and no placeholders.
     pub has_real_values: bool,
@@ -42,7 +42,7 @@ pub struct Program {
     pub task: Option<Task>,
     /// Whether it migrates the database to the schema of its image.
     pub migrates: bool,
-    /// How certain it is that the program becomes ready only after a database migration; `None` if it waits for none.
+    /// `Some` if the program becomes ready only after a database migration. The weight says how certain this is.
     pub awaits_migration: Option<Weight>,
 }
 
@@ -105,9 +105,9 @@ pub struct DataDirectory {
     /// Identifies the data within its workload. The key stays the same across versions.
     pub key: String,
     pub path: String,
-    /// The version of the program. It is set only if the program cannot read the files of other versions.
+    /// The version of the program, or `None` if the program can read the files of other versions.
     pub format: Option<String>,
-    /// A clause for messages that says where the files really are, such as `no volume is mounted there`.
+    /// Where the files really are, as a clause for messages. An example is `no volume is mounted there`.
     pub storage: String,
     /// Whether the files stay on their node, although the pod may move to another.
     pub stays_on_node: bool,
@@ -129,7 +129,7 @@ pub struct Task {
     pub length: Duration,
     /// The grace period of the pod.
     pub grace: Duration,
-    /// Whether a shell fails to forward the stop signal, so that the worker takes tasks until it is killed.
+    /// Whether a shell fails to forward the stop signal. If so, the worker keeps taking tasks until it is killed.
     pub misses_signal: bool,
     pub weight: Weight,
 }

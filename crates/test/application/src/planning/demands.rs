@@ -16,7 +16,7 @@ use crate::failure::{Failure, Site, Weight};
 use crate::profile::apps::{App, Release, View};
 use crate::profile::knowledge::KNOWLEDGE;
 
-/// The largest requests that are assumed to fit on any node, in thousandths of a CPU or of a byte.
+/// Resource requests up to these amounts are assumed to fit on any node. The unit is a thousandth of a CPU or a byte.
 const ORDINARY_REQUESTS: [(&str, i128); 3] =
     [("cpu", 4_000), ("memory", 8_000 << 30), ("ephemeral-storage", 20_000 << 30)];
 
@@ -132,8 +132,8 @@ fn demands(release: &Release<'_>, old: &Release<'_>) -> Vec<(String, Site)> {
     all
 }
 
-/// Returns a requirement for one node or zone per pod, if the pods must stay apart. Returns `None` if a workload of the
-/// old version already needs that many.
+/// If an app's pods cannot share a node or zone, returns a requirement for one node or zone per pod. Returns `None` if
+/// a workload of the old version already needs at least as many.
 fn separate_places(app: &App<'_>, old: &Release<'_>) -> Option<(String, Site)> {
     let exclusion = |app: &App<'_>| app.workload.filter(|_| !app.id.is("DaemonSet"))?.exclusion();
     let own = exclusion(app)?;

@@ -28,7 +28,7 @@ pub fn services(release: &Release<'_>, old: Option<&Release<'_>>) -> BTreeMap<St
         };
         let workloads: BTreeSet<ObjectId> = selected(id, release).map(|app| app.id.clone()).collect();
         // A Service that selects no workload may still have pods: controllers add labels, and other objects may run
-        // pods or list addresses. So assume that it has no pods only if it selected a workload in the old version.
+        // pods or list addresses. So treat the Service as empty only if it selected a workload in the old version.
         let has_lost_pods = old.is_some_and(|old| selected(id, old).next().is_some())
             && release.model.services.iter().any(|it| it.object.document == object.document && it.selects_nothing);
         let service = Service {
@@ -139,7 +139,7 @@ fn selected<'a>(service: &'a ObjectId, release: &'a Release<'a>) -> impl Iterato
     release.apps.iter().filter(|app| app.id.namespace == service.namespace && app.services.contains_key(&*service.name))
 }
 
-/// Returns the container behind a port, unless the check `rollout` already sends requests to that container.
+/// Returns the container behind a Service port. Returns `None` if the `rollout` check already tests that container.
 fn unwatched(app: &App<'_>, port: &ServicePort) -> Option<(String, Site)> {
     let workload = app.workload.filter(|workload| workload.entry.is_some() && !is_operational_port(&port.name))?;
     let owner = workload.owner_of_port(workload.resolve_port(&port.target_port)?)?;

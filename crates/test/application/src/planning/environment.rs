@@ -24,7 +24,8 @@ use crate::profile::data::claim_templates;
 
 /// The roles that every cluster has.
 const DEFAULT_ROLES: [&str; 4] = ["admin", "cluster-admin", "edit", "view"];
-/// Name fragments of the custom kinds and API groups that only describe other objects, and create no Service.
+/// A custom object is assumed to create no Service if its kind or API group contains one of these strings. Such an
+/// object only describes other objects.
 const PASSIVE_KINDS: [&str; 12] = [
     "Autoscaler",
     "Certificate",
@@ -72,8 +73,8 @@ impl Neighbors {
             && self.beside(release).into_iter().any(|id| id.kind.ends_with("NetworkPolicy") && may_apply(id))
     }
 
-    /// Returns the objects of the other targets. A target with the same workloads, such as another overlay, is an
-    /// alternative to this one, so its objects are left out.
+    /// Returns the objects of the other targets. Skips any target that shares a workload with `release`. Such a target
+    /// is an alternative to `release`, for example another overlay.
     fn beside<'a>(&'a self, release: &'a Release<'_>) -> BTreeSet<&'a ObjectId> {
         let copies = release.apps.iter().filter_map(|app| self.0.get(&app.id)).flatten();
         let own: BTreeSet<&String> = copies.chain([&release.model.target.name]).collect();
@@ -163,7 +164,7 @@ pub fn provide(
 }
 
 /// Returns a binding that gives an external ServiceAccount all permissions, because its real roles are unknown. Returns
-/// `None` if the manifests bind the account themselves.
+/// `None` if the manifests already have a binding for the account.
 fn outside_binding(account: &ObjectId, release: &Release<'_>) -> Option<Manifest> {
     let mut subjects = release.objects.values().flat_map(|binding| items(&binding.json, "/subjects"));
     subjects.all(|subject| subject["name"] != *account.name).then(|| {
@@ -231,7 +232,7 @@ fn is_generated(id: &ObjectId, release: &Release<'_>) -> bool {
 
 /// Returns whether a reference to a missing object is evidently a mistake.
 ///
-/// The reference is a mistake if the manifests have the intended object, which is one of these:
+/// The reference is a mistake if the manifests have the intended object. Any of these counts as the intended object:
 /// - The object to which the same field referred in the old version.
 /// - An object with the same name in another namespace.
 /// - An object whose name differs only by a typo.

@@ -2,8 +2,8 @@
 //!
 //! - `versions` assembles the plan, and decides whether it is worth simulating.
 //! - `objects` and `pods` adapt the manifests to the test cluster.
-//! - `environment` provides the objects that the manifests refer to but do not define. It reports those that only the
-//!   new version needs.
+//! - `environment` provides the objects that the manifests refer to but do not define. If only the new version needs
+//!   such an object, `environment` reports it.
 //! - `demands` reports new requirements for nodes, classes, gateways and images.
 //! - `entries` lists the requests to Services and routes, and `permissions` lists what a ServiceAccount may do.
 //! - `autoscalers` checks that each metric can be computed.

@@ -15,10 +15,10 @@ use crate::profile::cilium;
 pub const SERVER_LABEL: &str = "squall.test/server";
 /// The deploy step that runs before all others.
 const FIRST_STEP: Step = (0, i64::MIN);
-/// The longest value of a ConfigMap that scripts can read.
+/// Scripts can read ConfigMap values of up to this many bytes.
 const MAX_VALUE_LEN: usize = 32 << 10;
 
-/// Returns the objects that affect what a container can do.
+/// Returns the objects that can affect a container, adapted to the test cluster.
 pub fn adapt(release: &Release<'_>) -> Vec<Manifest> {
     let model = release.model;
     let generated =
@@ -56,7 +56,7 @@ pub fn adapt(release: &Release<'_>) -> Vec<Manifest> {
     adapted.chain(policies).collect()
 }
 
-/// Returns the manifest for `json`. It is applied in the same deploy steps as the document at the index `document`.
+/// Returns the manifest for `json`. The manifest gets the deploy steps of the user's document at index `document`.
 pub fn deployed(model: &Model, document: usize, id: ObjectId, json: Value) -> Manifest {
     let (document, tool) = (model.document(document), model.target.tool);
     // A chart may define an object twice: as a hook, and as an ordinary object.
@@ -113,8 +113,8 @@ pub fn unlimited_role() -> Value {
     json!({"rules": [{"apiGroups": ["*"], "resources": ["*"], "verbs": ["*"]}]})
 }
 
-/// Returns how certain it is that a connection blocked in the simulation is also blocked in the user's cluster. The
-/// simulation lacks the user's addresses, the labels of external namespaces, and most policies of network plugins.
+/// Returns how certain it is that the user's cluster blocks the same connections as the simulation does. The simulation
+/// lacks the user's addresses, the labels of external namespaces, and most policies of network plugins.
 pub fn policy_weight(release: &Release<'_>) -> Weight {
     let model = release.model;
     let policies = model.objects_of("NetworkPolicy").map(|policy| &policy.json);

@@ -1,4 +1,4 @@
-//! Lists the requests to the apiserver that RBAC allows a workload or a Job to make in the old version.
+//! Lists the RBAC permissions that a workload or a Job has in the old version.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use crate::failure::Weight;
 use crate::plan::Permission;
 use crate::profile::apps::{App, Release};
 
-/// The maximum number of permissions of one app that are checked.
+/// The maximum number of permissions to check for one app.
 const MAX_PERMISSIONS: usize = 500;
 
 /// Returns the permissions that `app` has in the old version. Each weight says how certain it is that the app still

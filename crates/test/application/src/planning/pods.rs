@@ -1,4 +1,4 @@
-//! Builds the workload or the Job that the test cluster runs in place of the user's.
+//! Builds a replacement for each of the user's workloads and Jobs. The test cluster runs this replacement.
 //!
 //! The replacement keeps what a container can observe: commands, variables, volumes, labels and the ServiceAccount. It
 //! drops resources and placement, because other checks cover them.
@@ -21,8 +21,8 @@ use crate::profile::{data, program};
 
 /// The maximum number of replicas for a workload whose pods are interchangeable.
 const MAX_REPLICAS: usize = 2;
-/// The longest initial delay of a probe, in seconds. It also limits the grace period, unless the pod has a
-/// [`Task`](crate::plan::Task) to finish.
+/// The longest initial delay of a probe, in seconds. It also limits the grace period of a pod without a
+/// [`Task`](crate::plan::Task).
 const MAX_DELAY_SECONDS: i32 = 60;
 /// The longest grace period of a pod with tasks, in seconds. It exceeds the longest task.
 const MAX_GRACE_SECONDS: i64 = 31 * 60;
@@ -77,7 +77,7 @@ pub fn component(app: &App<'_>, release: &Release<'_>, old: Option<&Release<'_>>
     component
 }
 
-/// Returns the name of the claim that replaces a volume, if the volume refers directly to a disk or a network share.
+/// Returns the name of the claim that replaces an inline disk or network share. Returns `None` for any other volume.
 pub fn inline_claim(source: &VolumeSource) -> Option<String> {
     let location = match (&source.host_path, &source.nfs) {
         (Some(host), _) => host.path.clone(),
@@ -207,7 +207,7 @@ fn patience(app: &App<'_>, programs: &[Program]) -> Duration {
         .sum()
 }
 
-/// Returns how many pods the PodDisruptionBudget of a workload allows to be evicted at once.
+/// Returns how many pods may be evicted at once, according to the workload's PodDisruptionBudget.
 fn budget(app: &App<'_>, release: &Release<'_>) -> Option<i32> {
     Some(release.model.budgets[*app.workload?.budgets.first()?].allowed_evictions())
 }

@@ -54,7 +54,7 @@ impl Plan {
         })
     }
 
-    /// Returns whether simulating this plan can find anything that the checks of single workloads miss.
+    /// Returns whether the simulation could find a problem that the per-workload checks miss.
     #[must_use]
     pub fn needs_run(&self) -> bool {
         let Version { components, entries, .. } = &self.new;
@@ -73,7 +73,7 @@ impl Plan {
         &self.new.failures
     }
 
-    /// Returns the workloads and Jobs that a run starts.
+    /// Returns the workloads and Jobs that the simulation starts.
     pub fn components(&self) -> impl Iterator<Item = &ObjectId> {
         let runs = |it: &&Component| it.pods > 0 && self.step(&it.manifest).is_some();
         self.new.components.iter().filter(runs).map(Component::id)

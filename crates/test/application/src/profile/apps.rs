@@ -31,7 +31,7 @@ pub struct App<'a> {
     pub kind: ComponentKind,
     /// The object. For a custom kind, this is the built-in workload that replaces it in the test.
     pub object: &'a Object,
-    /// The workload as the other checks model it; `None` if they do not test it.
+    /// The model that the per-workload checks use; `None` if those checks skip this app.
     pub workload: Option<&'a Workload>,
     pub template: &'a PodTemplateSpec,
     /// Where the pod spec is in the manifests.
@@ -255,7 +255,7 @@ impl<'a> View<'a> {
     }
 }
 
-/// Returns the objects whose pods a deploy starts, at once or on a schedule.
+/// Returns the objects that start pods after a deploy, either immediately or on a schedule.
 pub fn with_pods(model: &Model) -> impl Iterator<Item = &Object> {
     model.objects_and_stand_ins().filter(|object| {
         let (document, tool) = (model.document(object.document), model.target.tool);

@@ -19,8 +19,8 @@ const MAX_HOST_LEN: usize = 253;
 /// How many lines of a file may be between a host and its port.
 const MAX_PORT_DISTANCE: usize = 3;
 
-/// Returns the calls of a container. `local_ports` are the ports of the pod's other containers, taken from the old
-/// version if there is one.
+/// Returns the calls of a container. `local_ports` are the ports of the pod's other containers. If there is an old
+/// version, these ports come from that version.
 pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts, local_ports: &BTreeSet<u16>) -> Vec<Call> {
     let (settings, namespace) = (new.settings(), &new.app.id.namespace);
     let is_known = |address: &Address| match is_local(&address.host) {
@@ -32,7 +32,8 @@ pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts, local_ports: &B
     let aliases = upstreams.filter_map(|setting| setting.value.split([' ', '{']).next());
     let aliases: BTreeSet<&str> =
         aliases.chain(new.app.pod().host_aliases.iter().flat_map(|it| &it.hostnames).map(String::as_str)).collect();
-    // Skip the addresses in a script. The simulated shell makes those calls, because the script may tolerate a failure.
+    // Skip the addresses in a script, because the script may tolerate a failed call. The simulated shell makes those
+    // calls instead.
     let is_script = new.member.command_line().contains(['\n', ';', '|']);
     let mut seen = BTreeSet::new();
     let mut calls = Vec::new();
@@ -51,8 +52,8 @@ pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts, local_ports: &B
                 }
             };
             let is_call = is_internal || is_known(address) || address.host.contains(".svc") || is_plausible;
-            // Skip a host with an underscore, which is a placeholder or an alias. Keep it if the setting named a
-            // Service in the old version.
+            // A host name with an underscore is a placeholder or an alias. It counts as a call only if the setting
+            // named a Service in the old version.
             if !is_call
                 || (address.host.contains('_') && !is_internal)
                 || calls.len() >= MAX_CALLS
@@ -146,7 +147,7 @@ pub fn addresses(setting: &Setting, settings: &Settings) -> Vec<Address> {
     found.collect()
 }
 
-/// Returns the setting with the port for a host, such as `DB_PORT` for `DB_HOST`.
+/// Returns the port setting that belongs to a host setting, such as `DB_PORT` for `DB_HOST`.
 pub fn port_setting<'a>(host: &Setting, settings: &'a Settings) -> Option<&'a Setting> {
     let (_, prefix) = host.words.split_last().filter(|(last, _)| !["url", "uri", "pass"].contains(&last.as_str()))?;
     let is_port = |other: &&Setting| {

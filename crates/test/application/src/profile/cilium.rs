@@ -1,6 +1,7 @@
 //! Translates CiliumNetworkPolicies to NetworkPolicies, which the simulation enforces.
 //!
-//! Where no exact translation exists, the result allows more than Cilium does. Deny rules and rules for HTTP are dropped.
+//! Where no exact translation exists, the result allows more than Cilium does. The translation drops deny rules and
+//! HTTP rules.
 
 use serde_json::{Map, Value, json};
 use squall_manifest_files::target::Document;
@@ -11,7 +12,7 @@ const KIND: &str = "CiliumNetworkPolicy";
 const NAMESPACE_LABEL: &str = "io.kubernetes.pod.namespace";
 /// The prefix of the labels that an endpoint inherits from its namespace.
 const INHERITED_PREFIX: &str = "io.cilium.k8s.namespace.labels.";
-/// The values of `fromEntities` and `toEntities` that do not refer to pods.
+/// In `fromEntities` and `toEntities`, these values do not refer to pods.
 const OUTSIDE_ENTITIES: [&str; 4] = ["host", "kube-apiserver", "remote-node", "world"];
 /// The addresses of simulated pods.
 const POD_NETWORK: &str = "127.0.0.0/8";
@@ -32,8 +33,8 @@ pub fn enforces_cilium_policies(model: &Model) -> bool {
     !translate(model).is_empty()
 }
 
-/// Translates all policies of a version. Returns an empty list if any policy cannot be translated, such as a
-/// cluster-wide one. That policy may allow traffic that the others block.
+/// Translates all policies of a version. If any policy cannot be translated (a cluster-wide one, for example), the
+/// result is empty. The untranslated policy might allow traffic that the translated ones would block.
 pub fn translate(model: &Model) -> Vec<Translation> {
     let custom = model.custom.iter().map(|index| (*index, model.document(*index)));
     let policies = Vec::from_iter(custom.filter(|(_, it)| it.kind().ends_with("NetworkPolicy")));

@@ -1,5 +1,5 @@
-//! Finds *concerns*: likely problems with a container's volumes, user or settings that the simulation cannot test. The
-//! simulation has no file owners, capabilities or values of Secrets.
+//! Finds *concerns*: likely problems with a container's volumes, user or settings. The simulation cannot test these
+//! problems, because it has no file owners, capabilities or Secret values.
 
 mod api_access;
 mod conflicts;
@@ -29,8 +29,7 @@ use super::needs;
 use super::settings::{Origin, Setting};
 use crate::failure::{Failure, Outcome, Weight};
 
-/// Returns the concerns about a container. None is certain, so each states the condition under which it is a real
-/// problem.
+/// Returns the concerns about a container. No concern is certain, so each one states when it is a real problem.
 pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts) -> Vec<Failure> {
     let all = [
         unmounted_claim(new),
@@ -130,7 +129,7 @@ fn foreign_files(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     .about(new)
 }
 
-/// Finds a well-known image that runs as a non-root user, but writes to a directory that root owns. Data stores are
+/// Finds a well-known image that runs as a non-root user, but writes to a root-owned directory. Data stores are
 /// skipped, because their images support any user.
 fn directory_of_root(view: View<'_>) -> Option<Failure> {
     let user = user(view).filter(|user| *user != 0)?;
@@ -193,8 +192,8 @@ fn missing_capability(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     .about(new)
 }
 
-/// Finds a Job that lacks a credential of a workload with the same image. For example, the Job has `DB_HOST`, but only
-/// the workload has `DB_PASSWORD`.
+/// Finds a Job that lacks a credential, although a workload with the same image has it. For example, the Job has
+/// `DB_HOST`, but only the workload has `DB_PASSWORD`.
 fn missing_credential(view: View<'_>) -> Option<Failure> {
     let own = Some(view.settings())
         .filter(|own| view.member.must_exit && view.member.is_main && own.unknown_sources.is_empty())?;
@@ -307,7 +306,7 @@ fn read_only_root(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     .about(new)
 }
 
-/// Finds a changed password or key. At their first start, many programs store such a value or encrypt data with it.
+/// Finds a changed password or key. Many programs store such a value at their first start, or use it to encrypt data.
 fn changed_credential(new: View<'_>, old: View<'_>) -> Option<Failure> {
     let differs = |it: &&Setting| {
         old.settings().counterpart(it).is_some_and(|old| old.value != it.value && old.is_known() && it.is_known())

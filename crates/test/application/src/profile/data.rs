@@ -38,8 +38,8 @@ pub fn find(new: View<'_>, old: Option<View<'_>>) -> Vec<DataDirectory> {
         return all;
     }
     if !has_volume(new) && !old.is_some_and(has_volume) {
-        // An `emptyDir` shows that losing the data is accepted. A missing mount may be an oversight. So test a store
-        // only if nothing is mounted at its data directory.
+        // An `emptyDir` shows that the user accepts losing the data. A missing mount may be an oversight. So test a
+        // store only if nothing is mounted at its data directory.
         let is_durable = knowledge::image(&new.container().image).is_some_and(|known| known.volume.is_some());
         let path =
             known_directory(new).map(|(path, _)| path).filter(|it| is_durable && new.member.mount_of(it).is_none());
@@ -96,8 +96,8 @@ pub fn find(new: View<'_>, old: Option<View<'_>>) -> Vec<DataDirectory> {
     all
 }
 
-/// Returns the `VOLUME` path of a well-known image, if it lies below one of the container's mounts. The runtime mounts
-/// a new directory there, which hides that part of the mount.
+/// Finds a well-known image's `VOLUME` path that lies below one of the container's mounts. The runtime mounts a new
+/// directory at that path, and so hides a part of the container's mount.
 pub fn hiding_volume(view: View<'_>) -> Option<&'static str> {
     let volume = knowledge::image(&view.container().image)?.volume.as_deref()?;
     view.member.mount_of(volume).filter(|mount| Path::new(&mount.mount_path) != Path::new(volume)).map(|_| volume)
@@ -152,8 +152,8 @@ fn naming_setting<'a>(view: View<'a>, mount: &VolumeMount) -> Option<&'a Setting
 fn known_directory(view: View<'_>) -> Option<(String, Weight)> {
     let (container, settings) = (view.container(), view.settings());
     // A store's image also contains its client programs. So a container with its own command counts as the server only
-    // if it is the main container and has a Service. A container without a persistent volume counts as a helper if a
-    // sibling with the same image has such a volume.
+    // if it is the main container and has a Service. If two containers share the image and only one has a persistent
+    // volume, the other one is a helper.
     let executable = container.command.first().or(container.args.first()).filter(|word| !word.starts_with('-'));
     let has_volume = |it: View<'_>| lasting_mounts(it).next().is_some();
     let is_helper = !has_volume(view)
@@ -177,7 +177,7 @@ fn known_directory(view: View<'_>) -> Option<(String, Weight)> {
         .filter(|_| container.working_dir.is_empty())?
         .replace("{version}", &version.unwrap_or(0).to_string());
     let is_default = known.volume.is_some() && container.command.is_empty() && settings.unknown_sources.is_empty();
-    // If a volume is mounted inside the data directory, assume that the owner means to keep only those files.
+    // If a volume is mounted inside the data directory, assume that the user means to keep only those files.
     let is_partial =
         |mount: &VolumeMount| Path::new(&mount.mount_path).parent().is_some_and(|it| it.starts_with(&path));
     let is_whole = view.member.mount_of(&path).is_some() || !lasting_mounts(view).any(is_partial);
@@ -185,7 +185,7 @@ fn known_directory(view: View<'_>) -> Option<(String, Weight)> {
 }
 
 /// Returns how certain it is that a change of volumes loses data. The test cannot see the files of a volume that was
-/// prepared elsewhere, or tell whether a removed volume is still needed.
+/// prepared elsewhere. It also cannot tell whether a removed volume is still needed.
 fn weight_of_move(new: View<'_>, old: Option<View<'_>>, path: &str) -> Weight {
     let Some((old, before)) = old.and_then(|old| Some((old, old.member.mount_of(path)?))) else {
         return Weight::Certain;

@@ -18,29 +18,30 @@ pub struct Knowledge {
     images: Vec<Image>,
     /// The images whose programs run until they are stopped. Each entry is the last part of an image name.
     pub daemons: Words,
-    /// Text that marks a script as running forever.
+    /// Substrings that mark a script as endless.
     pub endless_scripts: Words,
-    /// Text that marks a script as able to end, such as `break`. It takes precedence over `endless_scripts`.
+    /// Substrings such as `break`, which show that a script can end. They take precedence over `endless_scripts`.
     pub script_endings: Words,
-    /// Text that shows that a script starts a program in the background.
+    /// A script with one of these substrings starts a program in the background.
     pub background_commands: Words,
     /// The images that are named after their command, such as `curl`. The simulated shell implements these commands.
     pub entry_points: Words,
-    /// Host name fragments, such as `.azurecr.io`, that mark a registry as probably needing credentials.
+    /// A registry probably needs credentials if its host name contains one of these, such as `.azurecr.io`.
     pub private_registries: Words,
     /// The addresses of public name servers, which cannot resolve the name of a Service.
     pub public_name_servers: Words,
-    /// The parts of a Job's name that mark the setup or the migration of a database.
+    /// A Job sets up or migrates a database if its name contains one of these.
     pub setup_jobs: Words,
-    /// The parts of a command that mark a database migration.
+    /// A command is a database migration if it contains one of these.
     pub migrations: Words,
-    /// Text that marks a command as checking for pending migrations, such as `migrate --check`.
+    /// A command checks for pending migrations if it contains one of these, such as `migrate --check`.
     pub migration_checks: Words,
     /// The options that limit the length of a worker's tasks, in seconds.
     pub task_limits: Words,
     /// A setting holds an address if its name ends in one of these words, such as `host` or `url`.
     pub host_words: Words,
-    /// Words such as `advertise` or `cors`. If a setting's name has one, the program does not connect to its address.
+    /// If a setting's name has one of these words, such as `advertise` or `cors`, the program does not call the
+    /// address.
     pub own_address_words: Words,
     /// The words that mark an address on which the program listens.
     pub listen_words: Words,
@@ -48,39 +49,40 @@ pub struct Knowledge {
     pub generic_words: Words,
     /// The words in a setting's name that suggest a data directory.
     pub data_words: Words,
-    /// Name endings, without separators, that almost certainly mark a setting for a data directory.
+    /// A setting almost certainly holds a data directory if its name ends in one of these. Separators are ignored.
     pub data_settings: Words,
-    /// The words in a volume's name or path that suggest that the next pod needs its files.
+    /// The next pod probably needs a volume's files if the volume's name or path has one of these words.
     pub state_words: Words,
     /// The words in a path that mark disposable files, such as `cache` or `tmp`.
     pub scratch_words: Words,
-    /// Path fragments, such as `pgdata`, that mark files that must not be group-writable.
+    /// Files must not be group-writable if their path contains one of these, such as `pgdata`.
     pub private_paths: Words,
     /// A program with all of these variables is assumed to hold a leader lock for as long as its pod exists.
     pub lock_variables: Words,
-    /// What a template prints in place of a value that it lacks or cannot format.
+    /// What a template prints for a missing or wrongly typed value, such as `<no value>`.
     pub template_errors: Words,
     /// The extensions of mounted files that contain no settings, such as `.pem`.
     pub other_files: Words,
-    /// The name endings of variables that hold a credential, which a program may store with its data.
+    /// A variable holds a credential if its name ends in one of these. A program may store the credential with its
+    /// data.
     pub credential_endings: Words,
     /// The capabilities that a runtime gives to root.
     pub default_capabilities: Words,
     /// The capability that each command needs, according to capabilities(7).
     pub capabilities: BTreeMap<String, String>,
-    /// Key fragments that identify the labels and annotations on which a controller acts.
+    /// A controller acts on a label or annotation if its key contains one of these.
     pub directives: Words,
     /// The labels and annotations that make a mesh add its proxy.
     pub injection_switches: Words,
     /// The words and URL schemes that mark the address of a database with a schema.
     pub database_words: Words,
-    /// The endings of the files of embedded databases.
+    /// The file extensions of embedded databases.
     pub database_files: Words,
     /// The commands that take seconds to start.
     pub slow_commands: Words,
-    /// The parts of a setting's name that refer to the shutdown.
+    /// A setting is about the shutdown if its name contains one of these.
     pub shutdown_words: Words,
-    /// The parts of a setting's name that mark a duration.
+    /// A setting holds a duration if its name contains one of these.
     pub duration_words: Words,
     /// Words that suggest long tasks, such as `worker`. They may occur in a workload's name, image or command.
     pub task_runners: Words,
@@ -88,11 +90,11 @@ pub struct Knowledge {
     pub notifying_commands: Words,
     /// The parts of a script that wait.
     pub waiting_commands: Words,
-    /// The words that may accompany `tls`, `ssl` or `https` in the name of a setting that turns on TLS.
+    /// The name of a TLS switch may have these words besides `tls`, `ssl` or `https`, as in `TLS_ENABLED`.
     pub tls_words: Words,
-    /// The endings of the variables that name a member of a cluster.
+    /// A variable identifies a cluster member if its name ends in one of these, such as `_NODE_ID`.
     pub identity_endings: Words,
-    /// The name endings of variables that a store reads only at its first start.
+    /// A data store reads a variable only at its first start if the variable's name ends in one of these.
     pub initial_endings: Words,
     /// The durable data stores, as opposed to caches, each with its usual port. The source is general knowledge.
     pub durable_stores: BTreeMap<String, i32>,
@@ -123,7 +125,8 @@ pub struct Image {
     pub is_root: bool,
     /// The user, if it is not root.
     pub user: Option<i64>,
-    /// Text that marks a probe as needing a quorum; `None` if the image's pods form no quorum.
+    /// A probe needs a quorum if it contains one of these substrings. `None` means that the image's pods form no
+    /// quorum.
     pub quorum_probes: Option<Vec<String>>,
     /// Whether the first member of a new cluster is ready without the others.
     pub starts_alone: bool,

@@ -17,7 +17,7 @@ use crate::plan::{Address, Need, Resource};
 const MIN_MEMORY_BYTES: i128 = 4 << 20;
 const STILL_NEEDED: &str = "the app has no default for it";
 
-/// Returns what a container needs in order to start, and might lack.
+/// Returns the things that a container needs at its start but might lack.
 pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts) -> Vec<Need> {
     let mut needs = named_files(new, old);
     needs.extend(writable_directories(new, old));
@@ -69,7 +69,7 @@ fn lost_variable(setting: &Setting, new: View<'_>, old: View<'_>, hosts: &Hosts)
     let called = addresses(setting, old.settings());
     let is_address = called.iter().filter_map(|to| hosts.find(&to.host, &old.app.id.namespace)).any(is_deployed);
     let is_port = || configured(old).any(|(other, port)| std::ptr::eq(other, setting) && expected(new).contains(&port));
-    // A new setting may replace the variable. Renaming the variable does not count, because the unchanged program does
+    // A new setting may replace the variable. A renamed variable is no replacement, because the unchanged program does
     // not read the new name.
     let is_replaced = settings.all.iter().any(|other| {
         old.settings().counterpart(other).is_none()
@@ -142,8 +142,8 @@ fn named_files(new: View<'_>, old: Option<View<'_>>) -> Vec<Need> {
     needs.collect()
 }
 
-/// Returns one file for each old mount whose files are all gone. Returns nothing if the program has changed or has a
-/// new setting, because it may then no longer need the files.
+/// Finds the old mounts whose files are all gone, and returns one file of each. A program might not need the files if
+/// it has changed or has a new setting. The result is then empty.
 fn lost_files(new: View<'_>, old: View<'_>) -> Vec<Need> {
     let (before, after) = (old.settings(), new.settings());
     if !old.has_same_program(new) || after.adds_to(before) {

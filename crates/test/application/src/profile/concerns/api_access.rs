@@ -27,8 +27,8 @@ pub fn find(view: View<'_>) -> Option<Failure> {
     let users = |id: &ObjectId| release.apps.iter().filter(|it| it.account_id() == *id).count();
     let is_client =
         users(&account) == 1 && rules().any(|rule| lists(rule, "/verbs", &["get", "list", "watch", "create"]));
-    // Older clients use a ConfigMap or an Endpoints object as the lock, instead of a Lease. Their role often names that
-    // object, so treat any rule with `resourceNames` as a rule for the lock.
+    // Older clients use a ConfigMap or an Endpoints object as the lock, instead of a Lease. Such a client's role often
+    // names the lock object, so treat any rule with `resourceNames` as a rule for the lock.
     let is_lock = |rule: &Value| lists(rule, "/resources", &["leases"]) || items(rule, "/resourceNames").len() > 0;
     let may_lock =
         roles.iter().any(Option::is_none) || rules().any(|rule| is_lock(rule) && lists(rule, "/verbs", &["update"]));

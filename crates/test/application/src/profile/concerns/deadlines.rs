@@ -28,7 +28,7 @@ pub fn find(new: View<'_>, old: Option<View<'_>>) -> [Option<Failure>; 3] {
     [long_start(new, old), slow_probe(new), long_shutdown(new).or_else(|| interrupted_worker(new))]
 }
 
-/// Returns the time after which a probe restarts a container that has not started.
+/// Returns how many seconds a container may take to start before a probe restarts it.
 pub fn start_seconds(view: View<'_>) -> Option<u64> {
     let probe = view.container().startup_probe.as_ref().or(view.container().liveness_probe.as_ref())?;
     let [delay, period, failures] = [probe.initial_delay_seconds, probe.period_seconds, probe.failure_threshold]
@@ -40,7 +40,7 @@ pub fn grace_seconds(view: View<'_>) -> u64 {
     view.app.pod().termination_grace_period_seconds.map_or(DEFAULT_GRACE_SECONDS, i64::unsigned_abs)
 }
 
-/// Finds a probe that may kill an app while it migrates its data. If the app runs the migration itself, its first start
+/// Finds a probe that may kill an app during a data migration. If the app runs the migration itself, its first start
 /// after an upgrade can take much longer than usual.
 fn long_start(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     let container = new.container();

@@ -1,8 +1,8 @@
-//! Checks whether NetworkPolicies block likely connections that the simulation does not try.
+//! Checks whether NetworkPolicies block connections that probably exist, but are missing from the simulation.
 //!
 //! The simulation misses a connection whose address is only in an app's code or in an external Secret. Such a
-//! connection is assumed to exist if the old version allows it. Evidence in the new version, such as a Service port,
-//! counts too.
+//! connection is assumed to exist if the old version allows it. The new version can also suggest a connection, for
+//! example through a Service port.
 
 use std::collections::BTreeSet;
 
@@ -51,7 +51,7 @@ impl<'a> Network<'a> {
         Self { release, policies: &release.policies }
     }
 
-    /// Finds an app whose incoming connections are all blocked by the change. Every client of its Service fails.
+    /// Finds a change that blocks all connections to an app. Every client of the app's Service then fails.
     fn lost_all_clients(&self, app: &App<'_>, (old, before): (&Self, &App<'_>)) -> Option<Failure> {
         // A StatefulSet has a headless Service even if nothing calls it.
         let has_clients = |app: &App<'_>| {
@@ -63,7 +63,8 @@ impl<'a> Network<'a> {
         concern(Outcome::RequestsSucceed, app, "all clients", &block, &effect)
     }
 
-    /// Returns the policies that block all connections to an app, because none of them has an ingress rule.
+    /// Returns the policies that isolate an app completely. Returns `None` if any of the app's policies has an ingress
+    /// rule.
     fn blocks_everyone(&self, app: &App<'_>) -> Option<Blocked<'_>> {
         let allows_nothing = |policy: &&Policy| {
             let object =
@@ -74,7 +75,7 @@ impl<'a> Network<'a> {
         block.filter(|block| block.policies.iter().all(allows_nothing))
     }
 
-    /// Finds a Service's target port that is blocked for every client, although a policy opens other ports of the pod.
+    /// Finds a pod whose policies open some ports, but block a Service's target port for every client.
     fn closed_port(&self, app: &App<'_>) -> Option<Failure> {
         let server = self.view(app);
         let neighbors = self.release.apps.iter().map(|client| Peer::Pod(self.view(client)));
@@ -105,9 +106,9 @@ impl<'a> Network<'a> {
         })
     }
 
-    /// Finds a blocked connection to an address that is not in the manifests, such as `REDIS_URL` from an external
-    /// Secret. The setting's name suggests the ports. The connection counts as blocked if the policies block either DNS
-    /// or all of these ports.
+    /// Finds a blocked connection to an unknown address, such as `REDIS_URL` from an external Secret. The setting's
+    /// name suggests the ports. The connection counts as blocked if the policies block either DNS or all of these
+    /// ports.
     fn blocked_dependency(&self, app: &App<'_>) -> Option<Failure> {
         let is_hidden_address =
             |it: &&Setting| !it.is_known() && it.source.is_some() && KNOWLEDGE.host_words.contains(it.last_word());

@@ -70,8 +70,8 @@ fn recreated(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
-/// Finds a Job that the next deploy tries to update, although its template is immutable. This is skipped if there is an
-/// old version, because testing the upgrade then shows the failure.
+/// Finds a Job whose immutable template would make the next deploy fail. If there is an old version, the upgrade test
+/// shows this failure instead.
 fn applied_again(view: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     let (tool, document) = (view.release.model.target.tool, view.release.model.document(view.app.object.document));
     let options = document.annotation("argocd.argoproj.io/sync-options");

@@ -1,6 +1,6 @@
 //! Finds what a container or an object had in the old version and loses in the new one.
 //!
-//! Users often remove things on purpose, so each finding applies only if the app still needs what was removed.
+//! Users often remove things on purpose. So each loss is reported with the condition that the app still needs the item.
 
 use std::collections::BTreeMap;
 
@@ -64,8 +64,8 @@ fn failure(site: Site, message: String) -> Failure {
         .weighing(Weight::only_if("the app depends on what the old version has"))
 }
 
-/// Lists what the manifests give a container, such as a host path or a toleration. Each key is a description, and each
-/// value is the field in the pod spec. An empty field means the container itself.
+/// Lists what the manifests give a container, such as a host path or a toleration. The result maps the description of
+/// each item to its field in the pod spec. An empty field means the container itself.
 fn grants(view: View<'_>) -> BTreeMap<String, &'static str> {
     let (container, pod) = (view.container(), view.app.pod());
     let mut all = BTreeMap::new();
@@ -112,7 +112,7 @@ fn directives(map: &BTreeMap<String, String>) -> impl Iterator<Item = String> {
     map.keys().filter(|key| KNOWLEDGE.directives.occurs_in(key)).map(|key| format!("the setting {key}"))
 }
 
-/// Describes a container that switches to another workload's command. Both have the same image. For example, `worker`
+/// Describes a container that switches to the command of another workload with the same image. For example, `worker`
 /// starts to run the command of `web`, so nothing processes the queue.
 fn lost_command(new: View<'_>, old: View<'_>) -> Option<String> {
     let runs = |member: &Member<'_>, model: View<'_>, line: &str| {

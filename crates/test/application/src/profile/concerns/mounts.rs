@@ -45,8 +45,8 @@ fn missing_sub_path(view: View<'_>) -> Option<Failure> {
     })
 }
 
-/// Finds data that must stay private to its owner, in a pod with `fsGroup`. The kubelet makes the files group-writable
-/// each time it mounts the volume.
+/// Finds files that must not be group-writable, in a pod with `fsGroup`. With that field, the kubelet makes the files
+/// group-writable each time it mounts the volume.
 fn widened_permissions(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     let group = |view: View<'_>| view.app.pod().security_context.as_ref()?.fs_group;
     let restores_mode = |view: View<'_>| view.app.members.iter().any(|it| it.command_line().contains("chmod"));

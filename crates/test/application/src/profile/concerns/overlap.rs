@@ -1,4 +1,4 @@
-//! Finds work that is probably meant for one pod, but that two pods do at the same time.
+//! Finds two pods that do the same work at once, although the work is probably meant for one pod.
 
 use squall_api::core::v1::VolumeMount;
 

@@ -34,7 +34,7 @@ fn bare_pod(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
-/// Finds an app with data whose next pod may run another version, without any deploy.
+/// Finds a stateful app without a fixed image tag. Its next pod may run another version, without any deploy.
 fn moving_tag(view: View<'_>) -> Option<Failure> {
     let image = NameParts::split(&view.container().image);
     let is_moving = image.digest.is_none() && image.tag.is_none_or(|tag| tag == "latest");
@@ -53,7 +53,7 @@ fn moving_tag(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
-/// Finds a workload whose single pod is restarted although nothing that it runs has changed.
+/// Finds a workload whose only pod is replaced just because a label changes.
 fn needless_restart(new: View<'_>, old: View<'_>) -> Option<Failure> {
     let workload = new.app.workload.filter(|it| it.has_one_pod() && !new.app.services.is_empty())?;
     let [before, after] = [old, new].map(|view| &view.app.template.metadata);

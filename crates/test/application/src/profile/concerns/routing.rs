@@ -25,7 +25,7 @@ struct Routed<'a> {
     rule: &'a Rule,
 }
 
-/// Returns at most one concern for each route.
+/// Returns the likely routing failures, at most one for each route.
 pub fn find(new: &Release<'_>, old: Option<&Release<'_>>) -> Vec<Failure> {
     let (table, earlier) = (rules(new), old.map(rules).unwrap_or_default());
     let mut failures =
@@ -37,7 +37,7 @@ pub fn find(new: &Release<'_>, old: Option<&Release<'_>>) -> Vec<Failure> {
 }
 
 /// Returns the rules of all routes. Skips a route with canary or condition annotations, because such a route gets only
-/// some of the requests that its rules match.
+/// some of the matching requests.
 fn rules<'a>(release: &Release<'a>) -> Vec<Routed<'a>> {
     let model = release.model;
     let is_plain = |index: &usize| {
@@ -124,8 +124,8 @@ fn shadowed(routed: Routed<'_>, table: &[Routed<'_>], release: &Release<'_>) -> 
     Some(failure.weighing(Weight::only_if("your controller does not merge equal rules")))
 }
 
-/// Finds a request that reached a Service in the old version, and is now routed elsewhere or nowhere. A removed host or
-/// Service is left to the rule `service-change`.
+/// Finds a request that reached a Service in the old version, and is now routed elsewhere or nowhere. Squall's
+/// `service-change` rule reports removed hosts and Services, so they are skipped here.
 fn diverted(old: Routed<'_>, table: &[Routed<'_>], release: &Release<'_>) -> Option<Failure> {
     let backend = old.rule.backends.first().filter(|it| release.objects.contains_key(&service_of(it)))?;
     let rivals = Vec::from_iter(
@@ -154,7 +154,7 @@ fn service_of(backend: &Backend) -> ObjectId {
 }
 
 impl<'a> Routed<'a> {
-    /// Identifies the controller of an Ingress, or the listeners of another route.
+    /// Identifies what serves this route: the ingress class for an Ingress, and the Gateway listeners for other kinds.
     fn edge(self) -> Vec<&'a str> {
         let parents = items(&self.route.json, "/spec/parentRefs").flat_map(|parent| {
             [

@@ -42,7 +42,7 @@ fn seems_durable(view: View<'_>) -> bool {
         && (is_named || (has_store_port && view.member.is_main))
 }
 
-/// Returns the path in a setting, if it is a data directory or the file of an embedded database.
+/// Returns the data directory or the embedded database file that a setting names.
 fn data_path(setting: &Setting) -> Option<&str> {
     let value =
         Some(setting.value.split('?').next()?).filter(|it| !setting.is_secret() && !it.contains(['$', ' ', '{']))?;
@@ -122,8 +122,8 @@ fn state_in_empty_dir(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     .about(new)
 }
 
-/// Finds a member of a clustered store that saves its pod's address or name with its data. A replacement pod gets a new
-/// address, and also a new name unless it belongs to a StatefulSet.
+/// Finds a clustered data store that identifies each member by its pod's address or name. The store saves this identity
+/// with the data. A replacement pod gets a new address, and also a new name unless it belongs to a StatefulSet.
 fn changing_identity(view: View<'_>) -> Option<Failure> {
     lasting_mounts(view).next().filter(|_| !view.app.pod().host_network)?;
     let (variables, keeps_name) = (&view.container().env, view.app.id.is("StatefulSet"));
@@ -169,8 +169,8 @@ fn occupied_directory(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
-/// Finds a pod whose `ReadWriteOnce` claim is held by another workload. The checks of single workloads find such a
-/// conflict only during a rolling update.
+/// Finds a pod whose `ReadWriteOnce` claim is held by another workload. The per-workload checks find such a conflict
+/// only during a rolling update.
 fn attached_elsewhere(view: View<'_>) -> Option<Failure> {
     let pod = view.app.pod();
     let is_free = pod.affinity.is_none() && pod.node_selector.is_empty() && pod.node_name.is_empty();

@@ -1,4 +1,5 @@
-//! Tests each concern twice: with manifests that have the problem, and with similar manifests that do not.
+//! Tests the detection of each likely problem (a *concern*) twice: with manifests that have the problem, and with
+//! similar manifests that do not.
 
 use squall_manifest_files::deploy_tool::DeployTool;
 use squall_manifest_model::fixtures::target;

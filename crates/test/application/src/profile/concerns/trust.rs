@@ -58,8 +58,8 @@ fn flaw(callback: &Callback<'_>, certificates: &[&Document], release: &Release<'
     (!has_ca && !may_be_written()).then(|| "nothing sets its `caBundle`".to_owned())
 }
 
-/// Returns whether some pod may be allowed to update objects of `kind`. Also returns true if the manifests have no
-/// `ClusterRole` rules, because they are then assumed to be incomplete.
+/// Returns whether some pod might have permission to update objects of `kind`. Manifests without any `ClusterRole`
+/// rules are assumed to be incomplete, so the function returns true for them.
 fn may_write(release: &Release<'_>, kind: &str) -> bool {
     let (model, resource) = (release.model, format!("{}s", kind.to_lowercase()));
     let mut rules = model.objects_of("ClusterRole").flat_map(|role| items(&role.json, "/rules")).peekable();
