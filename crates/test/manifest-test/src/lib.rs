@@ -23,8 +23,8 @@
 //! images run so that their startup and shutdown can be measured. `agreement` compares a rollout of the real containers
 //! with the simulated rollout.
 //!
-//! [`test()`] drives steps 3 and 4. Only `project`, `real_images`, `runner`, `cache`, `cause` and `edit` do any other I/O.
-//! [`manual`] renders the documentation of each check and rule.
+//! [`test()`] drives steps 3 and 4. Only `project`, `real_images`, `runner`, `cache`, `cause` and `edit` do any other
+//! I/O. [`manual`] renders the documentation of each check and rule.
 
 mod agreement;
 mod application;

@@ -28,9 +28,9 @@ pub struct Options {
     pub directory: PathBuf,
     /// Where the results of simulations are kept between tests; `None` to keep none.
     pub cache: Option<Cache>,
-    /// The role of this process, if the test is split over several machines.
+    /// The role of this process in a test that is split over several machines.
     pub sharding: Sharding,
-    /// Whether to announce errors before the first run, if the manifests alone show them.
+    /// Whether to announce evident errors before any check starts. An error is evident if the manifests alone show it.
     pub announces_errors: bool,
     /// Whether to turn off the shortcuts that skip redundant runs. The test then:
     ///
@@ -40,7 +40,7 @@ pub struct Options {
     pub is_exhaustive: bool,
     /// Whether to keep the timeline of each run for an HTML report.
     pub keeps_timelines: bool,
-    /// The context that the models were built with.
+    /// The settings that were used to build the models of the manifests.
     pub context: Context,
     /// The objects of all targets, including those in other shards.
     pub neighbors: Neighbors,
@@ -48,7 +48,7 @@ pub struct Options {
     pub boundary: Boundary,
     /// The findings to ignore.
     pub ignores: Vec<Ignore>,
-    /// What the manifests are compared with, if the test is about a change.
+    /// The old version that the manifests are compared with. It is set only in the test of a change.
     pub base: Option<Base>,
 }
 

@@ -10,7 +10,7 @@ use squall_referee::history::{ChangeType, History, Subject};
 
 use crate::plan::{ClientKind, WORKLOAD_ANNOTATION};
 
-/// Failures within this time count as one burst.
+/// The length of the time window in which failures count as one burst.
 const BURST: Duration = Duration::from_secs(3);
 
 /// What happened to a workload over time. Times count from the start of the run.
@@ -22,8 +22,8 @@ pub struct Trace {
     pub service: String,
     /// The pods that existed during the check, oldest first.
     pub pods: Vec<PodTrace>,
-    /// The requests that every check sends to the Service (the *main stream*), and then those of each additional client
-    /// that lost requests.
+    /// The requests, by client. The first entry is the *main stream*, which every check sends to the Service. The other
+    /// entries are the additional clients that lost requests.
     pub streams: Vec<Stream>,
 }
 
@@ -63,7 +63,7 @@ pub struct LostRequest {
 }
 
 impl Trace {
-    /// Returns the trace of the pods of the workload `title` during `span`.
+    /// Returns how a workload's pods changed during `span`. `title` names the workload.
     pub(super) fn of_pods(history: &History, title: &str, span: &Range<Duration>) -> Self {
         let mut pods: BTreeMap<&str, PodTrace> = BTreeMap::new();
         for change in history.changes.iter().take_while(|change| change.at < span.end) {
@@ -123,7 +123,7 @@ impl Stream {
         Self { client, succeeded, failed }
     }
 
-    /// Returns the start of each period with successful requests, and their number.
+    /// Returns each period's start time and its number of successful requests. Skips the periods that have none.
     pub fn successes(&self) -> impl Iterator<Item = (Duration, u32)> {
         (0..)
             .zip(&self.succeeded)

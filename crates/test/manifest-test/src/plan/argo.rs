@@ -1,7 +1,7 @@
 //! Runs an Argo Rollout on the test cluster.
 //!
-//! The Rollout's strategy is rebuilt, so that it refers to nothing that the test cluster lacks. An analysis becomes a
-//! pause. Every traffic router becomes an HTTPRoute, whose weights split the workload's requests.
+//! The Rollout's strategy is rebuilt to use only what the test cluster provides. An analysis becomes a pause. Every
+//! traffic router becomes an HTTPRoute, whose weights split the workload's requests.
 
 use std::time::Duration;
 
@@ -117,13 +117,13 @@ pub fn generated_objects(model: &Model, workload: &Workload) -> Vec<Value> {
     objects
 }
 
-/// Returns the user's stable or active Service, if it is the one that gets the requests.
+/// If the test sends its requests to the Rollout's stable or active Service, returns the name of that Service.
 fn own_stable_service<'a>(model: &Model, workload: &'a Workload) -> Option<&'a str> {
     let entry = &model.services[workload.entry.as_ref()?.service].object;
     workload.rollout()?.stable_service().filter(|name| *name == entry.name)
 }
 
-/// Returns a name that is valid for a Service, and the same for two versions of the manifests.
+/// Returns a valid Service name. Both versions of the manifests get the same name.
 fn generated_name(workload: &Workload, role: &str) -> String {
     let name = &workload.object.name;
     let checksum = name.bytes().fold(0_u32, |sum, byte| sum.wrapping_mul(31).wrapping_add(byte.into()));

@@ -9,7 +9,8 @@ use squall_lab::scenario::Arm;
 
 use super::clients::ClientArm;
 
-/// The parts of a plan that depend on the number of versions. A check such as `upgrade` deploys two versions.
+/// The parts of a plan that are built differently for one version and for two. Most checks deploy one version, but a
+/// check such as `upgrade` deploys two.
 pub struct Parts {
     pub arms: Vec<Arm>,
     pub namespace_arms: usize,
@@ -31,7 +32,7 @@ pub struct WorkloadArm {
     pub window: Option<Window>,
     /// The number of steps before the check.
     pub setup_steps: usize,
-    /// Whether the workload never has more than one pod outside a rollout.
+    /// Whether the workload has at most one pod, except during a rollout.
     pub has_one_pod: bool,
 }
 

@@ -64,7 +64,8 @@ pub fn limits_for_real_containers(model: &Model, workload: &Workload) -> Vec<Str
         .collect()
 }
 
-/// Describes each object or key that the pods of `object` need, but that the manifests lack.
+/// Describes the placeholders for the pods of `object`. A placeholder replaces a required object or key that the
+/// manifests lack.
 #[must_use]
 pub fn placeholders(model: &Model, object: &Object) -> Vec<String> {
     let mut references = References::new();
@@ -76,7 +77,7 @@ pub fn placeholders(model: &Model, object: &Object) -> Vec<String> {
     values.map(|value| format!("{value} is a placeholder")).collect()
 }
 
-/// Returns the objects that `workloads` refer to, and that the manifests do not define.
+/// Returns the objects that are referenced by `workloads` but missing from the manifests.
 fn missing_objects(model: &Model, workloads: &[Workload]) -> References {
     let mut references = References::new();
     workloads.iter().for_each(|workload| collect_references(&workload.object.json, &mut references));
@@ -200,8 +201,8 @@ fn container_assumptions(workload: &Workload, member: &Member) -> Vec<String> {
             "{subject} finishes open requests; to measure that, set `traffic.path` to a request that takes over 3 s"
         ));
     }
-    // An app that keeps serving after SIGTERM needs no preStop hook. List that behavior if Squall has only inferred it.
-    // The test might pass only because of this inference.
+    // An app that keeps serving after SIGTERM needs no preStop hook. If Squall has only inferred that behavior, list it
+    // as an assumption, because the test's success may depend on it.
     let inferred = member.shutdown.as_ref().filter(|known| !known.is_certain() && member.hook == PreStop::None);
     if let Some(known) = inferred.filter(|known| KEEPS_SERVING.contains(&known.behavior)) {
         assumptions.push(format!("{subject} keeps serving after SIGTERM, since {}", known.basis));

@@ -6,10 +6,10 @@ use squall_manifest_model::{Model, Workload, probes};
 
 use crate::check::Check;
 
-/// The maximum number of observed workloads on one cluster. Their dependencies do not count.
+/// The maximum number of workloads under test on one cluster. Their dependencies do not count.
 pub const BATCH_SIZE: usize = 12;
 
-/// Workloads of one target that share a cluster.
+/// A group of workloads that share a test cluster. All of them belong to one target.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Batch {
     /// The indexes of the workloads under test.
@@ -37,8 +37,8 @@ pub fn calls_dependencies(model: &Model, workload: &Workload) -> bool {
 }
 
 impl Batch {
-    /// Returns the batch that observes the given workloads. Workloads that share a budget, a Service or a quota with
-    /// them are deployed too.
+    /// Returns the batch that tests the `observed` workloads. It also deploys their dependencies, and any workload that
+    /// shares a PodDisruptionBudget, a Service or a quota with an observed one.
     #[must_use]
     pub fn of(model: &Model, observed: BTreeSet<usize>) -> Self {
         Self::with_dependencies_of(model, observed, |_| true)

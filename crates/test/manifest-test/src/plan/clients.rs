@@ -1,9 +1,9 @@
 //! The requests that a check sends to each workload.
 //!
 //! Every check has the *main stream*: evenly spaced requests to the Service, each on a new connection. The `rollout`
-//! check adds the clients of [`ClientKind`], each in its own *arm* (a list of steps that runs in parallel with the
-//! others). The `drain` check adds only the client that goes through the *edge*, which is the ingress controller or
-//! load balancer.
+//! check adds the clients of [`ClientKind`]. Each client has its own *arm*: a list of steps that runs in parallel with
+//! the other arms. The `drain` check adds only the client that goes through the *edge* (the ingress controller or load
+//! balancer).
 
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ use crate::check::Check;
 
 /// How long a Service may take to respond once its pods are ready.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(30);
-/// How long a response may take beyond the time that the app is known to need.
+/// The margin that a request's timeout adds to the app's known response time.
 const RESPONSE_MARGIN: Duration = Duration::from_secs(5);
 /// The number of keep-alive clients for each pod of a simulated app, up to `MAX_KEPT_CLIENTS` in total.
 ///
@@ -31,17 +31,18 @@ const RESPONSE_MARGIN: Duration = Duration::from_secs(5);
 /// With fewer clients, the check would often miss a problem.
 const KEPT_CLIENTS_PER_POD: usize = 4;
 const MAX_KEPT_CLIENTS: usize = 12;
-/// The number of keep-alive clients for a real program, where each client sends up to 200 requests per second.
+/// The number of keep-alive clients for a real program. Each of them sends up to 200 requests per second.
 const KEPT_PROGRAM_CLIENTS: usize = 4;
-/// The minimum time that a simulated app spends on a request on a kept connection. The next request follows at once. A
+/// The minimum time that a simulated app takes to answer a keep-alive client. The next request follows at once. A
 /// request is therefore always in flight, although few are sent.
 const KEPT_HOLD: Duration = Duration::from_millis(700);
-/// The pause between two requests on a kept connection to a real program, which cannot be told to delay its response.
+/// How long a keep-alive client pauses between requests to a real program. A real program cannot be told to delay its
+/// response.
 const KEPT_PAUSE: Duration = Duration::from_millis(5);
-/// The pause between two requests on a kept connection to a real image. It is longer than [`KEPT_PAUSE`] to avoid
-/// overloading the machine. Fewer requests are enough, because the image's shutdown has already been measured.
+/// How long a keep-alive client pauses between requests to a real image. The pause is longer than [`KEPT_PAUSE`] to
+/// avoid overloading the machine. Fewer requests are enough, because the image's shutdown has already been measured.
 const KEPT_IMAGE_PAUSE: Duration = Duration::from_millis(250);
-/// Long requests of up to this duration are sent at [`REDUCED_RATE`], and longer ones once per second.
+/// A long request is sent at [`REDUCED_RATE`] if it takes at most this long. Otherwise it is sent once per second.
 const FREQUENT_LONG_REQUEST: Duration = Duration::from_secs(60);
 /// The least number of concurrent streams.
 const MIN_STREAMS: i32 = 4;
@@ -137,7 +138,7 @@ pub fn arms(model: &Model, batch: &Batch, check: Check, position: usize) -> Vec<
     arms
 }
 
-/// Returns the steps up to the point at which a client sends requests.
+/// Returns the steps that start a client.
 fn start_steps(workload: &Workload, load: Load, kind: ClientKind) -> Vec<Step> {
     let timeout = timing::rollout_timeout(workload);
     let started = started(workload);
@@ -180,7 +181,7 @@ fn client_load(model: &Model, workload: &Workload, check: Check, kind: ClientKin
     let base = base_load(model, workload)?;
     let traffic = &workload.facts.traffic;
     match kind {
-        // Behind a traffic router, the connections of clients end at the router.
+        // With a traffic router, clients keep their connections to the router, not to the pods.
         ClientKind::Kept if argo::has_router(workload) => None,
         ClientKind::Kept if is_rolled_server && traffic.keep_alive != Some(false) => {
             Some(kept_load(workload, model.protocol(workload), base))
@@ -205,8 +206,8 @@ fn client_load(model: &Model, workload: &Workload, check: Check, kind: ClientKin
 
 /// Returns the request settings that all clients of a workload share.
 ///
-/// By default, requests to a simulated app use HTTP/1, which is the cheapest protocol to run. On a new connection, such
-/// an app treats every protocol alike.
+/// By default, a simulated app gets HTTP/1 requests, which are the cheapest to run. The choice is harmless, because the
+/// app treats every protocol alike on a new connection.
 pub fn base_load(model: &Model, workload: &Workload) -> Option<Load> {
     let entry = workload.entry.as_ref().filter(|entry| entry.container_port.is_some())?;
     let traffic = &workload.facts.traffic;
@@ -251,8 +252,8 @@ fn kept_load(workload: &Workload, protocol: Protocol, base: Load) -> Load {
 
 fn edge_load(model: &Model, workload: &Workload, edge: &Edge, check: Check, base: Load) -> Load {
     let rate = if check == Check::Rollout { RATE } else { REDUCED_RATE };
-    // Request the route's path, which is certain to match. For a real program, use the user's `traffic.path` instead if
-    // it starts with the route's path.
+    // Request the route's path, which is certain to match. A real program gets the user's `traffic.path` instead,
+    // provided that the route matches it too.
     let stated = workload.facts.traffic.path.as_ref().filter(|_| workload.is_real());
     let path = stated.filter(|path| path.starts_with(&edge.path)).unwrap_or(&edge.path);
     let status = match workload.is_real() {

@@ -18,7 +18,7 @@ use super::batch::Batch;
 use super::timing;
 use crate::check::Check;
 
-/// The image of the long-running containers that play no part in a request.
+/// The image for a long-running container that handles no requests.
 pub const SIDECAR: &str = "squall.test/other/sidecar:current";
 /// The image of a container that exits at once, after running a trivial command or no command.
 pub const TASK: &str = "squall.test/other/task:current";
@@ -26,8 +26,8 @@ pub const TASK: &str = "squall.test/other/task:current";
 pub const CURRENT: &str = "current";
 /// The assumed startup time of an app, in seconds.
 const START_SECONDS: u64 = 1;
-/// The assumed startup time of a new version without a readiness probe. If this were as short as the endpoint
-/// propagation delay, requests would be lost with some seeds but not with others.
+/// The assumed startup time of a new version without a readiness probe. It is longer than the endpoint propagation
+/// delay. With equal times, the loss of requests would depend on the seed.
 const UNPROBED_START_SECONDS: u64 = 3;
 /// The startup time of the slow version, in seconds.
 pub const SLOW_START_SECONDS: u64 = 40;
@@ -35,13 +35,12 @@ pub const SLOW_START_SECONDS: u64 = 40;
 const CRASH_SECONDS: u64 = 8;
 /// The duration of the first image pull on a node, in seconds.
 const PULL_SECONDS: u64 = 3;
-/// The port on which the first container of a path receives forwarded requests. Later containers use the next port
-/// numbers.
+/// The port for forwarded requests to the first container of a path. Later containers use the next port numbers.
 const FIRST_HOP_PORT: u16 = 28_900;
 /// If an app without a probe is behind a proxy, the proxy's probe period is added to the app's assumed startup time. At
 /// most this many seconds are added.
 const MAX_OUTLASTED_PERIOD_SECONDS: i32 = 10;
-/// The delay between the stops of two consecutive containers of a path, if their preStop hooks are equally long.
+/// How much later each container of a path stops than the previous one, given equally long preStop hooks.
 ///
 /// Without this margin, the containers would race, and a request would fail with some seeds but not with others.
 const HOP_MARGIN: Duration = Duration::from_millis(200);
@@ -58,12 +57,12 @@ pub fn for_check(workload: &Workload, check: Check) -> String {
     name(workload, if check == Check::NoImage { "not-found" } else { check.name() })
 }
 
-/// Returns the image of the container at index `hop` of the path. The main container uses `name` instead.
+/// Returns the image of the container at index `hop` of the path. For the main container, call `name` instead.
 pub fn for_hop(workload: &Workload, hop: usize) -> String {
     format!("squall.test/{}/container-{hop}:{CURRENT}", workload.title)
 }
 
-/// Returns the test cluster's name for the real image of `container`. The main container uses `name` instead.
+/// Returns the test cluster's name for the real image of `container`. For the main container, call `name` instead.
 pub fn for_real(workload: &Workload, container: &str) -> String {
     format!("squall.test/{}/real-{container}:{CURRENT}", workload.title)
 }
@@ -95,7 +94,8 @@ pub fn mesh_hook_time(workload: &Workload, mesh: &Mesh) -> Duration {
     }
 }
 
-/// Returns the time until `member` listens in the version that `check` rolls out. `None` means the current version.
+/// Returns how long the container `member` takes to start listening. The result is for the version that `check` rolls
+/// out. If `check` is `None`, it is for the current version.
 pub fn start_time(workload: &Workload, member: &Member, check: Option<Check>) -> Duration {
     let chain = &workload.chain;
     let has_readiness_probe = member.container(workload).readiness_probe.is_some();
@@ -115,7 +115,8 @@ pub fn start_time(workload: &Workload, member: &Member, check: Option<Check>) ->
     member.starts_in.or(measured).unwrap_or(Duration::from_secs(assumed))
 }
 
-/// Returns the entries of the image catalog. An app or a proxy whose shutdown is unknown behaves as `assumed`.
+/// Returns the entries of the image catalog. `assumed` is the shutdown behavior for each app or proxy whose real
+/// behavior is unknown.
 pub fn catalog(model: &Model, batch: &Batch, check: Check, assumed: Shutdown) -> Vec<Map<String, Value>> {
     let mut entries = vec![json!({"name": SIDECAR}), json!({"name": TASK, "nature": "shell"})];
     // Add an entry for each `process:` image. The program policy has already allowed these programs, but the runtime
@@ -186,8 +187,8 @@ fn server_entry(image: String, workload: &Workload, hop: usize, check: Option<Ch
     entry
 }
 
-/// Keeps a draining container from exiting before requests stop. The test's load is so sparse that a pause between two
-/// of its requests would look like the end of all traffic.
+/// Keeps a draining container from exiting before requests stop. The test sends few requests, so the container could
+/// mistake a pause for the end of all traffic.
 fn extend_drain(entry: &mut Value, workload: &Workload) {
     if entry["shutdown"] == json!(Shutdown::Drain) {
         let direct = Settings::default().resolve().removal_delay;
@@ -223,7 +224,7 @@ fn set_shutdown(entry: &mut Value, known: &KnownShutdown, margin: Duration) {
     }
 }
 
-/// Returns the entry of the main container for the version that a check rolls out, or for the current version.
+/// Returns the main container's entry for the version that `check` rolls out. `None` selects the current version.
 fn main_entry(workload: &Workload, hop: usize, check: Option<Check>, assumed: Shutdown) -> Value {
     let tag = check.map_or(CURRENT, Check::name);
     let member = &workload.chain.path[hop];

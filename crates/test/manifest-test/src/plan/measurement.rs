@@ -1,6 +1,8 @@
-//! Plans the run in which real containers are measured: it deploys the whole target, with as little waiting as
-//! possible. If tasks (Jobs and hook Pods) run their real images, the old version is installed first and then upgraded,
-//! so that migrations find the old data.
+//! Plans the run that measures real containers.
+//!
+//! The run deploys the whole target (such as a chart), with as little waiting as possible. If *tasks* (Jobs and hook
+//! Pods) run their real images, the run installs the old version first and then upgrades it. Migrations then find the
+//! old data.
 
 use std::time::Duration;
 
@@ -20,19 +22,19 @@ use crate::check::Check;
 use crate::redaction::SecretValues;
 use crate::upgrade::Transition;
 
-/// Extra startup time, added to `startsIn` or the probes' delay, whichever is longer.
+/// The margin on top of the expected start time. The expected time is the longer of `startsIn` and the probes' delay.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long to wait for a ready pod's first good response. Used only if the old version started.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
-/// The new version gets at least this multiple of the old version's start time, in addition to `START_TIMEOUT` or
-/// `RESPONSE_TIMEOUT`. A slow machine therefore gets more time.
+/// The new version may take this many times as long to start as the old version did. A slow machine therefore gets more
+/// time. `START_TIMEOUT` or `RESPONSE_TIMEOUT` is added on top.
 const OLD_START_FACTOR: u32 = 4;
 /// The longest time that the probes add to [`START_TIMEOUT`], in seconds.
 const MAX_PROBE_SECONDS: i32 = 240;
 /// The minimum timeout of a probe, in seconds. A busy machine must not keep a pod from becoming ready.
 const PROBE_TIMEOUT_SECONDS: i32 = 5;
 
-/// A scenario that only deploys, and what to measure afterwards.
+/// A scenario that only deploys the target, with a list of measurements to take afterwards.
 pub struct MeasurementPlan {
     /// The plan that deploys the target.
     pub plan: Plan,
@@ -97,8 +99,8 @@ impl MeasurementPlan {
     }
 }
 
-/// Whether to deploy the new version as an upgrade, so that tasks can use the old version's data. The upgrade must be
-/// able to finish, or old pods would remain.
+/// Whether to deploy the new version as an upgrade, so that tasks can use the old version's data. Returns `false` if
+/// the upgrade cannot finish, because old pods would remain.
 fn needs_upgrade(real: &Model) -> bool {
     let Some(old) = real.old_version().filter(|old| old.runs_images()) else { return false };
     let finishes = |transition: Transition<'_>| {
@@ -111,7 +113,8 @@ fn needs_upgrade(real: &Model) -> bool {
 
 /// Returns what to measure for workload `index`: its containers, their endpoints and the timeouts.
 ///
-/// The path of a request through the pod comes from the model `simulated`. The requests to send come from `real`.
+/// The `simulated` model tells which containers a request passes through. The `real` model tells which requests to
+/// send.
 fn subject(simulated: &Model, real: &Model, index: usize) -> Subject {
     let (workload, running) = (&simulated.workloads[index], &real.workloads[index]);
     let endpoint = |member: &Member| {
@@ -148,7 +151,7 @@ fn subject(simulated: &Model, real: &Model, index: usize) -> Subject {
     }
 }
 
-/// Returns how long the probes of a container expect its start to take.
+/// Returns how much startup time a container's probes allow for.
 fn probe_allowance(container: &Container) -> Duration {
     let delays = probes(container).map(|probe| probe.initial_delay_seconds);
     let startup = container.startup_probe.iter().map(|one| one.period_seconds.saturating_mul(one.failure_threshold));
@@ -165,8 +168,8 @@ fn remove_delays(workload: &mut WorkloadSpec) {
     let pod = &mut workload.template.spec;
     for container in pod.containers.iter_mut().chain(&mut pod.init_containers) {
         container.lifecycle.iter_mut().for_each(|lifecycle| lifecycle.pre_stop = None);
-        // Make the liveness probe the startup probe, so that it is certain to run. The later `rollout` check with real
-        // containers covers the original startup probe, but may end before a liveness probe runs.
+        // Use the liveness probe as the startup probe, so that it is certain to run. The later `rollout` check with
+        // real containers covers the original startup probe, but may end before a liveness probe runs.
         if let Some(liveness) = container.liveness_probe.take() {
             let startup = container.startup_probe.replace(liveness);
             let as_readiness = |probe: Box<Probe>| Box::new(Probe { termination_grace_period_seconds: None, ..*probe });

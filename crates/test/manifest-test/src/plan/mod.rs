@@ -16,11 +16,17 @@
 //! - `secrets` replaces the values of Secrets.
 //! - `assumptions` lists these changes for the report.
 //!
-//! In addition, `images` describes the versions of each app, `timing` derives timeouts, `steps` defines the steps of
-//! each check from the constructors in `step`, and `clients` defines the requests. `upgrade` and `upgrade_objects` plan
-//! the checks that deploy two versions, and `measurement` plans the run that measures real images. Two modules save
-//! time: `stages` lets several checks share one simulated deploy, and `shape` finds similar workloads, of which only
-//! one needs to be simulated.
+//! Other modules build the scenario:
+//!
+//! - `images` describes the versions of each app.
+//! - `timing` derives timeouts.
+//! - `steps` defines the steps of each check, using the constructors in `step`.
+//! - `clients` defines the requests.
+//! - `upgrade` and `upgrade_objects` plan the checks that deploy two versions.
+//! - `measurement` plans the run that measures real images.
+//!
+//! Two modules save time. `stages` lets several checks share one simulated deploy. `shape` finds similar workloads, so
+//! that only one of them is simulated.
 
 mod argo;
 mod arms;

@@ -3,10 +3,10 @@
 //! Routes (such as Ingresses) are not deployed. Instead, each workload gets its own *edge*: a proxy that imitates the
 //! ingress controller or load balancer. The edge has the route's settings, but sends every request to the workload's
 //! Service. A route's redirects, authentication, TLS and other backends therefore cannot fail a request, or name a host
-//! outside the test. Nor can an edge act on the pods of another workload.
+//! outside the test. An edge also cannot affect the pods of another workload.
 //!
 //! NetworkPolicies are not deployed either, because the edge has no namespace or address that they could match. Squall
-//! evaluates them from the manifests instead.
+//! evaluates the policies from the manifests instead.
 
 use std::collections::BTreeSet;
 
@@ -54,7 +54,7 @@ pub fn adapted_service(service: &Service) -> Value {
 fn job_stand_ins(model: &Model, batch: &Batch) -> Vec<Value> {
     let observed = batch.observed.iter().map(|index| &model.workloads[*index]);
     let mut seen = BTreeSet::new();
-    // The Job's pod never ends, so leave it out if it could take the quota or the node that the rollout needs.
+    // The Job's pod never ends. Leave the Job out if its pod could compete with the rollout for quota or for a node.
     let has_room = |workload: &&Workload| {
         !model.quota_namespaces.contains(&workload.object.namespace) && workload.exclusion().is_none()
     };

@@ -17,8 +17,8 @@ use crate::check::Check;
 
 /// The Node annotation from which Squall's scheduler takes the node's allocatable resources.
 const ALLOCATABLE_ANNOTATION: &str = "squall.dev/allocatable";
-/// The Node annotation with the resource requests of the user's other pods, which do not run in the test cluster. The
-/// scheduler counts these requests when it scores the node.
+/// The Node annotation for the resource requests of pods that run only in the user's cluster. The scheduler counts
+/// these requests when it scores the node.
 const BACKGROUND_ANNOTATION: &str = "squall.dev/background-requests";
 /// The capacity of a node if the user does not state one: 448 CPUs and 24 TiB, like the largest cloud machines.
 const UNLIMITED: [Amount; 2] = [Amount(Milli(448_000)), Amount(Milli((24 << 40) * 1_000))];
@@ -50,7 +50,7 @@ pub fn objects(model: &Model, batch: &Batch, check: Check, setup: Setup) -> Vec<
     (0..count(model, setup)).map(node).collect()
 }
 
-/// Returns a node with its zone, and with any other topology key that the pods use.
+/// Returns a node with a zone label. The node also has a label for every other topology key that the pods use.
 fn default_node(model: &Model, batch: &Batch, index: usize, zone: &str) -> Value {
     let mut keys: BTreeSet<&str> = batch.workloads(model).flat_map(topology_keys).collect();
     keys.insert(ZONE_LABEL);

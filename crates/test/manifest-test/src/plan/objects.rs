@@ -50,7 +50,7 @@ pub fn namespace_file(namespace: &str, check: Check) -> String {
     if check == Check::Rollout { format!("in-{namespace}.yaml") } else { format!("{check}-in-{namespace}.yaml") }
 }
 
-/// Returns the name of the file with an autoscaled workload, which the `autoscaler` check applies again.
+/// Returns the file name for an autoscaled workload. The `autoscaler` check applies this file to the running workload.
 pub fn workload_file(workload: &Workload) -> String {
     format!("workload-{}.yaml", workload.title)
 }
@@ -99,7 +99,7 @@ impl ClusterManifests {
     }
 }
 
-/// Maps all checks that deploy the same objects to one representative check. Such checks can continue from one
+/// Returns one representative for all checks that deploy the same objects. Such checks can continue from one
 /// *checkpoint*, a paused simulation in which the objects are already deployed.
 pub const fn deploys_like(check: Check) -> Check {
     match check {
@@ -124,8 +124,8 @@ pub fn all(model: &Model, batch: &Batch, check: Check, backend: Backend) -> Vec<
     let workloads: Vec<Value> = batch.deployed.iter().map(adapted).collect();
     let mut objects = supporting_objects(model, batch, &workloads, placement::storage_objects(model, batch, check));
     objects.extend(network::objects(model, batch, check));
-    // Deploy budgets only for the check `drain`, because no other check evicts pods. If a pod has several budgets,
-    // deploy only the first, or Kubernetes would refuse to evict the pod. A rule reports that mistake separately.
+    // Deploy PodDisruptionBudgets only for the check `drain`, because no other check evicts pods. Kubernetes refuses to
+    // evict a pod that has several budgets, so deploy only the first. A rule reports that mistake separately.
     let budgets: BTreeSet<usize> =
         batch.workloads(model).flat_map(|workload| workload.budgets.iter().copied()).collect();
     let budgets = budgets.iter().filter(|_| check == Check::Drain).map(|index| (index, &model.budgets[*index]));
@@ -180,8 +180,8 @@ pub fn supporting_objects(model: &Model, batch: &Batch, workloads: &[Value], sto
     all
 }
 
-/// Returns an object without the Pod Security labels of a Namespace. Those labels could reject simulated pods, which
-/// lack the user's security contexts. A rule checks the original pod templates instead.
+/// Returns a copy of an object. If it is a Namespace, the copy has no Pod Security labels. Those labels could reject
+/// simulated pods, which lack the user's security contexts. A rule checks the original pod templates instead.
 fn without_pod_security(object: &Object) -> Value {
     let mut json = object.json.clone();
     let labels = json.pointer_mut("/metadata/labels").and_then(Value::as_object_mut);
@@ -238,8 +238,8 @@ pub fn adapted_workload(model: &Model, workload: &Workload, check: Check) -> Val
     {
         rolling.remove("maxUnavailable");
     }
-    // Keep one revision so that the test can undo a rollout. A team that keeps none would apply the old manifest again,
-    // which has the same effect.
+    // Keep one revision so that the test can undo a rollout. Without a revision history, the user would apply the old
+    // manifest again, with the same effect.
     if !workload.fields.keeps_history {
         spec["revisionHistoryLimit"] = 1.into();
     }
@@ -275,7 +275,8 @@ fn prepare_for_lost_node(pod: &mut Value, workload: &Workload, backend: Backend)
     }
 }
 
-/// Whether `workload` could block a tested one-replica workload from the node that will fail.
+/// Whether `workload` could keep a tested pod off the node that will fail. The test steers only single-pod workloads to
+/// that node.
 fn is_in_the_way(model: &Model, batch: &Batch, workload: &Workload) -> bool {
     let mut observed = batch.observed.iter().map(|index| &model.workloads[*index]);
     observed.any(|other| other.has_one_pod() && may_avoid_each_other(workload, other))

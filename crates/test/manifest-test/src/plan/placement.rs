@@ -3,9 +3,9 @@
 //! By default, Squall assumes that the test nodes meet the requirements of every pod. If the user describes the nodes,
 //! the pod keeps its selectors, tolerations and requests.
 //!
-//! A volume keeps its PersistentVolumeClaim if the claim can affect where or whether the pod runs, or if a real program
-//! stores data in it. Any other volume becomes an `emptyDir`, which costs nothing. The user's StorageClasses are
-//! replaced by three classes that the test cluster can always provision.
+//! A volume keeps its PersistentVolumeClaim in two cases: the claim can affect where or whether the pod runs, or a real
+//! program stores data in the volume. Any other volume becomes an `emptyDir`, which costs nothing. The user's
+//! StorageClasses are replaced by three classes that the test cluster can always provision.
 
 use std::collections::BTreeMap;
 
@@ -49,11 +49,11 @@ pub fn adapt(model: &Model, workload: &Workload, check: Check, pod: &mut PodSpec
     let keeps_resources = keeps_resources(model, workload, check);
     let host_network = std::mem::take(&mut pod.host_network);
     for container in pod.containers.iter_mut().chain(&mut pod.init_containers) {
-        // Keep the CPU limit of a real image, which may derive its number of threads from it.
+        // Keep the CPU limit of a real image, because the app may derive its number of threads from that limit.
         let limits: &[&str] = if workload.runs_images { &["cpu", "memory"] } else { &["memory"] };
         reduce_resources(&mut container.resources, keeps_resources, limits);
-        // The test cluster has no block devices. Mount each device's volume instead, so that the pod still waits for
-        // it.
+        // The test cluster has no block devices. Use an ordinary mount instead, so that the pod still waits for the
+        // volume.
         let devices = std::mem::take(&mut container.volume_devices).into_iter().filter(|_| !workload.is_real());
         let mounts = devices.map(|device| VolumeMount {
             name: device.name,
@@ -90,7 +90,7 @@ pub fn room_resource(workload: &Workload) -> String {
     format!("squall.test/room-{}", workload.object.document)
 }
 
-/// Removes what needs a controller, a class or another workload that the test cluster may not have.
+/// Removes the fields that depend on a controller, a class or another workload. The test cluster may lack those.
 fn remove_cluster_features(pod: &mut PodSpec) {
     // Turn required pod affinity into a preference, because the pods that it refers to may not be deployed.
     if let Some(pods) = pod.affinity.as_mut().and_then(|affinity| affinity.pod_affinity.as_mut()) {
@@ -118,7 +118,7 @@ fn remove_cluster_features(pod: &mut PodSpec) {
     };
 }
 
-/// Keeps the pod's node requirements if the user has described the nodes. Otherwise keeps only a restriction to one
+/// If the user has described the nodes, keeps the pod's node requirements. Otherwise keeps only a restriction to one
 /// node or one zone.
 fn select_nodes(model: &Model, workload: &Workload, check: Check, pod: &mut PodSpec) {
     if !model.cluster.is_copied() {
@@ -143,10 +143,10 @@ fn select_nodes(model: &Model, workload: &Workload, check: Check, pod: &mut PodS
     }
 }
 
-/// Adapts an anti-affinity term that distinguishes releases by one of the user's labels.
+/// Adapts an anti-affinity term that uses a label to tell releases apart.
 ///
-/// The simulated versions differ only in the hash label that their controller adds, so the term must use that label
-/// too.
+/// The user's label is the same in all simulated versions. Only the controller's hash label differs, so this function
+/// adds that label to the term.
 fn separate_versions(workload: &Workload, pod: &mut PodSpec) {
     let hash = if workload.kind == WorkloadKind::Deployment { "pod-template-hash" } else { "controller-revision-hash" };
     let hash = workload.template_hash_label().unwrap_or(hash);
@@ -204,8 +204,8 @@ fn limit_to_exact_room(model: &Model, workload: &Workload, pod: &mut PodSpec) {
     }
 }
 
-/// Steers each pod away from the other pods of its workload. Otherwise a rollout could pass by chance, because the new
-/// pod lands on the node that holds the volume. Kubernetes does not prefer that node.
+/// Steers each pod away from the other pods of its workload. Otherwise the new pod could land on the volume's node by
+/// chance, and the rollout would pass. Kubernetes does not prefer that node.
 fn prefer_another_node(workload: &Workload, pod: &mut PodSpec) {
     let pod_affinity_term = PodAffinityTerm {
         label_selector: Some(workload.fields.selector.clone()),
@@ -217,7 +217,7 @@ fn prefer_another_node(workload: &Workload, pod: &mut PodSpec) {
     anti_affinity.preferred_during_scheduling_ignored_during_execution.push(term);
 }
 
-/// Replaces the volumes that the test cluster does not provide by `emptyDir` volumes.
+/// Substitutes an `emptyDir` for each volume that the test cluster does not provide.
 fn provide_volumes(model: &Model, workload: &Workload, check: Check, pod: &mut PodSpec) {
     let is_real = workload.is_real();
     for volume in &mut pod.volumes {
@@ -285,7 +285,7 @@ pub fn storage_objects(model: &Model, batch: &Batch, check: Check) -> Vec<Value>
 fn class(model: &Model, workload: &Workload, check: Check, disk: &Disk) -> Option<Class> {
     let is_real = workload.is_real();
     // If several pods compete for one disk, only the check `rollout` reproduces the conflict. Other checks deploy these
-    // pods as dependencies, and need them to start. There, the pods get no claim.
+    // pods as dependencies. In those checks the pods get no claim, so that they can start.
     let must_start = check != Check::Rollout && workload.hang() == Some(Hang::SeveralPodsOnDisk);
     // Real programs that share a claim must see the same data, so they keep the default class and share a node.
     if check == Check::NoRoom || must_start || (is_real && disk.other_user.is_some()) {
@@ -302,8 +302,8 @@ fn class(model: &Model, workload: &Workload, check: Check, disk: &Disk) -> Optio
     }
 }
 
-/// Returns the name of a disk's claim. If several workloads use one claim, each workload gets its own copy. The result
-/// then does not depend on their start order.
+/// Returns the name of a disk's claim. If several workloads use one claim, each workload gets its own copy. The test's
+/// result then does not depend on which workload starts first.
 fn claim_name(workload: &Workload, disk: &Disk) -> String {
     match disk.other_user {
         Some(_) => format!("{}-{}", disk.claim, workload.object.document),

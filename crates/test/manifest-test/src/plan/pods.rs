@@ -26,7 +26,8 @@ pub const WORKLOAD_ANNOTATION: &str = "squall.test/workload";
 const SPARE_PORT: i32 = 29_000;
 /// If a container lists the same port number twice, the repeated entries get new numbers, starting at this one.
 const REPEATED_PORT: i32 = 29_500;
-/// The minimum time before a probe may kill a container, if the user has not stated how long the app takes to start.
+/// The minimum time before a probe may kill a container. It applies only if the user has not stated the app's start
+/// time.
 const START_ALLOWANCE: Duration = Duration::from_secs(10);
 /// The minimum time between a container's assumed start and the first probe that may kill it.
 const START_MARGIN: Duration = Duration::from_secs(2);
@@ -94,8 +95,8 @@ pub fn template(model: &Model, workload: &Workload, check: Check) -> PodTemplate
     template
 }
 
-/// Removes the API token and the literal variables, which no simulated container reads. Every write of a pod costs time
-/// in proportion to its size. Variables that refer to other objects stay, because they can keep a pod from starting.
+/// Removes the API token and the literal variables, which no simulated container reads. A smaller pod is faster to
+/// write. Variables that refer to other objects stay, because they can keep a pod from starting.
 fn remove_unread_inputs(pod: &mut PodSpec) {
     pod.automount_service_account_token = Some(false);
     for container in pod.containers.iter_mut().chain(&mut pod.init_containers) {
@@ -105,8 +106,8 @@ fn remove_unread_inputs(pod: &mut PodSpec) {
     }
 }
 
-/// Makes the keys of list entries unique. Helm and kubectl accept repetitions, but the test
-/// cluster gets its objects by server-side apply, which does not.
+/// Makes the keys of list entries unique. Helm and kubectl accept duplicate keys. The test cluster gets its objects by
+/// server-side apply, which rejects duplicates.
 fn remove_repeated_entries(pod: &mut PodSpec, workload: &Workload) {
     fn keep_last<T, K: Ord>(entries: &mut Vec<T>, key: impl Fn(&T) -> K) {
         let mut seen = BTreeSet::new();
@@ -131,8 +132,8 @@ fn remove_repeated_entries(pod: &mut PodSpec, workload: &Workload) {
 
 /// Prepares a container that gets its requests from another container of the pod.
 ///
-/// A real proxy may forward its probe to this container, but a simulated proxy does not. The container then gets its
-/// own probe with the same timing.
+/// A real proxy may forward its probe to this container, but a simulated proxy does not. To make up for that, the
+/// container gets its own probe with the same timing.
 fn receive_forwarded_requests(container: &mut Container, workload: &Workload, hop: usize) {
     let port = i32::from(images::hop_port(hop));
     add_ports(container, &[port].into());
@@ -153,8 +154,8 @@ fn receive_forwarded_requests(container: &mut Container, workload: &Workload, ho
     }
 }
 
-/// Adds the proxy of a service mesh. It takes over the port of the Service, and the container that had the port moves
-/// to another port.
+/// Adds the proxy of a service mesh. The proxy takes over the Service's target port. The container that listened there
+/// gets another port.
 fn inject_proxy(pod: &mut PodSpec, workload: &Workload, mesh: &Mesh) {
     let name = mesh.kind.container_name();
     pod.containers.retain(|container| container.name != name);
@@ -217,8 +218,8 @@ fn start_allowance(workload: &Workload, hop: Option<usize>) -> Duration {
     }
 }
 
-/// Returns the target ports of the workload's Services, except those that a container already declares or probes.
-/// Ignores a Service that selects the pod by mistake, because the pod does not listen on its port.
+/// Returns the Services' target ports that no container declares or probes yet. A Service that selects the pod by
+/// mistake is ignored, because the pod does not listen on that Service's port.
 fn service_ports(model: &Model, workload: &Workload) -> BTreeSet<i32> {
     let services = workload.services.iter().map(|index| &model.services[*index]);
     let ports = services
@@ -236,7 +237,7 @@ fn add_ports(container: &mut Container, numbers: &BTreeSet<i32>) {
     container.ports.extend(numbers.iter().map(port));
 }
 
-/// Declares the ports that a container is probed on, since a simulated server listens on its declared ports.
+/// Adds a container's probed ports to its declared ports, because a simulated server listens on the declared ones.
 fn declare_probed_ports(container: &mut Container, workload: &Workload, index: usize) {
     let is_tcp = |port: &&ContainerPort| port.protocol == "TCP";
     let declared: BTreeSet<i32> = container.ports.iter().filter(is_tcp).map(|port| port.container_port).collect();
@@ -306,8 +307,8 @@ fn simulated_handler(probe: &Probe, own_port: i32, model: &Model, workload: &Wor
     handler
 }
 
-/// Replaces the program of a container with the simulated server `server_image`. If that is `None`, the program becomes
-/// a task that succeeds.
+/// Replaces the program of a container with the simulated server `server_image`. If `server_image` is `None`, the
+/// container exits successfully instead.
 fn simulate_program(container: &mut Container, server_image: Option<String>) {
     container.security_context = None;
     // Only a privileged container may propagate its mounts to the node.

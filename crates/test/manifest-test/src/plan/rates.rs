@@ -4,8 +4,8 @@ use squall_manifest_model::Model;
 
 use crate::check::Check;
 
-/// The requests per second to each workload. Nodes keep sending requests to a deleted pod for one second. At this rate,
-/// a pod that exits too early therefore loses several requests.
+/// The full rate, in requests per second to each workload. Nodes keep sending requests to a deleted pod for one second.
+/// At this rate, a pod that exits too early therefore loses several requests.
 pub const RATE: u32 = 10;
 /// The rate for checks whose failures last many seconds, such as a node failure. It also applies if the manifests have
 /// more than [`FEW_WORKLOADS`] workloads. The `rollout` check always uses the full rate, so that it cannot miss a pod

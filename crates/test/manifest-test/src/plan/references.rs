@@ -1,4 +1,4 @@
-//! The ConfigMaps, Secrets, claims and service accounts that pods refer to, and stubs for those that are missing.
+//! Finds the ConfigMaps, Secrets, claims and service accounts that pods refer to. Creates stubs for the missing ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +15,7 @@ pub const PROGRAM_KINDS: [&str; 8] =
 pub const AUTOMATIC: [[&str; 2]; 3] =
     [["ConfigMap", "kube-root-ca.crt"], ["Service", "kubernetes"], ["ServiceAccount", "default"]];
 
-/// The value of a key whose real value is unknown or secret.
+/// The text that replaces an unknown or secret value.
 pub const PLACEHOLDER: &str = "assumed";
 
 /// The objects that pods refer to, each with the data keys that the pods need from it.
@@ -47,8 +47,8 @@ pub fn stub(id: &ObjectId, keys: &BTreeSet<String>) -> Value {
     with_keys_if_empty(&object, keys)
 }
 
-/// Adds placeholder values for `keys` to a ConfigMap or Secret without data. A controller or a hook normally fills such
-/// an object.
+/// If a ConfigMap or Secret has no data, gives it a placeholder value for each of `keys`. A controller or a hook
+/// normally fills such an object.
 pub fn with_keys_if_empty(object: &Value, keys: &BTreeSet<String>) -> Value {
     let mut object = object.clone();
     let has_data = ["data", "stringData", "binaryData"]

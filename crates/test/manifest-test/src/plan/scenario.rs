@@ -36,11 +36,11 @@ pub struct Plan {
     pub setup: Setup,
     /// Whether real images run.
     pub runs_images: bool,
-    /// The number of requests per second to each observed workload that states no rate.
+    /// The default number of requests per second to each workload under test. `traffic.rate` overrides it.
     pub rate: u32,
     /// The files that the scenario's commands use, by name.
     pub files: BTreeMap<String, String>,
-    /// The Secrets whose real values are in the files, as `NAMESPACE/NAME`. Real containers can read them.
+    /// The names (`NAMESPACE/NAME`) of the Secrets whose real values are in `files`. Real containers can read them.
     pub real_secrets: BTreeSet<String>,
     /// For each workload under test, the arm that sends it requests and rolls it out.
     pub workloads: Vec<WorkloadArm>,
@@ -102,7 +102,7 @@ impl Plan {
 }
 
 impl Parts {
-    /// Returns the parts of a check with one version.
+    /// Returns the parts of the plan for a check that deploys only one version.
     pub(super) fn with_manifests(
         model: &Model,
         batch: &Batch,

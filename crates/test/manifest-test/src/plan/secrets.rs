@@ -1,5 +1,5 @@
-//! Replaces the values of Secrets by placeholders, so that they reach neither the files of a run nor its cluster. Only
-//! a Secret that a real container can read keeps its values.
+//! Replaces the values of Secrets by placeholders, to keep the real values out of a run's files and cluster. A Secret
+//! keeps its values only if a real container can read it.
 
 use std::collections::BTreeSet;
 
@@ -10,8 +10,7 @@ use squall_objects::ObjectId;
 
 use super::references::{PLACEHOLDER, PROGRAM_KINDS};
 
-/// The only annotation of a Secret that a cluster reads. Deploy tools keep a copy of the whole object in other
-/// annotations.
+/// The only Secret annotation that Kubernetes reads. Deploy tools keep a copy of the whole object in other annotations.
 const ACCOUNT_ANNOTATION: &str = "kubernetes.io/service-account.name";
 const LAST_APPLIED_ANNOTATION: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// The fields with the values of a Secret.
@@ -72,7 +71,7 @@ impl NeededSecrets {
     }
 }
 
-/// Returns a placeholder that contains `word`, and that is a valid value for the Secret entry `key`.
+/// Wraps `word` in the format that the Secret entry `key` requires.
 fn placeholder(key: &str, word: &str) -> String {
     match key {
         ".dockercfg" | ".dockerconfigjson" => format!("{{\"{word}\":{{}}}}"),
@@ -90,8 +89,8 @@ fn objects_with_real_pods(model: &Model) -> impl Iterator<Item = &Object> {
     workloads.map(|workload| &workload.object).chain(tasks)
 }
 
-/// Whether the spec `value` gives the Secret `name` to a container, even optionally. No container gets an image pull
-/// Secret.
+/// Whether the spec in `value` lets a container read the Secret `name`. An optional reference counts, but an image pull
+/// Secret does not.
 fn names_secret(value: &Value, name: &str) -> bool {
     match value {
         Value::Array(items) => items.iter().any(|item| names_secret(item, name)),

@@ -15,7 +15,7 @@ pub enum Variant {
     Retries,
     /// The cluster has an additional tainted node, like a control-plane node.
     TaintedNode,
-    /// The apps whose shutdown is unknown behave like this, instead of [`Shutdown::ASSUMED`].
+    /// If an app's shutdown behavior is unknown, this behavior replaces [`Shutdown::ASSUMED`].
     Shutdown(Shutdown),
 }
 

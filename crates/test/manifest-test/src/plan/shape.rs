@@ -1,8 +1,8 @@
 //! A *shape* describes what the test cluster would run for one workload in one check. It omits the details that cannot
 //! affect a simulated container. Workloads with the same shape behave alike, so only one of them is simulated.
 //!
-//! A shape is built from the objects, steps and images of the workload's scenario. Only the fields that this module
-//! lists are removed. Workloads that differ in any other field get different shapes.
+//! A shape is built from the objects, steps and images of the workload's scenario. This module lists the fields to
+//! remove, and keeps all others. Workloads that differ in a kept field get different shapes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
@@ -28,7 +28,7 @@ use crate::check::Check;
 /// A workload name of up to this length cannot affect a run. A longer name may not fit in the labels that controllers
 /// derive from it.
 const MAX_NAME_BYTES: usize = 50;
-/// The fields of a pod that a simulated container does not notice.
+/// The pod fields that have no effect on a simulated container.
 const POD_INPUTS: [&str; 8] = [
     "dnsConfig",
     "dnsPolicy",
@@ -39,10 +39,10 @@ const POD_INPUTS: [&str; 8] = [
     "serviceAccount",
     "serviceAccountName",
 ];
-/// The fields of a container that do not affect its simulation.
+/// The container fields that have no effect on a simulated container.
 const CONTAINER_INPUTS: [&str; 7] =
     ["name", "ports", "env", "envFrom", "terminationMessagePath", "terminationMessagePolicy", "workingDir"];
-/// The fields of steps and images that name something, and the parts of a request that a simulated app ignores.
+/// The fields to remove from steps and images. Each is either a name, or a request detail that a simulated app ignores.
 const NAMES_AND_REQUESTS: [&str; 14] = [
     "name",
     "deployment",
@@ -71,8 +71,8 @@ pub const fn has_shapes(check: Check, setup: Setup) -> bool {
 /// Derives the shapes of the workloads of one model.
 pub struct ShapeFinder<'a> {
     model: &'a Model,
-    /// A cache of the part of each shape that describes the deployed objects, by workload and check. This part is the
-    /// slowest to compute, and is the same for most checks.
+    /// The cached description of the deployed objects, by workload and check. This part of a shape is the slowest to
+    /// compute, and is the same for most checks.
     objects: Mutex<BTreeMap<(usize, Check), Option<String>>>,
 }
 
@@ -134,7 +134,7 @@ fn depends_on_names(workload: &Workload) -> bool {
     workload.object.name.len() > MAX_NAME_BYTES
         || mounts.any(|mount| !mount.sub_path_expr.is_empty())
         || workload.rollout().is_some()
-        // The report of a rollout that hangs includes a diagnosis, which names the workload's objects.
+        // If a rollout hangs, the report has a diagnosis that names the workload's objects.
         || workload.hang().is_some()
 }
 
@@ -175,7 +175,7 @@ fn objects_shape(workload: &Workload, mut objects: Vec<Value>, images: &[&str]) 
     Some(shapes.into())
 }
 
-/// Returns whether `objects` have every key that the pods of a workload need in order to start.
+/// Returns whether `objects` contain every ConfigMap key and Secret key that the workload's pods require.
 fn has_configuration(workload: &Value, objects: &[Value]) -> bool {
     let mut references = References::new();
     collect_references(workload, &mut references);
@@ -190,7 +190,7 @@ fn has_configuration(workload: &Value, objects: &[Value]) -> bool {
 
 fn reduce_pod(pod: &mut Value, workload: &Workload, listeners: &Listeners, images: &[&str]) -> Option<()> {
     remove(pod, &POD_INPUTS);
-    // Only claims can keep a pod waiting, and only if it mounts them.
+    // A volume can keep a pod waiting only if the volume is a mounted claim.
     let claims = items(pod, "/volumes").filter(|volume| volume.get("persistentVolumeClaim").is_some());
     let templates = workload.fields.claim_templates.iter().map(|claim| json!(claim.name));
     let claims: Vec<Value> = claims.map(|volume| volume["name"].clone()).chain(templates).collect();
@@ -232,8 +232,8 @@ fn reduce_container(container: &mut Value, listeners: &Listeners, images: &[&str
     }
 }
 
-/// Replaces each pod selector by a boolean that says whether it matches the workload's own pods. Returns `None` if that
-/// depends on the labels of a namespace.
+/// Replaces each pod selector by a boolean: whether the selector matches the workload's own pods. Returns `None` if the
+/// answer depends on the labels of a namespace.
 fn evaluate_selectors(value: &mut Value, workload: &Workload) -> Option<()> {
     let labels = &workload.template.metadata.labels;
     match value {
@@ -261,7 +261,7 @@ fn evaluate_selectors(value: &mut Value, workload: &Workload) -> Option<()> {
 struct Listeners(Vec<(usize, Value)>);
 
 impl Listeners {
-    /// Returns `None` if two containers have the same port, on which only one of them could listen.
+    /// Returns `None` if two containers have the same port, because only one of them could listen on it.
     fn of(pod: &Value) -> Option<Self> {
         let containers = items(pod, "/containers").chain(items(pod, "/initContainers")).enumerate();
         let ports = containers.flat_map(|(index, container)| items(container, "/ports").map(move |port| (index, port)));

@@ -33,7 +33,7 @@ pub fn capacity(workload: &Workload) -> i32 {
         Ordering::Greater if workload.rollout().is_some_and(Rollout::switches_service) && fits_twice => {
             (tested / 2).clamp(2, MAX_REPLICAS)
         }
-        // Fewer than two pods would show outages that the user does not have.
+        // Test at least two pods. A test with a single pod would show outages that the real workload does not have.
         Ordering::Greater => (tested - 1).clamp(2, MAX_REPLICAS),
         Ordering::Equal => tested,
         Ordering::Less => tested + 1,

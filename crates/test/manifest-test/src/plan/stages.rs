@@ -13,7 +13,7 @@ use super::step::STARTED;
 use crate::check::Check;
 
 impl Plan {
-    /// Returns the stages, of which the last is the whole scenario.
+    /// Returns the stages. The last stage is the whole scenario.
     #[must_use]
     pub fn stages(&self) -> Vec<Stage<'_>> {
         let empty = Scenario {
@@ -43,7 +43,8 @@ impl Plan {
         [Stage { scenario: empty, files: Vec::new() }].into_iter().chain(started).chain([whole]).collect()
     }
 
-    /// Removes from `files` each file that `arms` use, and returns those files. They get the same names in every check.
+    /// Moves the files that `arms` use out of `files`, and returns them. Renames them so that the names are the same in
+    /// every check.
     fn move_used_files<'a>(&self, arms: &mut [Arm], files: &mut Vec<(String, &'a str)>) -> Vec<(String, &'a str)> {
         let mut used = Vec::new();
         for arm in arms {

@@ -23,8 +23,8 @@ const ARGO_RESOURCE: &str = "rollouts.argoproj.io";
 const ABORTED_SECONDS: u64 = 10;
 /// The barrier after which all objects have been applied.
 pub const DEPLOYED: &str = "all is deployed";
-/// The barrier after which all workloads run. Keep the steps before it the same for all checks where possible, so that
-/// the checks can share one simulation of those steps.
+/// The barrier after which all workloads run. Where possible, all checks should have the same steps before this
+/// barrier. The checks can then share one simulation of those steps.
 pub const STARTED: &str = "all has started";
 
 /// Returns an arm whose failed requests do not fail the scenario.
@@ -134,8 +134,8 @@ pub fn started(workload: &Workload) -> Step {
     Step::Await(Await { condition: rolled_out(workload, None), within, optional: false, fail_fast: true })
 }
 
-/// Returns a condition that holds when all pods of a workload are available, and run `image` if one is given. A step
-/// that waits for this condition promotes an Argo Rollout at each pause.
+/// Returns the condition that all pods of a workload are available. If `image` is given, the pods also have to run it.
+/// While a step waits for this condition, it promotes an Argo Rollout at each pause.
 pub fn rolled_out(workload: &Workload, image: Option<String>) -> Condition {
     let name = workload.object.name.clone();
     match workload.rollout() {
@@ -154,7 +154,7 @@ pub fn kill(name: &str, victim: Victim, delay_seconds: u64, outage_seconds: u64)
     }))
 }
 
-/// Sets the image of the main container of an Argo Rollout, which is the first one in the test cluster.
+/// Sets the image of an Argo Rollout's main container. In the test cluster, that container always comes first.
 fn set_argo_image(workload: &Workload, image: &str) -> Step {
     let patch = json!([{"op": "replace", "path": "/spec/template/spec/containers/0/image", "value": image}]);
     ctl(&["patch", ARGO_RESOURCE, &workload.object.name, "--type=json", &format!("--patch={patch}")])
