@@ -1,12 +1,12 @@
 //! Decides which sets of fixes to try, and judges each fix by the results.
 //!
-//! A fix must make nothing worse, whether it is applied alone or with the other fixes. All fixes together must remove
-//! each fix's symptom, such as lost requests. A fix alone may leave its symptom, because some fixes need each other.
-//! For example, a second pod survives a drain only with a PodDisruptionBudget.
+//! A fix must make nothing worse, whether it is applied alone or with the other fixes. Each fix targets a symptom, such
+//! as lost requests. That symptom must be gone once all fixes are applied. A single fix need not remove it, because
+//! some fixes need each other. For example, a second pod survives a drain only with a PodDisruptionBudget.
 //!
-//! Most fixes are harmless, so all are tried at once first. A fix that passes is [`Cleared`]. A cleared fix is still
-//! tried alone, but only in the checks where another fix could have hidden its harm. A fix that is not cleared goes
-//! through every [`Stage`] in full.
+//! Most fixes are harmless, so all are tried at once first. A fix that passes is [`Cleared`]. In that first run, one
+//! fix may hide the harm of another. A cleared fix is therefore also tried alone, but only in the checks where that
+//! could happen. A fix that is not cleared goes through every [`Stage`] in full.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use crate::plan::Variant;
 use crate::rule::Property;
 use crate::schedule::SeedLimits;
 
-/// Fixes that are applied to the same copy of the manifests. All numbers are indexes of findings.
+/// A set of fixes that are applied to the same copy of the manifests. All numbers are indexes of findings.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Experiment {
     /// The findings whose fixes are applied.
@@ -37,11 +37,11 @@ pub struct Experiment {
 pub enum Stage {
     /// All fixes are tried at once.
     First,
-    /// Each fix is tried without any fix that could affect the same pods.
+    /// Each fix is tried in isolation from the other fixes for the same pods.
     Alone,
-    /// All fixes that did no harm alone are tried at once.
+    /// All fixes that were harmless in [`Stage::Alone`] are tried at once.
     Together,
-    /// The verified fixes are tried again without the unsuccessful ones, because the user gets only the verified ones.
+    /// Only the verified fixes are tried together, because only they are offered to the user.
     Offered,
 }
 
@@ -100,7 +100,7 @@ fn interact(model: &Model, first: &Finding, second: &Finding) -> bool {
         .is_some_and(|(one, other)| affects(model, one, other) || affects(model, other, one))
 }
 
-/// Returns `target` with `fixes` applied. To test upgrades, a chart may come with a copy of itself that has the next
+/// Returns `target` with `fixes` applied. For an upgrade test, `target` may include a copy of its chart with the next
 /// version number. That copy gets the fixes too.
 pub fn apply<'a>(target: &Target, fixes: impl IntoIterator<Item = &'a Fix>) -> Target {
     let mut target = target.clone();
@@ -143,7 +143,7 @@ pub fn experiments(stage: Stage, model: &Model, findings: &[Finding], cleared: &
 }
 
 /// Whether a change to the workload `changed` can affect the workload `other`. A simulated app calls its dependencies
-/// only if its probes need them.
+/// only to answer its probes.
 fn affects(model: &Model, changed: usize, other: usize) -> bool {
     let (first, second) = (&model.workloads[changed], &model.workloads[other]);
     let makes_calls = second.is_real() || !second.facts.probes_need.is_empty();
@@ -182,7 +182,7 @@ impl Experiment {
             for check in Check::ALL.iter().copied() {
                 let needed = match stage {
                     Stage::First if check.is_node_failure() && !is_about_placement(&findings[index]) => 1,
-                    // One seed is enough here, because the run of all fixes together covers the other seeds.
+                    // One seed is enough here. The other seeds run when all fixes are tried together.
                     Stage::Alone if !company.is_empty() => {
                         u64::from(!cleared.contains(index) || company.iter().any(|other| may_hide_harm(other, check)))
                     }
@@ -216,8 +216,8 @@ fn is_about_placement(finding: &Finding) -> bool {
 /// Whether the fix of `finding` could hide another fix's harm during `check`.
 ///
 /// A fix normally affects three checks: the rollout, the drain, and the finding's first check. That first check shows
-/// the problem most directly. If the manifests alone showed the problem, such as a wrong Service port, the fix may
-/// affect any check.
+/// the problem most directly. Some findings come from the manifests and have no check, such as a wrong Service port.
+/// Their fixes may affect any check.
 fn may_hide_harm(finding: &Finding, check: Check) -> bool {
     matches!(check, Check::Rollout | Check::Drain) || finding.checks.first().is_none_or(|first| *first == check)
 }
@@ -287,7 +287,7 @@ mod tests {
     use crate::rule::Rule;
     use crate::rules;
 
-    /// Returns two unrelated workloads, each of which needs a second pod and a budget, and their behavior in a drain.
+    /// Returns two unrelated workloads and their behavior in a drain. Each workload needs a second pod and a budget.
     fn two_lone_workloads() -> (Model, Vec<Behavior>) {
         let text = edited(&[["replicas: 3", "replicas: 1"], ["shop/web:1", "nginx"]]);
         let web = text.rsplit_once("---").unwrap().0;
@@ -299,7 +299,7 @@ mod tests {
         vec![behavior([(Check::Drain, observation)]); 2]
     }
 
-    /// Runs all stages. `simulate` returns the behaviors for the rules whose fixes are applied.
+    /// Runs all stages. `simulate` takes the rules of the applied fixes, and returns the resulting behaviors.
     fn verified(simulate: fn(&[Rule]) -> Vec<Behavior>) -> Vec<(Rule, bool)> {
         let (model, before) = two_lone_workloads();
         let mut findings = rules::find(&model, &before);

@@ -12,7 +12,7 @@ pub struct CommandLine {
     pub program: Vec<String>,
     /// The flags that select the cluster and the user, such as `--context=prod`.
     pub flags: Vec<String>,
-    /// The kubeconfig of a Squall cluster, if Helm would not find it.
+    /// The kubeconfig to pass to Helm. It is set for a Squall cluster whose kubeconfig Helm would not find.
     pub implicit_kubeconfig: Option<String>,
 }
 
@@ -20,7 +20,7 @@ pub struct CommandLine {
 pub struct Command {
     pub form: Form,
     pub arguments: Vec<String>,
-    /// The text on its standard input.
+    /// The text to pass on standard input.
     pub input: Option<String>,
 }
 
@@ -28,7 +28,7 @@ pub struct Command {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Form {
     Kubectl,
-    /// Run with `squall`, because kubectl lacks this command.
+    /// The arguments go to `squall`, because kubectl lacks this command.
     Squall,
     Helm,
     /// The arguments make kubectl print an object. The `sed` script edits that output, and the object is recreated from
@@ -49,9 +49,10 @@ pub struct Candidate {
     pub trade_offs: Vec<String>,
     /// Whether the fix gives up the new version.
     pub is_rollback: bool,
-    /// Whether the fix writes a ConfigMap or a Secret. A trial cannot verify that, because their values are not copied.
+    /// Whether the fix writes a ConfigMap or a Secret. A trial cannot verify such a fix, because the simulated cluster
+    /// has no configuration values.
     pub writes_configuration: bool,
-    /// Whether the fix substitutes something for a missing ConfigMap, Secret or key.
+    /// Whether the fix works around a missing ConfigMap, Secret or key.
     pub replaces_configuration: bool,
 }
 
@@ -100,8 +101,8 @@ impl CommandLine {
     }
 }
 
-/// Translates a kubectl flag to Helm's equivalent. A flag that Helm lacks is kept, so that Helm fails instead of using
-/// another cluster.
+/// Translates a kubectl flag to Helm's equivalent. A flag without an equivalent stays unchanged. Helm then fails
+/// instead of using the wrong cluster.
 fn helm_flag(flag: &str) -> String {
     let Some((name, value)) = flag.trim_start_matches('-').split_once('=') else { return flag.to_owned() };
     let name = match name {
@@ -205,8 +206,8 @@ impl Finding {
         self.candidates.iter().filter(|candidate| !candidate.is_rollback)
     }
 
-    /// Returns whether `other` has the same kind of root cause. If this finding has repairs, `other` must also share
-    /// one of them.
+    /// Returns whether `other` has the same kind of root cause. If this finding has [repairs](Self::repairs), the
+    /// causes match only when both findings share a repair.
     pub fn has_same_cause(&self, other: &Self) -> bool {
         // Compare only the first command. A later one may contain a resource version, which differs in the copy.
         let is_shared =

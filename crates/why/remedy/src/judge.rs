@@ -11,7 +11,7 @@ use crate::copy::ClusterCopy;
 use crate::operation::Operation;
 use crate::trial::{Cost, Outcome, Progress};
 
-/// The most blockers that one fix may remove.
+/// The maximum number of steps in a combined fix. Each step removes one blocker.
 const MAX_STEPS: usize = 3;
 
 /// What is known about a fix.
@@ -56,7 +56,7 @@ pub fn mismatch(operation: Operation, real: &Finding, baseline: &Outcome) -> Opt
         .then(|| format!("the simulated copy is stuck for another reason: {cause}"))
 }
 
-/// Judges the trial of a proposed fix. The baseline must have no [`mismatch`].
+/// Judges the trial of a proposed fix. Call this only if [`mismatch`] has returned `None` for the baseline.
 pub fn verdict(copy: &ClusterCopy, candidate: &Candidate, baseline: &Outcome, outcome: &Outcome) -> Verdict {
     let unverified = |reason| Verdict::Unverified { reason };
     if let Some(missing) = candidate.targets.iter().find(|key| !copy.has_original(key)) {
@@ -67,7 +67,7 @@ pub fn verdict(copy: &ClusterCopy, candidate: &Candidate, baseline: &Outcome, ou
     }
     let next = &outcome.finding;
     let has_new_blocker = next.reason != Reason::Unspecified && next.reason != baseline.finding.reason;
-    // As in kubectl, the rollout of a StatefulSet ends when it is updated as far as its partition allows.
+    // Like kubectl, treat a StatefulSet's rollout as complete once it has reached the partition.
     let progress = if has_new_blocker && copy.operation == Operation::Rollout && next.reason == Reason::Partition {
         Progress::Complete
     } else {
@@ -129,14 +129,15 @@ fn decode(json: &Value) -> Option<Object> {
     Object::from_json(kind, json.clone()).ok()
 }
 
-/// Combines a candidate with each repair for the blocker that its trial uncovered.
+/// Returns longer fixes for a candidate whose trial has uncovered another blocker. Each fix is the candidate plus one
+/// repair for that blocker.
 pub fn combinations(copy: &ClusterCopy, candidate: &Candidate, outcome: &Outcome) -> Vec<Candidate> {
     if candidate.steps.len() >= MAX_STEPS || !outcome.finding.is_reproducible {
         return Vec::new();
     }
     // A fix may name only copied objects. The simulation's new objects would get different names in the real cluster.
     let is_usable = |next: &&Candidate| {
-        // Reject a repair that defeats the operation. In a release, Helm fails on an object that it did not create. In
+        // Reject a repair that defeats the operation. In a Helm release, creating an object by hand makes Helm fail. In
         // a drain, uncordoning the node cancels the drain.
         let defeats_goal = match copy.operation {
             Operation::Release => next.commands.iter().any(|command| command.input.is_some()),

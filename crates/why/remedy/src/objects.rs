@@ -1,4 +1,4 @@
-//! Reads objects, and the fields that all kinds of workloads have in common.
+//! Reads objects from a cluster, and provides access to the fields that all workloads have.
 
 use std::fmt::Display;
 
@@ -24,7 +24,7 @@ pub async fn get(client: &Client, target: &Target) -> anyhow::Result<Option<Obje
     }
 }
 
-/// Lists the objects of a resource type that match a label selector.
+/// Lists the objects of one resource type, filtered by the label selector `labels`.
 pub async fn list(client: &Client, kind: &str, namespace: &str, labels: &str) -> anyhow::Result<Vec<Object>> {
     let collection = ResourceRef::collection(built_in(kind)?, namespace);
     let scope = if namespace.is_empty() && collection.kind.info().is_namespaced() { " in all namespaces" } else { "" };
@@ -66,7 +66,7 @@ pub fn selector(workload: &Object) -> Option<Selector> {
     }
 }
 
-/// Returns a pod itself, or the pod that the template of a workload or of a revision describes.
+/// Returns `object` itself if it is a pod. For a workload or a revision, builds a pod from the template.
 pub fn described_pod(object: &Object) -> Option<Pod> {
     let template: PodTemplateSpec = match object {
         Object::Pod(pod) => return Some(pod.as_ref().clone()),

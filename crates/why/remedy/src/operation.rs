@@ -37,7 +37,7 @@ impl Operation {
         }
     }
 
-    /// Returns what a simulation takes for granted about the client that runs the operation.
+    /// Returns the simulation's assumption about the client, such as Helm or `kubectl drain`.
     pub const fn assumption(self) -> Option<&'static str> {
         match self {
             Self::Rollout | Self::Deletion => None,

@@ -15,8 +15,8 @@ use crate::trial::{Progress, Simulator};
 
 /// Once there are this many candidates, no more combined fixes are added.
 const MAX_CANDIDATES: usize = 24;
-/// With these reasons, a rollout waits for a component that is not simulated. Even a healthy rollout would wait forever
-/// in the simulation.
+/// These reasons mean that a rollout waits for a component outside the simulation. Even a healthy rollout would wait
+/// forever in the simulation.
 const EXTERNAL_WAITS: [Reason; 5] =
     [Reason::Autoscaler, Reason::Finalizers, Reason::ReadinessGate, Reason::Scheduler, Reason::SchedulingGates];
 const NOT_REPRODUCIBLE: &str =
@@ -57,8 +57,8 @@ pub async fn verify(source: Clients<'_>, diagnosis: &Diagnosis, timeout: Duratio
     search.attempts
 }
 
-/// Returns the remedies of a diagnosis as unverified. The explanation is `reason`. If no simulation can reproduce the
-/// cause, the explanation says that instead.
+/// Returns the remedies of a diagnosis as unverified. `reason` explains why they were not tried. If no simulation can
+/// reproduce the cause, that fact replaces `reason`.
 #[must_use]
 pub fn skip_verification(diagnosis: &Diagnosis, reason: &str) -> Vec<Attempt> {
     unverified(Finding::of(diagnosis).candidates, if diagnosis.is_reproducible { reason } else { NOT_REPRODUCIBLE })
@@ -89,7 +89,8 @@ impl Search {
         if diagnosis.reason != Reason::PodSecurity {
             copy.lift_pod_security();
         }
-        // The simulated copy has no Helm release. For a release, diagnose its blocked object instead.
+        // The simulated copy has no Helm release. If the user asked about a release, diagnose the blocked object in
+        // that release instead.
         let member = diagnosis
             .chain
             .iter()
@@ -106,7 +107,8 @@ impl Search {
             let verdict = judge::verdict(&copy, &candidate, &baseline, &outcome);
             let is_found = match verdict {
                 Verdict::Verified { .. } => true,
-                // No trial can verify a fix that replaces configuration. Still prefer such a fix to a rollback.
+                // No trial can verify a fix that replaces configuration. End the search anyway, because such a fix is
+                // better than a rollback.
                 Verdict::Unverified { .. } => candidate.replaces_configuration,
                 Verdict::Failed { .. } => false,
             };

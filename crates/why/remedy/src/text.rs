@@ -29,7 +29,8 @@ impl Report {
         lines
     }
 
-    /// Returns the verified fix. Without one, returns the evidence and the unverified fixes.
+    /// Returns the lines that describe the verified fix. If there is no such fix, the lines show the evidence and the
+    /// unverified fixes.
     #[must_use]
     pub fn fix_lines(&self) -> Vec<String> {
         let verified = self.fixes.first().filter(|fix| fix.is_verified());

@@ -27,7 +27,7 @@ pub struct Request {
     pub dir: PathBuf,
     /// The time at which the copy was taken.
     pub unix_seconds: i64,
-    /// The object that the user asked about.
+    /// The object that the user asked about. For a Helm release, this is the release's blocked object.
     pub diagnosed: Target,
     pub operation: Operation,
     /// The objects whose rollout must complete.
@@ -83,7 +83,7 @@ pub struct Outcome {
     pub objects: Vec<Value>,
 }
 
-/// Runs trials of one copy. Dropping it removes their files.
+/// Runs trials on one copy of a cluster. Dropping the simulator removes the files of the trials.
 pub struct Simulator {
     dir: TempDir,
     baseline: Request,

@@ -1,7 +1,9 @@
-//! Performs the steps of a deploy tool on the objects of a cluster: hooks, updates and deletions, in the tool's order.
+//! Imitates a deploy tool, such as Helm. Applies the hooks, updates and deletions to a set of objects, in the tool's
+//! order.
 //!
-//! The result says where the tool fails, and which objects exist afterwards. `tests/compare/helm` checks it against
-//! real Helm and a real kube-apiserver. Nothing here runs a pod: a pod finishes if the objects that it needs exist.
+//! The result says where the tool fails, and which objects exist afterwards. `tests/compare/helm` checks the result
+//! against real Helm and a real kube-apiserver. Nothing here runs a pod. A pod is assumed to succeed if all its
+//! required objects exist.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +23,7 @@ pub struct Deploy {
     pub rejections: BTreeMap<ObjectId, Rejection>,
     /// The other failures, each with the index of its document.
     pub obstacles: Vec<(usize, Obstacle)>,
-    /// The objects that the tool deletes and creates instead of updating them.
+    /// The objects that the tool recreates instead of updating.
     pub recreated: BTreeSet<ObjectId>,
     /// The objects that exist when the tool stops.
     pub survivors: BTreeSet<ObjectId>,
@@ -54,7 +56,7 @@ pub struct Cluster<'r, 'a> {
     current: Option<&'r Release<'a>>,
 }
 
-/// A run of the tool that is in progress.
+/// The state of one run of the tool.
 struct Run<'c, 'r, 'a> {
     cluster: &'c mut Cluster<'r, 'a>,
     tool: DeployTool,
@@ -109,8 +111,8 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
         let operation = self.operation;
         self.stages.remove(&Stage::FIRST).into_iter().flatten().for_each(|item| self.apply(item));
         let mut objects = self.stages.remove(&Stage::MAIN).unwrap_or_default();
-        // Helm sorts objects by kind, but this list ends with the documents that only an upgrade renders. Move each
-        // such document to the position of its object's first definition.
+        // Restore Helm's order, which is by kind. This list is out of order, because the upgrade-only documents come
+        // last. Move each such document to where its object is first defined.
         objects.sort_by_cached_key(|item| {
             let definitions = self.release.definitions(&item.key);
             definitions.iter().find(|it| self.tool.stage(it) == Some(Stage::MAIN)).map(|it| it.index)
@@ -133,8 +135,8 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
         self.stop_if(is_refused || self.has_failure(), &[]);
         self.helm_hooks(Phase::Before);
         for item in &objects {
-            // If the chart defines an object several times, Helm sends each definition. Treat the object as already
-            // created by the first definition.
+            // If the chart defines an object several times, Helm sends each definition. This list has only the last
+            // one, so assume that an earlier definition has created the object.
             if operation == Operation::Upgrade && self.release.repeats(self.tool, &item.key) && !self.is_invalid(item) {
                 self.cluster.objects.entry(item.key.clone()).or_insert(item);
             }
@@ -143,7 +145,7 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
             if is_unrecorded {
                 self.record(item, Obstacle::Unrecorded);
             }
-            // Helm stops at once for an unrecorded object or a failed creation. After a failed update, it continues
+            // Helm stops at once if an object is `Unrecorded` or cannot be created. After a failed update, it continues
             // with the other objects.
             self.stop_if(is_unrecorded || (!exists && self.is_invalid(item)), &[]);
             self.apply(item);
@@ -261,7 +263,7 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
         }
     }
 
-    /// Returns the objects that the tool tracks from the previous version.
+    /// Returns the previous version's objects that the tool manages.
     fn previous_objects(&self) -> Vec<&'r Item<'a>> {
         let items = self.cluster.current.into_iter().flat_map(|release| release.sent_by(self.tool));
         items.filter(|item| self.tool.manages(item) && !item.is_install_only).collect()
@@ -298,8 +300,8 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
         !self.result.obstacles.is_empty() || !self.result.rejections.is_empty()
     }
 
-    /// At the first failure, records which objects the real tool would leave behind. `deleted` are the hooks that it
-    /// deletes before it stops.
+    /// At the first failure, records which objects the real tool would leave behind. The tool removes the `deleted`
+    /// hooks before it stops.
     fn stop_if(&mut self, has_failed: bool, deleted: &[&ObjectId]) {
         if has_failed && !std::mem::replace(&mut self.result.fails, true) {
             self.result.survivors = self.cluster.objects.keys().cloned().collect();

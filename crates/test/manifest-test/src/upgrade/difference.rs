@@ -8,12 +8,12 @@ pub use squall_objects::pointer::field_path;
 
 use super::release::Item;
 
-/// Returns an object, with Kubernetes' defaults if its kind is built in.
+/// Returns the JSON of an object. For a built-in kind, the JSON includes Kubernetes' defaults.
 pub(super) fn json_of<'a>(item: &Item<'a>) -> &'a Value {
     item.object.map_or(&item.document.json, |object| &object.json)
 }
 
-/// Whether two versions of an object are equal. `None` is a version in which the object does not exist.
+/// Whether two versions of an object are equal. `None` means that the object does not exist in that version.
 pub fn is_unchanged(old: Option<&Item<'_>>, new: Option<&Item<'_>>) -> bool {
     old.map(json_of) == new.map(json_of)
 }
@@ -39,7 +39,7 @@ pub fn field_as_yaml(item: &Item<'_>, pointer: &str) -> Option<String> {
     json_of(item).pointer(pointer).map(to_inline_yaml)
 }
 
-/// Returns `desired` with the fields that only `running` has. Servers and controllers add fields to an object, and
+/// Returns `desired` plus any fields that exist only in `running`. Servers and controllers add fields to an object, and
 /// applying a manifest keeps them.
 pub(super) fn overlay(running: &Value, desired: &Value) -> Value {
     match (running, desired) {

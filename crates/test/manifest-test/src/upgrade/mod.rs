@@ -2,8 +2,8 @@
 //!
 //! - `release` indexes the objects of one version, and `needs` lists what their pods refer to.
 //! - `transition` is the step from one version to the other, and `difference` finds the changed fields.
-//! - `deploy` performs the steps of the deploy tool. `apply` merges a manifest into a live object, and `admission` decides
-//!   whether a cluster accepts the result.
+//! - `deploy` performs the steps of the deploy tool. `apply` merges a manifest into a live object, and `admission`
+//!   decides whether a cluster accepts the result.
 //! - `scope` pairs the workloads, and chooses those to test.
 
 pub mod admission;

@@ -10,7 +10,7 @@ pub struct Need {
     pub object: ObjectId,
     /// The entry of the ConfigMap or the Secret; `None` for the whole object.
     pub key: Option<String>,
-    /// Whether the pod starts without it.
+    /// Whether the pod can start without the object or key.
     pub is_optional: bool,
     /// Whether a container gets the value only when it starts. Otherwise the kubelet keeps a file up to date.
     pub is_read_once: bool,
@@ -34,7 +34,7 @@ pub fn of_workload(workload: &Workload) -> Vec<Need> {
 pub fn of_spec(spec: &PodSpec, pointer: &str, namespace: &str) -> Vec<Need> {
     let is_needed = |reference: &PodReference<'_>| match reference.usage {
         Usage::ServiceAccount => reference.name != "default",
-        // Only the files that containers mount matter.
+        // A volume matters only if a container mounts it. `Usage::Mount` covers that case.
         Usage::Volume { .. } => false,
         Usage::ImagePull | Usage::Claim | Usage::Environment { .. } | Usage::Mount { .. } => true,
     };

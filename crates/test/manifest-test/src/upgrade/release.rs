@@ -23,7 +23,8 @@ pub struct Item<'a> {
     pub content: &'a Content,
     /// The validated object, if the kind is built in and a cluster accepts it.
     pub object: Option<&'a Object>,
-    /// The replica count that an autoscaler sets even without load; `None` if it equals the count in the manifest.
+    /// The replica count after an idle autoscaler has applied its minimum and maximum; `None` if that equals the count
+    /// in the manifest.
     pub scaled_to: Option<i32>,
 }
 
@@ -110,7 +111,8 @@ impl<'a> Release<'a> {
         self.all.iter().filter(|item| !self.model.superseded.contains(&item.index))
     }
 
-    /// Returns what a tool may send: every hook, and the last ordinary definition of each object.
+    /// Returns the documents that `tool` may send to the cluster: every hook, and the last ordinary definition of each
+    /// object.
     pub fn sent_by(&self, tool: DeployTool) -> impl Iterator<Item = &Item<'a>> {
         self.all.iter().filter(move |item| {
             let Some(indexes) = self.definitions.get(&item.key) else { return false };
@@ -129,7 +131,8 @@ impl<'a> Release<'a> {
         key.is("Secret") && self.items().any(generates_it)
     }
 
-    /// Returns the commands of an object's containers, and the entries of its ConfigMaps, which may be scripts.
+    /// Returns the commands of an object's containers, followed by the contents of the ConfigMaps that they use. A
+    /// ConfigMap may hold a script.
     pub fn scripts(&self, item: &Item<'_>) -> String {
         let maps: BTreeSet<_> = item.needs().into_iter().map(|it| it.object).filter(|it| it.is("ConfigMap")).collect();
         let files = maps.iter().filter_map(|key| self.get(key)).flat_map(|map| map.data().texts());
@@ -143,13 +146,13 @@ impl<'a> Release<'a> {
         self.scripts(item) + &Vec::from_iter(variables).join("\n")
     }
 
-    /// Whether a role of this release lets the pods of `item` change `object`, which is a ConfigMap or a Secret.
+    /// Whether this release's RBAC rules let the pods of `item` change the ConfigMap or Secret `object`.
     pub fn may_update(&self, item: &Item<'_>, object: &ObjectId) -> bool {
         ["update", "patch"].iter().any(|verb| self.permits(item, verb, object))
     }
 
-    /// Whether `task` seems to create the ConfigMap or Secret `object`. The task must mention the object's name, and
-    /// must have the `create` permission.
+    /// Whether `task` seems to create the ConfigMap or Secret `object`. The evidence is that the task mentions the
+    /// object's name and has the `create` permission.
     pub fn seems_to_create(&self, task: &Item<'_>, object: &ObjectId) -> bool {
         task.is_task()
             && (object.is("Secret") || object.is("ConfigMap"))
@@ -185,7 +188,8 @@ impl<'a> Release<'a> {
         self.definitions.get(key).into_iter().flatten().map(|index| &self.all[*index]).collect()
     }
 
-    /// Whether an upgrade defines the object `key` more than once, not counting hooks or the directory `crds`.
+    /// Whether the upgrade manifests define the object `key` more than once. Hooks and the directory `crds` do not
+    /// count.
     pub fn repeats(&self, tool: DeployTool, key: &ObjectId) -> bool {
         let is_ordinary = |it: &&Item<'_>| tool.manages(it) && !it.is_install_only && !it.is_from_crds;
         !key.name.is_empty() && self.definitions(key).into_iter().filter(is_ordinary).count() > 1

@@ -12,7 +12,7 @@ use super::needs;
 use super::release::Release;
 use super::transition::Transition;
 
-/// Objects of these kinds affect only the workloads that they are linked to, by a reference or a selector.
+/// An object of these kinds affects a workload only through a reference or a selector.
 const LOCAL_KINDS: [&str; 10] = [
     "ConfigMap",
     "CronJob",
@@ -56,8 +56,8 @@ pub fn attach_like(fixed: &mut Model, original: &Model, context: &Context) {
     fixed.confirm_with_old_version();
 }
 
-/// Builds the model of the other version. Each workload there gets the title of its counterpart in `model`. The old and
-/// the new pods then count as one workload.
+/// Builds the model of the other version. Each workload of that version gets the title of its counterpart in `model`.
+/// The old and the new pods then count as one workload.
 fn paired(model: &Model, context: &Context) -> Option<Upgrade> {
     let version = model.target.other_version.as_ref()?;
     let (OtherVersion::Previous(target) | OtherVersion::Running(target) | OtherVersion::Next(target)) = version;
@@ -78,7 +78,8 @@ fn paired(model: &Model, context: &Context) -> Option<Upgrade> {
     Some(Upgrade { other: Arc::new(other), predecessors, ..Upgrade::default() })
 }
 
-/// Pairs each new workload with its old version, or else with the removed workload that resembles it most.
+/// Pairs each new workload with its old version. A workload without an old version is paired with the most similar
+/// removed workload.
 fn predecessors(old: &Release<'_>, new: &Release<'_>) -> BTreeMap<usize, usize> {
     let mut pairs = BTreeMap::new();
     let mut candidates = Vec::new();
@@ -95,7 +96,7 @@ fn predecessors(old: &Release<'_>, new: &Release<'_>) -> BTreeMap<usize, usize> 
                 };
                 let (old_main, new_main) = (before.container(), after.container());
                 let has_same_arguments = (&old_main.command, &old_main.args) == (&new_main.command, &new_main.args);
-                // An app's different workers often share one image. So an image pairs two workers only if their
+                // Different workers of an app often share one image. So pair two workers by image only if their
                 // arguments match too.
                 let is_worker = before.services.is_empty() && before.placement.disks.is_empty();
                 let similarity = [
@@ -177,7 +178,8 @@ fn related_objects(release: &Release<'_>, workload: &Workload) -> BTreeSet<Objec
     documents.map(|document| release.item(document).key.clone()).chain(needed).collect()
 }
 
-/// Whether a workload is renamed or recreated, its update is rejected, or one of its Services changes.
+/// Whether the upgrade is more than an ordinary rollout. It may rename or recreate the workload, change one of its
+/// Services, or be rejected.
 fn changes_structure(transition: &Transition<'_>, old: &Workload, new: &Workload) -> bool {
     let before = old.services.iter().map(|index| &transition.old.model.services[*index].object);
     let after = new.services.iter().map(|index| &transition.new.model.services[*index].object);

@@ -84,12 +84,13 @@ impl<'a> Transition<'a> {
         cluster
     }
 
-    /// Whether the tool finds a rejection in a dry run, and then changes nothing.
+    /// Whether the tool changes nothing at all, because its dry run fails.
     pub fn applies_nothing(&self) -> bool {
         self.tool.program == Program::Flux && !self.rejections.is_empty()
     }
 
-    /// Returns the manifest's replica count if that count overwrites a higher count from the autoscaler.
+    /// Returns the manifest's replica count if the upgrade scales the workload down to it. The upgrade then overwrites
+    /// the autoscaler's higher count.
     pub fn resets_replicas(&self, old: &Workload, new: &Workload) -> Option<i32> {
         let (before, after) = (self.old.of(old), self.new.of(new));
         let is_applied = !self.tool.has(Settings::KEEP_REPLICAS) && !self.rejections.contains_key(&after.key);
@@ -141,13 +142,13 @@ impl<'a> Transition<'a> {
         self.new.items().filter(move |item| is_upgrade && item.lender.is_none() && self.tool.stage(item).is_some())
     }
 
-    /// Returns the tool that deploys an object. If the object is borrowed from another target, such as a chart, this is
-    /// that target's tool.
+    /// Returns the tool that deploys an object. The manifests may need an object that another chart or overlay defines.
+    /// That chart or overlay may use a different tool.
     pub fn tool_of(&self, item: &Item<'_>) -> DeployTool {
         item.document.lender.unwrap_or(self.tool)
     }
 
-    /// Whether an object of the old version is deleted, or would be by a tool that prunes.
+    /// Whether the upgrade deletes an old object, or would delete it if the tool pruned.
     pub fn removes(&self, old: &Item<'_>) -> bool {
         matches!(self.fate(old), Fate::Deleted | Fate::Abandoned)
     }
@@ -177,7 +178,7 @@ impl<'a> Transition<'a> {
         self.predecessors.iter().map(move |(new, old)| workloads(*new, *old))
     }
 
-    /// Whether the upgrade to a new workload replaces its predecessor's pods.
+    /// Whether the upgrade from `old` to `new` replaces the pods.
     pub fn replaces_pods(&self, old: &Workload, new: &Workload) -> bool {
         let item = self.old.of(old);
         let is_same = if item.is_from_cluster() { keeps_running_field } else { has_same_field };

@@ -1,5 +1,5 @@
-//! Finds the components that act on the real cluster but are missing from its copy, such as operators and autoscalers.
-//! If one of them affects a fix, success in the simulation does not verify that fix.
+//! Finds the components that the simulated copy lacks, such as the real cluster's operators and autoscalers. If one of
+//! them affects a fix, success in the simulation does not verify that fix.
 
 use serde_json::Value;
 use squall_api::core::v1::{Pod, PodSpec};
@@ -19,8 +19,8 @@ impl ClusterCopy {
 
     /// Returns why a fix that worked in the simulation may not work in the real cluster.
     ///
-    /// `changed` is an object at the end of the simulation. It is either a target of the fix, or an object whose
-    /// rollout must complete.
+    /// `changed` is an object at the end of the simulation. Either the fix has changed that object, or the simulation
+    /// has waited for its rollout.
     pub fn doubt_about(&self, changed: &Object) -> Option<String> {
         let key = Target::from(changed);
         let original = self.objects.get(&key)?;

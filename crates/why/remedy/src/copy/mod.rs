@@ -1,4 +1,4 @@
-//! Copies the part of a cluster that decides whether one rollout can proceed.
+//! Copies just enough of a cluster to simulate one rollout.
 //!
 //! `read` fetches the objects. `reduce` turns them into a [`ClusterCopy`], and `other_pods` shrinks the pods of other
 //! workloads. `limits` says what the copy cannot show.

@@ -1,5 +1,5 @@
-//! Shrinks the pods of other workloads. Most such pods matter only because they take up room. Those with the same node
-//! and priority are merged into one *aggregate* pod, which has the sum of their resource requests.
+//! Shrinks the pods of other workloads. Most such pods matter only because they take up room. Pods with the same node
+//! and priority are merged into one *aggregate* pod. The aggregate requests the sum of their resources.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,8 +41,8 @@ pub fn reduce(pods: Vec<Pod>, involved: &[Object], environment: &mut [Object]) -
     let mut tolerations = BTreeMap::new();
     for object in environment {
         let Object::Node(node) = object else { continue };
-        // An aggregate pod tolerates exactly its node's current taints, because the real pods have survived those. A
-        // taint that a fix adds can still evict it.
+        // An aggregate pod tolerates exactly its node's current taints, because the real pods have survived those
+        // taints. If a fix adds a taint, the pod can still be evicted.
         let tolerate = |taint: &Taint| Toleration {
             key: taint.key.clone(),
             operator: "Exists".to_owned(),
@@ -87,13 +87,13 @@ fn aggregate(index: usize, node: String, priority: i32, requests: BTreeMap<Strin
     pod
 }
 
-/// How another pod can affect the *involved* pods, apart from its resource requests. The involved pods are copied in
-/// full.
+/// The ways in which another pod can affect the *involved* pods, other than by using up resources. The involved pods
+/// are those that are copied in full.
 #[derive(Default)]
 struct Interests {
     /// The selectors of required affinity terms and of topology spread constraints, by their [`scope`] and text.
     selectors: BTreeMap<(Option<String>, String), Selector>,
-    /// The namespaces and labels of the involved pods, which the anti-affinity of another pod may select.
+    /// The namespaces and labels of the involved pods. Another pod's anti-affinity may select them.
     labels: BTreeSet<(String, BTreeMap<String, String>)>,
     host_ports: BTreeSet<i32>,
     /// The claims, by namespace.
@@ -149,8 +149,8 @@ impl Interests {
     }
 }
 
-/// Returns the namespace of `pod`, in which an affinity term applies by default. Returns `None` if the term specifies
-/// its own namespaces.
+/// Returns the namespace in which an affinity term applies. By default, that is the namespace of `pod`. Returns `None`
+/// if the term specifies its own namespaces.
 fn scope<'a>(term: &PodAffinityTerm, pod: &'a Pod) -> Option<&'a String> {
     (term.namespaces.is_empty() && term.namespace_selector.is_none()).then_some(&pod.metadata.namespace)
 }

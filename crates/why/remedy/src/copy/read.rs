@@ -1,5 +1,5 @@
-//! Reads the objects for the simulated copy of a cluster. It sends only get and list requests, and never asks for the
-//! data of a Secret.
+//! Reads the objects for the simulated copy of a cluster. This module sends only get and list requests, and never asks
+//! for the data of a Secret.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ use squall_why::{Clients, Diagnosis, Target};
 use crate::objects::{claims, described_pod, field, get, is_evictable, is_workload, list, selector};
 use crate::operation::Operation;
 
-/// The maximum number of owners above an object in the simulation: a pod has a ReplicaSet, which has a Deployment.
+/// The maximum length of a chain of owners. For example, a pod belongs to a ReplicaSet, which belongs to a Deployment.
 const MAX_OWNERS: usize = 2;
 const MAX_NODES_FOR_ONE_RESPONSE: usize = 400;
 /// The annotation with which `rolling-update` links a ReplicationController to its replacement.
@@ -28,8 +28,9 @@ pub struct Originals {
     pub operation: Operation,
     /// The objects whose rollout must complete.
     ///
-    /// For a rollout, this is the top owner of the diagnosed object, such as a pod's Deployment. A `rolling-update`
-    /// adds its second ReplicationController. For a Helm release or a drain, these are the affected workloads.
+    /// For a rollout, this is the top owner of the diagnosed object, such as a pod's Deployment. A `rolling-update` has
+    /// two subjects: the old and the new ReplicationController. For a Helm release or a drain, these are the affected
+    /// workloads.
     pub subjects: Vec<Target>,
     /// The `subjects` and the targets of the proposed fixes, with their owners and revisions.
     pub involved: Vec<Object>,
@@ -41,7 +42,7 @@ pub struct Originals {
     pub knows_secrets: bool,
 }
 
-/// Reads what the diagnosed operation depends on. `targets` are the objects that the proposed fixes change.
+/// Reads the objects that the diagnosed operation depends on. The proposed fixes change the objects in `targets`.
 pub async fn read(source: Clients<'_>, diagnosis: &Diagnosis, targets: BTreeSet<&Target>) -> anyhow::Result<Originals> {
     let client = source.objects;
     let kind = diagnosis.object.kind();
@@ -52,7 +53,7 @@ pub async fn read(source: Clients<'_>, diagnosis: &Diagnosis, targets: BTreeSet<
         "the simulation does not reproduce the state of {}",
         kind.info().plural_group()
     );
-    // Read the nodes first. If that is forbidden, the user does not have to wait for the list of all pods.
+    // Read the nodes first. If the user may not list them, this fails early, before the slow listing of all pods.
     let nodes = list(client, "nodes", "", "").await?;
     let rest = async {
         let mut originals = read_involved(client, diagnosis, targets).await?;
@@ -155,7 +156,8 @@ async fn read_involved(
     Ok(Originals { operation, subjects, involved, ..Originals::default() })
 }
 
-/// Returns the object, followed by those of its owners that the simulation reconciles.
+/// Returns the object, followed by its chain of owners. The chain ends before the first owner without a simulated
+/// controller.
 async fn with_owners(client: &Client, object: Object) -> anyhow::Result<Vec<Object>> {
     let namespace = object.meta().namespace.clone();
     let mut chain = vec![object];

@@ -19,7 +19,7 @@ use crate::objects::{field, is_node_ready, is_workload};
 use crate::operation::Operation;
 
 pub const NODE_LEASE_NAMESPACE: &str = "kube-node-lease";
-/// A made-up API version that marks each owner reference whose owner was not copied. The garbage collector does not
+/// A made-up API version for owner references. It marks the owners that were not copied. The garbage collector does not
 /// know this version, and so does not delete the dependents of those owners.
 pub const ABSENT_OWNER: &str = "absent.squall.dev/v1";
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
@@ -35,15 +35,16 @@ pub struct ClusterCopy {
     pub subjects: Vec<Target>,
     /// The workloads that a HorizontalPodAutoscaler scales. The autoscalers are not copied, because they need metrics.
     pub autoscaled: BTreeSet<Target>,
-    /// Whether a Secret that is missing from the copy is also missing from the cluster.
+    /// Whether the Secrets could be listed. If so, a Secret that is missing from the copy is also missing from the
+    /// cluster.
     pub knows_secrets: bool,
-    /// The Pod Security standard of each namespace that enforces one in the real cluster.
+    /// The Pod Security standards that the real cluster enforces, by namespace.
     pub pod_security: BTreeMap<String, Standard>,
 }
 
 impl ClusterCopy {
-    /// Builds the copy from the real cluster's objects. Of the `events`, it keeps only those about the scheduled pods
-    /// of the copied workloads.
+    /// Builds the copy from the real cluster's objects. Keeps only the `events` about the copied workloads' scheduled
+    /// pods.
     pub fn new<'a>(originals: Originals, events: impl Iterator<Item = &'a Event>) -> Self {
         let Originals { operation, subjects, mut involved, pods, mut environment, knows_secrets } = originals;
         let owners: BTreeSet<String> = involved.iter().map(|object| object.meta().uid.clone()).collect();
@@ -79,8 +80,8 @@ impl ClusterCopy {
         Self { operation, other_roots: Vec::new(), objects, subjects, autoscaled, knows_secrets, pod_security }
     }
 
-    /// Stops enforcing Pod Security in the simulation. The real cluster may admit pods even if their template violates
-    /// the standard. The copy lacks the exemptions and webhooks that make this possible.
+    /// Stops enforcing Pod Security in the simulation. Exemptions or webhooks may let the real cluster admit pods whose
+    /// template violates the standard. The copy has neither.
     pub fn lift_pod_security(&mut self) {
         for namespace in self.objects.values_mut().filter(|object| object.kind() == Kind::Namespace) {
             namespace.meta_mut().labels.remove(ENFORCE_LABEL);
@@ -111,7 +112,7 @@ fn lease(node: &Object) -> Object {
     Lease { metadata, ..Lease::default() }.into()
 }
 
-/// Removes what the simulation does not need. `uids` are those of all copied objects.
+/// Removes what the simulation does not need. `uids` holds the UID of every copied object.
 fn prepare(mut object: Object, uids: &BTreeSet<String>) -> Object {
     let meta = object.meta_mut();
     meta.managed_fields.clear();
@@ -142,7 +143,7 @@ fn prepare(mut object: Object, uids: &BTreeSet<String>) -> Object {
 
 fn prepare_node(node: &mut Node) {
     node.status.images.clear();
-    // Drop the speed-up factor, because the simulation always uses Kubernetes' timings.
+    // The nodes of a Squall cluster may run with shortened timings. The simulation always uses Kubernetes' timings.
     node.metadata.annotations.remove(timing::DIVISOR);
     // A live kubelet unmounts unused volumes, but a dead kubelet never does. So only a ready node's volumes are marked
     // as unused.

@@ -1,4 +1,4 @@
-//! Tests what a copy keeps, and when it cannot be trusted.
+//! Tests for the copy of a cluster: what it keeps, and when it cannot be trusted.
 
 use serde_json::json;
 use squall_api::core::v1::Pod;

@@ -12,9 +12,9 @@ use crate::objects::containers;
 pub struct Behavior {
     working_configurations: BTreeSet<String>,
     working_images: BTreeSet<String>,
-    /// The name of a broken pod, by its configuration.
+    /// Maps each broken configuration to the name of a pod that has it.
     broken_configurations: BTreeMap<String, String>,
-    /// The name of a broken pod, by the image of a container that is not ready.
+    /// Maps the image of each unready container to the name of its broken pod.
     broken_images: BTreeMap<String, String>,
 }
 
@@ -37,8 +37,10 @@ impl Behavior {
         self.broken_images.extend(suspects.map(|container| (short_image(container).to_owned(), name.clone())));
     }
 
-    /// Returns the name of a broken real pod, if this pod is expected to fail in the same way. A pod with a broken
-    /// image is expected to fail even with different settings, unless a real pod works with those settings.
+    /// Predicts whether `pod` will fail. If so, returns the name of the broken real pod that it resembles.
+    ///
+    /// The same configuration as a broken pod predicts a failure. So does the same image, except when another real pod
+    /// works with the configuration of `pod`.
     pub fn fails_like(&self, pod: &Pod) -> Option<&String> {
         let configuration = configuration(pod);
         let by_image = containers(&pod.spec).find_map(|container| self.broken_images.get(short_image(container)));
@@ -58,12 +60,12 @@ impl Behavior {
     }
 }
 
-/// Returns the image without its registry and path, which a webhook may have replaced with those of a mirror.
+/// Returns the image without its registry and path. A webhook may have changed both to point to a mirror.
 fn short_image(container: &Container) -> &str {
     container.image.rsplit('/').next().unwrap_or_default()
 }
 
-/// Returns the fields that decide whether a pod's containers work, but not those that decide where the pod runs.
+/// Returns the fields that decide whether a pod's containers work. Scheduling fields are left out.
 fn configuration(pod: &Pod) -> String {
     let spec = &pod.spec;
     let containers = containers(spec).map(|container| {

@@ -33,14 +33,14 @@ impl Census {
             match (subject, selector) {
                 (Object::Pod(_), _) => meta.name == *name,
                 (_, None) => claims(pod).any(|claim| claim == *name),
-                // Selectors can overlap, as those of `web` and `web-canary` often do. The copy may have pods of
-                // `web-canary`, but not their owner. So require a copied owner too.
+                // A matching selector is not enough, because selectors can overlap. For example, `web` may select the
+                // pods of `web-canary`. The owner of such pods is usually not copied, so require a copied owner too.
                 (_, Some(selector)) => selector.matches(&meta.labels) && has_copied_owner(pod),
             }
         })
     }
 
-    /// Measures the cost from now on.
+    /// Restarts the measurement of the cost.
     pub fn reset_cost(&mut self) {
         let ready = self.cost.ready_after;
         self.cost = Cost { ready_before: ready, fewest_ready: ready, ready_after: ready, ..Cost::default() };

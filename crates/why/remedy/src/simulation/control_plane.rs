@@ -1,4 +1,4 @@
-//! Starts a simulated control plane whose store holds the copied objects, and runs commands against it.
+//! Starts a simulated control plane with the copied objects, and runs commands against it.
 
 use std::fs::File;
 use std::path::Path;
@@ -68,7 +68,7 @@ impl ControlPlane {
         self.cluster.first_failure().map_or(Ok(()), |failure| Err(anyhow::Error::msg(failure)))
     }
 
-    /// Runs a command with Squall's command line. The error is the command's own message.
+    /// Runs a command with Squall's own client in place of kubectl. The error is the command's own message.
     pub async fn run(&self, command: &candidate::Command) -> anyhow::Result<()> {
         let mut words = command.arguments.clone();
         // A simulated process has no standard input, so it reads the same text from a file.

@@ -1,7 +1,8 @@
-//! Stands in for the kubelets of all nodes. It only writes objects: it never interprets a command, a probe or an image.
+//! Stands in for the kubelets of all nodes. This module only writes objects. It never interprets a command, a probe or
+//! an image.
 //!
-//! A pod on a ready node starts once its configuration and volumes are there, unless [`Behavior`] says that it is broken.
-//! Nothing happens on a node that is not ready.
+//! A pod on a ready node starts once its configuration and volumes are available. A pod never starts if [`Behavior`]
+//! predicts that it fails. Nothing happens on a node that is not ready.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -42,16 +43,16 @@ pub struct Kubelets {
     nodes: Cache<Node>,
     knows_secrets: bool,
     behavior: Behavior,
-    /// The UIDs of the pods whose status stays as it is: broken pods, and those of other workloads.
+    /// The UIDs of the pods whose status is never updated: broken pods, and the pods of other workloads.
     frozen: BTreeSet<String>,
-    /// The UIDs of the pods that the real kubelet has not removed by their deadline.
+    /// The UIDs of the pods that are stuck terminating in the real cluster, past their deletion deadline.
     overdue: BTreeSet<String>,
     pub assumptions: RefCell<BTreeSet<String>>,
 }
 
 /// Why a pod cannot start yet.
 enum Obstacle {
-    /// A ConfigMap, a Secret or a key is missing, as this message says.
+    /// A ConfigMap, a Secret or a key is missing. The string is the error message.
     Configuration(String),
     DetachedVolume,
 }
@@ -93,8 +94,8 @@ impl Kubelets {
         Ok(kubelets)
     }
 
-    /// Returns whether a copied pod's own containers keep it unready. Problems with the node, the configuration or the
-    /// volumes do not count.
+    /// Returns whether a copied pod is unready because of its own containers. Problems with the node, the configuration
+    /// or the volumes do not count.
     async fn is_broken(&self, pod: &Pod) -> anyhow::Result<bool> {
         Ok(match pod.status.phase.as_str() {
             // With `restartPolicy: Always`, a pod fails only if its node evicts or rejects it. Its containers are then
@@ -105,8 +106,7 @@ impl Kubelets {
         })
     }
 
-    /// Returns the name of the broken real pod that `pod` resembles. Returns `None` unless this resemblance keeps `pod`
-    /// from starting.
+    /// If `pod` does not start because it resembles a broken real pod, returns the name of that real pod.
     pub fn fails_like(&self, pod: &Pod) -> Option<String> {
         let is_held = self.has_kubelet(pod) && !is_pod_ready(pod) && !self.frozen.contains(&pod.metadata.uid);
         self.behavior.fails_like(pod).filter(|_| is_held).cloned()
@@ -241,7 +241,7 @@ fn ignore_race(result: Result<Pod, Error>) -> anyhow::Result<()> {
     }
 }
 
-/// Returns the pod in a phase, with all its containers in one state. A running pod is ready.
+/// Returns a copy of `pod` with the given `phase`, and with every container in `state`. A running pod is ready.
 fn with_state(pod: &Pod, phase: &str, state: &Value) -> anyhow::Result<Pod> {
     let is_ready = phase == "Running";
     let stored = &pod.status.container_statuses;

@@ -26,7 +26,7 @@ const DEAD_NODE_WAIT: Duration = Duration::from_secs(90);
 /// Long enough for a volume to be force-detached from a dead node.
 const FORCED_DETACH_WAIT: Duration = Duration::from_secs(400);
 
-/// Returns the time without any pod change after which the rollout counts as stuck.
+/// Returns how long to wait for the next pod change before the rollout counts as stuck.
 pub fn quiet_period(subjects: &[Object], pods: &[Arc<Pod>], nodes: &[Arc<Node>]) -> Duration {
     let has_claims = pods.iter().any(|pod| claims(pod).next().is_some());
     let dead = nodes.iter().filter(|node| !is_node_ready(node));
@@ -45,7 +45,7 @@ pub async fn remaining_blocker(client: &Client, subjects: &[Object]) -> anyhow::
     for subject in subjects {
         current.extend(get(client, &Target::from(subject)).await?);
     }
-    // Report a deletion only if all subjects are gone, because a `rolling-update` ends by deleting one of its two
+    // Report a deletion only if all subjects are gone. A successful `rolling-update` deletes one of its two
     // controllers.
     if current.is_empty() && subjects.iter().any(|subject| subject.meta().deletion_timestamp.is_none()) {
         return Ok(Some(Finding { cause: "the object is deleted".to_owned(), ..Finding::default() }));
@@ -59,8 +59,8 @@ pub async fn remaining_blocker(client: &Client, subjects: &[Object]) -> anyhow::
     Ok(None)
 }
 
-/// Returns the progress of a subject that is not complete. It counts as stuck, unless it is a DaemonSet that only waits
-/// for dead nodes.
+/// Returns the progress of an incomplete subject. A DaemonSet that only waits for dead nodes is partly complete. Any
+/// other subject is stuck.
 pub async fn partial_progress(
     client: &Client,
     subject: &Target,

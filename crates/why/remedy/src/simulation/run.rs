@@ -31,7 +31,7 @@ use crate::trial::{Outcome, Progress, Request};
 
 /// How long to wait for the controllers to react to a change.
 const REACTION_TIME: Duration = Duration::from_secs(2);
-/// The time between two commands that are pasted into a shell together.
+/// The pause between two commands of a fix. It imitates a user who pastes all commands into a shell at once.
 const COMMAND_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The [`Job`](squall_lab::simulator::Job) that runs a trial, and prints its outcome.
@@ -211,7 +211,7 @@ impl Trial {
                 continue;
             }
             let pod = ResourceRef::object(Kind::Pod, &meta.namespace, &meta.name);
-            // The apiserver reports a pod with two budgets as an internal error.
+            // The apiserver responds with an internal error if the pod has two budgets.
             let refusals = [Reason::TooManyRequests, Reason::InternalError, Reason::NotFound, Reason::Conflict];
             if let Err(error) = self.client.evict(&pod, None, WriteOptions::default()).await
                 && !refusals.into_iter().any(|reason| error.is(reason))
@@ -222,7 +222,7 @@ impl Trial {
         Ok(())
     }
 
-    /// Returns the UIDs of the PersistentVolumes that are not being deleted, except the ephemeral volumes of pods.
+    /// Returns the UIDs of the PersistentVolumes. Leaves out terminating volumes and the ephemeral volumes of pods.
     async fn volumes(&self) -> anyhow::Result<BTreeSet<String>> {
         let claims = list(&self.client, "persistentvolumeclaims", "", "").await?;
         let ephemeral =

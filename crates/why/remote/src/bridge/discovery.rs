@@ -1,6 +1,6 @@
 //! Uses the discovery API to find the kinds that are not built in. Every user may read that API.
 //!
-//! Squall's API describes such kinds as `CustomResourceDefinition`s, so this module makes up one for each kind.
+//! Squall's API describes each such kind with a `CustomResourceDefinition`, so this module synthesizes the definitions.
 
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
@@ -17,7 +17,7 @@ use squall_api::{Error, Kind};
 use super::Warnings;
 use crate::transport::{JSON, Transport};
 
-/// Without aggregated discovery, each group version needs a request. This many run at once.
+/// Without aggregated discovery, each group version needs a request. This is the maximum number of concurrent requests.
 const CONCURRENT_REQUESTS: usize = 32;
 /// The time limit of each of those requests. An aggregated API whose server is down may never respond.
 const GROUP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -25,7 +25,8 @@ const GROUP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The resources of a group version. The error says which group version is unavailable.
 type Resources = Result<APIResourceList, String>;
 
-/// Returns the made-up definitions in the server's order of preference. An unavailable group is skipped with a warning.
+/// Returns the synthesized definitions in the server's order of preference. An unavailable group is skipped with a
+/// warning.
 pub async fn definitions(transport: &Transport, warnings: Warnings) -> Result<Vec<CustomResourceDefinition>, Error> {
     let document = transport.read("/apis", ACCEPT_AGGREGATED_DISCOVERY_V2).await?;
     let groups = match document["kind"].as_str() {

@@ -57,9 +57,9 @@ fn escaped(text: &str) -> PercentEncode<'_> {
     utf8_percent_encode(text, RESERVED)
 }
 
-/// Decodes an object, ignoring fields that only newer clusters have.
+/// Decodes an object. Ignores unknown fields, because a newer cluster may send them.
 pub fn object(kind: Kind, mut json: Value) -> Result<Any, Error> {
-    // List items do not include `apiVersion` and `kind`.
+    // The items of a list do not include `apiVersion` and `kind`.
     if let Some(fields) = json.as_object_mut() {
         fields.insert("apiVersion".to_owned(), kind.info().api_version().into());
         fields.insert("kind".to_owned(), kind.info().kind.into());

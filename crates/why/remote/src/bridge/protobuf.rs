@@ -8,8 +8,8 @@ use squall_api::runtime::Unknown;
 use squall_api::{Error, Kind};
 use squall_proto::squall::api::v1 as proto;
 
-/// The kinds that are requested as protobuf, because a cluster may have thousands of each. Other kinds use JSON,
-/// because their API group may have no protobuf encoding.
+/// The kinds that are requested as protobuf. A cluster may have thousands of objects of these kinds. Other kinds use
+/// JSON, because their API group may have no protobuf encoding.
 pub const KINDS: [Kind; 5] = [Kind::Pod, Kind::Node, Kind::ReplicaSet, Kind::Deployment, Kind::Event];
 pub const ACCEPT: &str = "application/vnd.kubernetes.protobuf, application/json";
 
@@ -21,7 +21,7 @@ struct List {
     items: Vec<Vec<u8>>,
 }
 
-/// Converts a page of a list. `envelope` is the response without its prefix.
+/// Converts a page of a list. `envelope` is the response body without the magic bytes at its start.
 pub fn page(kind: Kind, envelope: &[u8]) -> Result<proto::ListReply, Error> {
     let envelope = Unknown::decode(envelope).map_err(Error::internal)?;
     if envelope.type_meta.kind.strip_suffix("List") != Some(kind.info().kind) {

@@ -1,4 +1,4 @@
-//! Performs each kind of read as a REST request. Selectors and log options are evaluated by the server.
+//! Sends each read, such as a get or a list, as a REST request. Selectors and log options are evaluated by the server.
 
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ const PAGE_SIZE: i64 = 500;
 pub enum Warnings {
     /// Warnings are printed with this function. A watch continues after an outage.
     Print(fn(&str)),
-    /// The command draws the whole terminal, so nothing may be printed. A watch returns an outage as an error.
+    /// The command shows a full-screen view, so nothing may be printed. During an outage, a watch returns an error.
     FullScreen,
 }
 
@@ -176,7 +176,8 @@ impl Reader {
         Ok(Kind::Custom(definition.version(version).ok_or_else(missing)?.kind()))
     }
 
-    /// Returns whether whole objects of this kind must not be requested.
+    /// Returns whether the contents of this kind must stay on the server. That applies to Secrets with
+    /// [`Secrets::NamesOnly`].
     pub fn hides(&self, kind: Kind) -> bool {
         kind == Kind::Secret && self.secrets == Secrets::NamesOnly
     }

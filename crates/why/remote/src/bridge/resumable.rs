@@ -1,8 +1,8 @@
 //! Lets a slow request outlive the gRPC call that started it.
 //!
-//! [`squall_client::Client`] abandons a call after 12 seconds and repeats it, in order to try another apiserver. A
-//! large list, a throttled request or a login prompt can take longer. So the repeated call takes over the running
-//! request instead of starting a new one.
+//! [`squall_client::Client`] abandons a call after 12 seconds. It then repeats the call, in order to try another
+//! apiserver. A large list, a throttled request or a login prompt can take longer. So the repeated call takes over the
+//! running request instead of starting a new one.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -27,8 +27,8 @@ struct Abandoned<T> {
     since: Instant,
 }
 
-/// A call that waits for its task. If the call is dropped first, it stores the task in `owner` for a retry to take
-/// over.
+/// A call that waits for its task. If the call is dropped before the task finishes, it stores the task in `owner`. A
+/// retry can then take the task over.
 struct Call<'a, T> {
     owner: &'a Resumable<T>,
     key: Vec<u8>,

@@ -1,12 +1,13 @@
 //! Learns which Secrets exist without receiving their values.
 //!
 //! Even the metadata of a Secret can contain its values, in the annotation that `kubectl apply` writes. So the request
-//! asks for a table without objects, which has only the columns that `kubectl get secrets` prints.
+//! asks for a table without the objects. That table has only the columns of `kubectl get secrets`.
 
 use serde_json::{Value, json};
 use squall_api::Error;
 
-/// The media type of a table. It names no alternative, so a server that has no tables must refuse the request.
+/// The media type of a table. There is no fallback type, so a server without table support refuses the request instead
+/// of sending whole Secrets.
 pub const TABLE: &str = "application/json;as=Table;v=v1;g=meta.k8s.io";
 pub const WITHOUT_OBJECTS: (&str, &str) = ("includeObject", "None");
 
@@ -19,7 +20,7 @@ pub enum Secrets {
     NamesOnly,
 }
 
-/// Returns a Secret without data for each row of a table.
+/// Converts each row of a table to a Secret that has no data.
 pub fn from_table(table: &Value, namespace: &str) -> Result<Vec<Value>, Error> {
     let column = |name: &str| {
         let mut columns = table["columnDefinitions"].as_array().into_iter().flatten();

@@ -1,4 +1,4 @@
-//! The gRPC services of the bridge. They pass reads on, and refuse everything else.
+//! The gRPC services of the bridge. They forward reads to the cluster, and refuse everything else.
 
 use std::io;
 use std::sync::Arc;
@@ -104,7 +104,7 @@ impl Objects for Bridge {
         let is_following = request.follow;
         let body = self.logs.run(request.encode_to_vec(), async move { reader.logs(request).await }).await;
         let transport = self.reader.transport.clone();
-        // A followed log may be silent for any length of time.
+        // With `follow`, a log may be silent for any length of time.
         let limit = if is_following { Duration::MAX } else { transport.timeout };
         let chunks = tokio_stream::StreamExt::timeout(body.map_err(status)?.into_data_stream(), limit);
         let replies = chunks.map(move |chunk| match chunk {

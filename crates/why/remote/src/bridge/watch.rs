@@ -1,8 +1,10 @@
-//! Watches with back-off (client-go: `tools/cache/reflector.go`).
+//! Implements watches with back-off (client-go: `tools/cache/reflector.go`).
 //!
-//! [`squall_client::Watch`] reopens a stream as soon as it ends, and reports only an error that occurs while opening.
-//! To delay the reopening, a failed attempt keeps its stream open during the back-off. To get its error reported, the
-//! attempt stores it. The next attempt then fails to open with that error.
+//! [`squall_client::Watch`] reopens a stream as soon as it ends. A failed attempt therefore keeps its stream open until
+//! the back-off is over.
+//!
+//! The client also reports errors only while it opens a stream. A failed attempt therefore stores its error, and the
+//! next attempt returns that error on opening.
 
 use std::collections::HashMap;
 use std::io;
@@ -190,8 +192,8 @@ impl Attempt {
                 Some(Err(LinesCodecError::MaxLineLengthExceeded)) => {
                     return Err(Error::internal("a watch event is too large"));
                 }
-                // A cut stream is not an error, because load balancers cut idle streams. If the server is gone, the
-                // next attempt reports it.
+                // An interrupted stream is not an error, because load balancers close idle streams. If the server is
+                // down, the next attempt reports an error.
                 Some(Err(LinesCodecError::Io(_))) | None => return Ok(()),
             }
         }
@@ -211,7 +213,7 @@ fn backoff(earlier_failures: u32) -> Duration {
     INITIAL_BACKOFF.saturating_mul(2_u32.saturating_pow(earlier_failures)).min(MAX_BACKOFF)
 }
 
-/// Returns whether waiting cannot help, as after a failed login.
+/// Returns whether a retry would fail too. An example is a failed login.
 fn is_permanent(error: &Error) -> bool {
     error.status.code < 500 && !error.is(Reason::TooManyRequests)
 }

@@ -14,7 +14,7 @@ use squall_client::files;
 
 use super::{Overrides, Target};
 
-/// The fields that name a file, relative to the directory of their kubeconfig.
+/// The fields that hold a file path. A relative path starts from the directory of the kubeconfig.
 const PATH_FIELDS: [&str; 4] = ["certificate-authority", "client-certificate", "client-key", "tokenFile"];
 
 /// The merged contents of kubeconfig files. The first file that defines a name wins.
@@ -59,7 +59,8 @@ impl Kubeconfigs {
     pub fn select(&self, overrides: &Overrides) -> anyhow::Result<Option<Target>> {
         let name = overrides.context().or(self.current_context.as_deref());
         let context: Context = name.map(|name| self.decode("context", name)).transpose()?.unwrap_or_default();
-        // A name from a flag must exist. A context may name a missing entry, which counts as empty.
+        // If a flag names a missing entry, that is an error. If a context names a missing entry, the entry counts as
+        // empty.
         let choose = |section, flag: &Option<String>, from_context: &Option<String>| {
             let flag = flag.clone().filter(|name| !name.is_empty());
             flag.or_else(|| from_context.clone().filter(|name| self.entry(section, name).is_some()))
@@ -129,8 +130,8 @@ impl Kubeconfigs {
     }
 }
 
-/// Removes null and empty fields, which Go does not distinguish from missing fields. The contents of extensions are
-/// left as they are.
+/// Removes null and empty fields, because kubectl treats them as missing. The contents of extensions are left as they
+/// are.
 fn remove_unset(value: &mut Value) {
     match value {
         Value::Object(fields) => fields.retain(|name, field| {
