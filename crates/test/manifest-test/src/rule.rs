@@ -28,18 +28,19 @@ pub struct Declaration {
     pub checks: &'static [Check],
     /// The kind of evidence that decides the rule.
     pub proof: Proof,
-    /// The identifiers of the rules whose findings this rule explains better. A finding of this rule hides their
-    /// findings for the same workload. If this rule lists `checks`, a finding is hidden only if this rule's finding
-    /// names all of the same checks.
+    /// The identifiers of the rules that this rule supersedes, because it explains the problem better.
+    ///
+    /// A finding of this rule hides the findings of those rules for the same workload. If this rule lists `checks`,
+    /// there is a further condition: this rule's finding names every check that the hidden finding names.
     pub supersedes: &'static [&'static str],
     /// Whether the rule is still being tried out. Such a rule reports advice instead of errors, so it never fails a test.
     pub is_preview: bool,
     /// The attributes that affect how the rule's findings are verified, compared with real runs, and reported.
     pub properties: &'static [Property],
-    /// The checks whose manual pages show the failing example of this rule.
+    /// The manual pages of these checks show this rule's failing example.
     pub example_of: &'static [Check],
-    /// The existing fields that the rule's fix may change, as suffixes of JSON pointers. Any other field may only be
-    /// added.
+    /// The existing fields that the rule's fix may overwrite. Each entry is the suffix of a JSON pointer. The fix may
+    /// also add new fields.
     pub overwrites: &'static [&'static str],
 }
 
@@ -50,13 +51,13 @@ pub enum Proof {
     Manifests,
     /// The real image of a container shows the problem.
     Image,
-    /// The manifests have a pattern, and a run must confirm that it does harm.
+    /// The manifests contain a risky pattern. The rule reports the pattern only after a run confirms the harm.
     PatternAndRun,
     /// Only a run shows the problem.
     Run,
 }
 
-/// What a finding does to users, the worst first.
+/// What a finding does to users. The worst variant comes first.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Harm {
     /// Stored data is lost.
@@ -65,7 +66,7 @@ pub enum Harm {
     LastingOutage,
     /// The release fails, or does not finish.
     StuckRelease,
-    /// Requests or tasks fail during an event.
+    /// Requests or tasks fail during an event, such as a rollout or a drain.
     Downtime(Occasion),
     /// No effect on users was seen.
     #[default]
@@ -78,11 +79,12 @@ pub enum Property {
     /// The findings do the given harm, which cannot be measured in failed requests. `mayBeDown` does not accept such
     /// findings.
     Harms(Harm),
-    /// If the same workload also has a finding of the named rule, reports show this rule's finding as its consequence.
+    /// If the same workload also has a finding of the named rule, reports show this rule's finding as a consequence of
+    /// that finding.
     FollowsFrom(&'static str),
-    /// Many teams accept the problem. Reports show it last, with the line of the project file that accepts it.
+    /// Many teams accept the problem. Reports show it last, and suggest a line for the project file to accept it.
     OftenIntended,
-    /// A finding is about all failed requests of a check, including those that other findings explain.
+    /// A finding is about all failed requests of a check, even if other findings already explain some of the failures.
     CountsAllLosses,
     /// A finding from a check matters only if the workload has users, that is, if the workload serves requests.
     NeedsUsers,
@@ -93,8 +95,8 @@ pub enum Property {
     /// The fix also guards against a broken future version. Some checks deploy such a version. A successful real run of
     /// the current version does not refute the findings of those checks.
     GuardsBrokenVersions,
-    /// The rule explains only the loss of requests that are in flight when a pod stops. A real app may respond too
-    /// quickly to show that loss.
+    /// The rule explains only one kind of loss: requests that are in flight when a pod stops. A real app may respond
+    /// too quickly to show that loss.
     AboutOpenRequests,
     /// The findings depend on how pods are replaced, and the controller of a custom kind may replace them differently.
     DependsOnStrategy,
@@ -105,13 +107,16 @@ pub enum Property {
     BlocksRollout,
     /// Clients that retry can hide the problem. The report compares the failed requests with and without retries.
     HiddenByRetries,
-    /// Fixing one container makes the requests fail at the next container, until that container is fixed too.
+    /// A fix for one container may merely move the failures to the next container in the pod. That container then needs
+    /// its own fix.
     FixMovesLoss,
-    /// The fix may be applied only together with the named rule's fix for the same workload.
+    /// If the same workload also needs the named rule's fix, this rule's fix may be applied only together with that
+    /// fix.
     FixNeeds(&'static str),
     /// In some charts, this rule's fix takes effect only if the values also contain the named rule's fix.
     ChartNeeds(&'static str),
-    /// The rule reports an application that does not meet this requirement, such as `PodsStart`.
+    /// The given outcome, such as `PodsStart`, is expected when all workloads run together. The rule reports a
+    /// violation of that outcome.
     Reports(squall_application::Outcome),
     /// If one of the named rules has a finding for the same object, this rule's finding is merged into that finding.
     ExplainedBy(&'static [&'static str]),

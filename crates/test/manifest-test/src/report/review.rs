@@ -14,7 +14,7 @@ pub struct Review<'a> {
     pub open: Vec<Entry<'a>>,
     /// The heading of `open`.
     pub heading: &'static str,
-    /// The findings that the old version has too.
+    /// The findings that already exist in the old version.
     pub existing: Vec<Entry<'a>>,
     /// The findings that the baseline or the project file accepts.
     pub accepted: Vec<Entry<'a>>,
@@ -27,7 +27,7 @@ pub struct Review<'a> {
 /// A finding, and what the rest of the report says about it.
 pub struct Entry<'a> {
     pub finding: &'a FindingReport,
-    /// The object. The target's name is added if the file's path does not show it.
+    /// The object's name. If the file is outside the target's directory, the target's name may follow.
     pub subject: String,
     /// Who is affected, and for how long.
     pub impact: Option<String>,
@@ -35,7 +35,7 @@ pub struct Entry<'a> {
     pub others: Vec<String>,
     /// What follows from the problem, one sentence each.
     pub consequences: Vec<String>,
-    /// The line of the project file that accepts the problem.
+    /// A line that the user can add to the project file to accept the problem.
     pub accepting_line: Option<String>,
 }
 
@@ -107,7 +107,7 @@ impl Entry<'_> {
         format!("{}:{}", self.finding.file, self.finding.line)
     }
 
-    /// Returns the further lines of the finding, such as the old and the new line of a change.
+    /// Returns the finding's detail lines, such as the old and new text of a changed field.
     pub fn details(&self) -> Snippet<'_> {
         Snippet { caption: None, syntax: Syntax::Text, text: self.finding.details.join("\n") }
     }
@@ -120,7 +120,8 @@ impl Entry<'_> {
 }
 
 impl<'a> Snippet<'a> {
-    /// Returns a fix in its most direct form: diffs, or else what to put in which file, or else patches of the objects.
+    /// Returns a fix in its most direct form. Diffs are preferred, then YAML to add to a given file, and finally
+    /// patches of the objects.
     pub fn of_fix(fix: &'a FixReport) -> Vec<Self> {
         if fix.edits.is_empty() { vec![Self::yaml(&fix.yaml)] } else { fix.edits.iter().map(Self::of_edit).collect() }
     }

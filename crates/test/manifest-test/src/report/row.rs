@@ -68,7 +68,7 @@ impl Row {
         self.lost > 0 || self.clients.iter().any(|client| client.avoidable > 0)
     }
 
-    /// Describes the main loss in a few words.
+    /// Summarizes the row's failed requests in a few words.
     pub(super) fn brief(&self) -> String {
         let client = self.clients.iter().filter(|_| self.lost == 0).max_by_key(|client| client.avoidable);
         match client {

@@ -1,4 +1,4 @@
-//! The report as SARIF 2.1.0. Code hosts such as GitHub show each finding at its line.
+//! The report as SARIF 2.1.0. With this format, a site such as GitHub can show each finding at its line.
 
 use std::path::{Path, PathBuf};
 
@@ -15,9 +15,11 @@ use crate::rule::Rule;
 /// The SARIF rule ID for workloads that were not tested.
 const NOT_TESTED: &str = "not-tested";
 
-/// Returns the report as SARIF. Every location is a file of the repository, relative to its root.
+/// Returns the report as SARIF. Every location is a file in the repository. Paths are relative to the repository's
+/// root.
 ///
-/// Only new findings are results. SARIF can mark a result as suppressed, but GitHub opens an alert for it regardless.
+/// Only new findings become SARIF results. SARIF can mark a result as suppressed, but GitHub opens an alert for it
+/// regardless.
 #[must_use]
 pub fn sarif(report: &Report, repository: &Repository) -> Value {
     let files = RepositoryFiles::new(repository, report.change.as_ref().map(|change| change.from.as_str()));
@@ -65,7 +67,7 @@ pub fn sarif(report: &Report, repository: &Repository) -> Value {
     })
 }
 
-/// Returns a result.
+/// Returns one entry of the SARIF `results` list.
 ///
 /// GitHub rejects a whole upload if one result has no location. A source outside the repository is therefore replaced
 /// by a substitute file, and the message names the real source.

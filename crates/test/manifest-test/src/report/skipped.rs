@@ -1,4 +1,4 @@
-//! The workloads and other objects of a target that were not tested.
+//! The untested workloads and other untested objects of a target.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,7 +55,7 @@ pub fn unfinished(target: &TargetOutcome) -> Vec<Skipped> {
     skipped.filter(|skipped| !target.ran_in_application(&skipped.what) || skipped.reason != NO_CHECK).collect()
 }
 
-/// Describes the objects other than workloads that were not tested.
+/// Describes the untested objects, except workloads.
 pub fn untested_objects(target: &TargetOutcome) -> Vec<Omission> {
     let model = &target.model;
     let reported: BTreeSet<&str> =

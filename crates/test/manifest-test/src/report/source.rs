@@ -10,7 +10,7 @@ use super::data::Report;
 use crate::engine::Outcome;
 use crate::redaction::SecretValues;
 
-/// The length of the longest line that is quoted.
+/// A longer line is not quoted.
 const MAX_LINE_BYTES: usize = 100;
 /// The keys whose lines may be quoted. Reports get published, and any other line may hold a password.
 const PUBLIC_KEYS: [&str; 24] = [
@@ -41,7 +41,7 @@ const PUBLIC_KEYS: [&str; 24] = [
 ];
 
 impl Report {
-    /// Adds the source line to each open finding. No line is added if the input cannot be read again, as with a pipe.
+    /// Adds the source line to each open finding. Input from a pipe cannot be read again, so its findings get no line.
     pub fn quote_sources(&mut self, outcome: &Outcome, boundary: &Boundary) {
         let secrets = SecretValues::of(outcome.targets.iter().map(|target| &target.model));
         let mut files: BTreeMap<String, Vec<String>> = BTreeMap::new();
@@ -60,8 +60,8 @@ impl Report {
     }
 }
 
-/// Returns a line without its comment, if it is safe to quote. A line is safe if its key has no value. It is also safe
-/// if its key is in [`PUBLIC_KEYS`] and has a single value.
+/// Returns `line` without its comment, or `None` if the line is not safe to quote. A line is safe if its key has no
+/// value. It is also safe if its key is in [`PUBLIC_KEYS`] and has a single value.
 fn public_part(line: &str) -> Option<&str> {
     let line = line.split(" #").next().filter(|line| line.len() <= MAX_LINE_BYTES)?;
     let (key, value) = line.trim_start_matches("- ").split_once(':')?;

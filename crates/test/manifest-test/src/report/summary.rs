@@ -63,8 +63,8 @@ pub fn verdict_and_summary(report: &Report, outcome: &Outcome) -> (Verdict, Stri
     (verdict, parts.join("; "))
 }
 
-/// Describes a change for which no workload had to be deployed. The report can rule out an effect on workloads only if
-/// every object stays the same, and every changed file was read.
+/// Describes a change that needed no workload test. The summary says "no workload is affected" only under two
+/// conditions: no object changed, and every changed file was read.
 fn change_without_test(report: &Report, change: &ChangeReport, outcome: &Outcome) -> String {
     let has_gaps = outcome.base.as_ref().is_some_and(|base| !base.tolerated.is_empty())
         || outcome.base.as_ref().is_some_and(|base| !base.is_cluster)
@@ -78,7 +78,8 @@ fn change_without_test(report: &Report, change: &ChangeReport, outcome: &Outcome
     }
 }
 
-/// Describes the longest outage that a new error of the upgrade causes.
+/// Describes the longest outage in the check `upgrade`. An outage counts only if the check found an error in that
+/// workload.
 fn upgrade_outage(report: &Report) -> Option<String> {
     let rows = report.workloads.iter().flat_map(|workload| workload.rows.iter().map(move |row| (workload, row)));
     let failed = rows.filter(|(_, row)| row.check == Check::Upgrade && row.is_bad);

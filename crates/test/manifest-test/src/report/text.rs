@@ -119,8 +119,8 @@ pub fn explanation(finding: &FindingReport) -> Vec<String> {
     lines
 }
 
-/// Returns a line with the checks that exposed a finding, and with its basis (such as the manifests or an assumption).
-/// Returns `None` if the finding is not about a workload.
+/// Returns a line of evidence for a finding. The line lists the checks that exposed the finding. It also gives the
+/// finding's basis, such as the manifests or an assumption. Returns `None` if the finding is not about a workload.
 pub fn evidence(finding: &FindingReport) -> Option<String> {
     let checks: Vec<&str> = finding.checks.iter().map(|check| check.name()).collect();
     let seen = if checks.is_empty() { String::new() } else { format!("seen in: {}; ", checks.join(", ")) };
@@ -141,7 +141,7 @@ fn indented(text: &str) -> Vec<String> {
     text.lines().map(|line| format!("  {line}")).collect()
 }
 
-/// Summarizes the findings that the old version has too, in one line for each workload.
+/// Summarizes the findings that already exist in the old version. Each workload gets one line.
 fn existing(findings: &[&FindingReport]) -> Vec<String> {
     let mut rules: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for finding in findings.iter().filter(|it| it.status == FindingStatus::Existing && it.severity != Severity::Note) {

@@ -20,8 +20,10 @@ pub fn fatal_finding(target: &TargetOutcome, index: usize) -> Option<&Finding> {
     own.find(|finding| finding.is_fatal && !matches!(finding.status, Status::Ignored(_)))
 }
 
-/// Returns a note for each real program, naming the response that counted as healthy. There is no note for a 2xx
-/// response, or for a response that the user chose.
+/// Returns notes on how the test decided whether a real program was healthy.
+///
+/// The HTTP status that a program returns before any fault counts as healthy. A note names that status, unless it is
+/// 2xx or the user chose it. A program also gets a note if the test fell back to plain TCP connections.
 pub fn baseline_notes(target: &TargetOutcome) -> Vec<String> {
     let workloads = target.model.workloads.iter().zip(&target.behaviors).enumerate();
     let notes = workloads.filter_map(|(index, (workload, behavior))| {
@@ -55,7 +57,7 @@ pub fn workload_report(target: &TargetOutcome, index: usize) -> Option<WorkloadR
             && !matches!(finding.status, Status::Ignored(_))
     });
     let bad: BTreeSet<Check> = errors.clone().flat_map(|finding| finding.checks.iter().copied()).collect();
-    // Omit the rows of an unreachable workload. They would show no lost requests, which would be misleading.
+    // Omit the rows of an unreachable workload. They would misleadingly show zero lost requests.
     let observations = target.behaviors[index].observations.iter().filter(|_| failure.is_none());
     let rows: Vec<Row> = observations
         .map(|(check, observation)| {

@@ -1,5 +1,5 @@
-//! Builds the basis of a finding about shutdown. The basis says for which apps the finding holds: the user's program, a
-//! known image, any app, or only an app with certain behaviors.
+//! Builds the *basis* of a finding about shutdown. The basis is a line in the report that says which apps have the
+//! problem: the user's program, a known image, any app, or only an app with certain behaviors.
 
 use squall_manifest_model::{Evidence, Fact, Setting, Shutdown};
 
@@ -9,7 +9,8 @@ use crate::check::Check;
 use crate::finding::Symptom;
 use crate::observation::Observation;
 
-/// Returns the basis of a finding whose measured effect (`symptom`) depends on how the app shuts down.
+/// Returns the basis of a finding that depends on the app's shutdown behavior. `symptom` is the finding's measured
+/// effect.
 pub fn shutdown(case: &Case<'_>, symptom: Symptom) -> String {
     if case.runs_real_program() {
         return case.workload.real_basis().to_owned();

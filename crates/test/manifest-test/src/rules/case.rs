@@ -1,4 +1,4 @@
-//! [`Case`], the input of the rules that look at one workload, with helpers that build their findings.
+//! [`Case`] is the input of each rule that looks at one workload. Its methods help to build findings.
 
 use serde_json::Value;
 use squall_manifest_files::change::Change;
@@ -29,8 +29,8 @@ impl Case<'_> {
         self.model.target.tool.applies_server_side(self.model.document(self.workload.object.document))
     }
 
-    /// Returns the `checks` in which the workload showed `symptom` with any seed; `None` if there are none. A
-    /// [`Symptom`] is a measurable effect of a problem, such as failed requests.
+    /// Returns those `checks` in which at least one run showed `symptom`; `None` if no run did. A [`Symptom`] is a
+    /// measurable effect of a problem, such as failed requests.
     pub fn checks_showing(&self, symptom: Symptom, checks: &[Check]) -> Option<Vec<Check>> {
         let shows = |check: &Check| self.behavior.trials(*check).iter().any(|trial| symptom.measure(trial) > 0);
         Some(checks.iter().copied().filter(shows).collect::<Vec<_>>()).filter(|checks| !checks.is_empty())
@@ -38,8 +38,8 @@ impl Case<'_> {
 
     /// Returns the symptom of an outage, and those of `checks` that showed it.
     ///
-    /// A period without a ready pod counts as an outage too, unless the user has stated the startup time. In the
-    /// simulation, terminating pods may serve all requests during that period, but the real app may start more slowly.
+    /// If the app's startup time is only assumed, a period without a ready pod counts as an outage too. In the
+    /// simulation, terminating pods may serve all requests during that period. The real app may start more slowly.
     pub fn outage(&self, checks: &[Check]) -> Option<(Symptom, Vec<Check>)> {
         let gap = Symptom::Lost(CauseKind::Gap);
         self.checks_showing(gap, checks).map(|checks| (gap, checks)).or_else(|| {
@@ -105,7 +105,7 @@ impl Case<'_> {
         self.model.document(field.document).has(&field.pointer)
     }
 
-    /// Returns a field of the workload as the user wrote it, without defaults, for a fix to copy or to edit.
+    /// Returns a field of the workload as the user wrote it, without defaults. A fix can copy or edit this value.
     pub fn declared_field(&self, pointer: &str) -> Option<&Value> {
         let field = self.workload.field(pointer);
         self.model.document(field.document).json.pointer(&field.pointer).filter(|value| !value.is_null())
@@ -131,8 +131,8 @@ impl Case<'_> {
         self.workload.role == Role::Server || self.only_resembles_data_store()
     }
 
-    /// Whether a workload with users is guessed to be a data store from only a name or a port number. Such a guess must
-    /// not hide a failure, so the rules treat the workload as a server.
+    /// Whether the workload has users, and only its name or a port number suggests that it is a data store. Such a
+    /// guess must not hide a failure, so the rules treat the workload as a server.
     pub fn only_resembles_data_store(&self) -> bool {
         let profile = &self.workload.profile;
         let has_no_other_reason = match self.workload.role {
@@ -158,20 +158,21 @@ impl Case<'_> {
         self.workload.is_real()
     }
 
-    /// Whether the user's Kubernetes version is at least 1.`minor`.
+    /// Whether the user's Kubernetes version is at least 1.`minor`. An unknown version counts as new enough.
     pub fn has_kubernetes(&self, minor: u32) -> bool {
         self.model.kubernetes_minor.is_none_or(|cluster_minor| cluster_minor >= minor)
     }
 
-    /// Whether one of the workload's volumes may be mountable on only one node, as far as the manifests show.
+    /// Whether the workload may have a volume that only one node can mount. A claim counts unless the manifests show
+    /// that it can be shared.
     pub fn has_exclusive_volume(&self) -> bool {
         self.workload.has_inline_disk()
             || self.workload.claims().any(|claim| self.model.is_claim_shareable(self.workload, claim) != Some(true))
     }
 }
 
-/// Whether this is the first workload that users reach through the Service of `entry`. Only that workload reports the
-/// findings about the Service, so that they appear once.
+/// Whether this workload is the first one that serves users through the Service of `entry`. Only that workload reports
+/// the findings about the Service, so that they appear once.
 pub fn is_first_server(case: &Case<'_>, entry: &Entry) -> bool {
     let has_entry = |index: &&usize| {
         case.model.workloads[**index].entry.as_ref().is_some_and(|other| other.service == entry.service)

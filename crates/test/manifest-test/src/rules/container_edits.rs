@@ -1,5 +1,5 @@
-//! Shared code for the rules about containers. It finds their evidence, computes how long each container has to keep
-//! serving, and builds the changes that make it serve that long.
+//! Shared code for the rules about containers. It finds the evidence for these rules, and computes how long each
+//! container has to keep serving. It also builds the changes that delay a container's exit.
 //!
 //! The *request path* is the containers that a request passes through: the proxies, the app, and the app's back ends.
 
@@ -14,14 +14,15 @@ use super::case::{Case, POD};
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
 
-/// The minor version of Kubernetes from which the `sleep` action is on by default.
+/// Since this minor version of Kubernetes, the `sleep` action is on by default.
 pub const SLEEP_ACTION_SINCE: u32 = 30;
-/// The minor version of Kubernetes from which native sidecars are on by default.
+/// Since this minor version of Kubernetes, native sidecars are on by default.
 pub const NATIVE_SIDECARS_SINCE: u32 = 29;
 /// The checks in which healthy pods are deleted.
 const STOP_CHECKS: [Check; 7] =
     [Check::Rollout, Check::Drain, Check::Failover, Check::Scale, Check::Undo, Check::Errors, Check::NodeDies];
-/// How much longer a container should serve than the one in front of it, so that requests in flight can finish.
+/// A container should outlive the previous container on the request path by this time. Requests in flight can then
+/// finish.
 const MARGIN: Duration = Duration::from_secs(1);
 /// A `preStop` hook of up to this length leaves the app enough of the default grace period to shut down.
 const MAX_HOOK_IN_DEFAULT_GRACE: Duration = Duration::from_secs(10);
@@ -37,7 +38,7 @@ pub struct Deadline<'a> {
     pub member: &'a Member,
     /// When the last request may arrive.
     pub last_request: Duration,
-    /// The time to propose, which includes a margin.
+    /// The serving time that a fix proposes. It includes a margin.
     pub proposed: Duration,
 }
 
@@ -78,7 +79,7 @@ impl Deadline<'_> {
 
 /// Returns the first of `symptoms` that showed while pods were deleted.
 pub fn stop_evidence(case: &Case<'_>, symptoms: &[Symptom]) -> Option<Evidence> {
-    // Skip the drain and the node failure for a workload that must run as one pod. No other pod can take over, so no
+    // If the workload cannot run a second pod, skip the drain and the node failure. No other pod can take over, so no
     // fix can help.
     let counts = |check: &Check| case.is_server() || !matches!(check, Check::Drain | Check::NodeDies);
     let checks: Vec<Check> = STOP_CHECKS.into_iter().filter(counts).collect();
@@ -91,7 +92,8 @@ pub fn evidence(case: &Case<'_>, symptoms: &[Symptom], checks: &[Check]) -> Opti
     symptoms.find_map(|symptom| Some(Evidence { symptom, checks: case.checks_showing(symptom, checks)? }))
 }
 
-/// Whether a failed request is attributed to the container `member`, with a cause of `kind` such as an early exit.
+/// Whether the container `member` caused a failed request. Only causes of the given `kind` count, such as an early
+/// exit.
 pub fn is_blamed(case: &Case<'_>, member: &Member, kind: CauseKind) -> bool {
     let trials = case.behavior.observations.keys().flat_map(|check| case.behavior.trials(*check));
     let mut causes = trials.flat_map(|trial| trial.all_causes());
@@ -106,15 +108,16 @@ pub fn pointer(member: &Member, field: &str) -> String {
     }
 }
 
-/// Returns a clause for a finding that rests on a guess about the request path. The clause names the guess, and says
-/// how to correct it.
+/// Describes the guess that `member` is on the request path, and how the user can correct the guess. Returns `None` if
+/// the container's role is known.
 pub fn path_basis(case: &Case<'_>, member: &Member) -> Option<String> {
     let is_stated = case.workload.facts.containers.get(&member.name).is_some_and(|facts| facts.role.is_some());
     (!member.is_main && !is_stated)
         .then(|| format!("requests need container {}{}", member.name, otherwise(case, member, "role: bystander")))
 }
 
-/// Returns the end of a message that tells the user how to state `fact` for the container `member` in `squall.yaml`.
+/// Returns the last clause of a message. The clause tells the user how to state `fact` for the container `member` in
+/// `squall.yaml`.
 pub fn otherwise(case: &Case<'_>, member: &Member, fact: &str) -> String {
     let (app, container) = (&case.workload.object.name, &member.name);
     format!("; otherwise set `apps: {{{app}: {{containers: {{{container}: {{{fact}}}}}}}}}` in squall.yaml")
@@ -155,9 +158,9 @@ pub fn hook_change(case: &Case<'_>, member: &Member, time: Duration) -> Option<C
     }
 }
 
-/// Returns the change that extends the grace period when the hooks grow by `added`. `longest` is the new duration of
-/// the longest hook. Hooks count against the grace period, so a longer hook would leave the containers less time to
-/// shut down.
+/// Returns the change that extends the grace period for longer hooks. The hooks grow by `added`, and `longest` is the
+/// new duration of the longest hook. Hooks count against the grace period, so a longer hook would leave the containers
+/// less time to shut down.
 pub fn grace_change(case: &Case<'_>, added: Duration, longest: Duration) -> Option<Change> {
     let pointer = format!("{POD}/terminationGracePeriodSeconds");
     let grace = case.workload.grace_seconds();
@@ -166,7 +169,7 @@ pub fn grace_change(case: &Case<'_>, added: Duration, longest: Duration) -> Opti
     (is_needed && extended > grace).then(|| case.set(&pointer, extended))
 }
 
-/// Adds a condition to `finding`: the container `member` must be on the request path.
+/// Records that `finding` holds only if the container `member` is on the request path.
 pub fn resting_on_path(case: &Case<'_>, member: &Member, finding: Finding) -> Finding {
     match case.workload.profile.container(&member.name).filter(|_| !member.is_main) {
         Some(profile) => finding.resting_on(&profile.role, format!("requests need container {}", member.name)),

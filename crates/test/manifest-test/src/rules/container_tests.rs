@@ -34,7 +34,8 @@ fn findings(model: &Model) -> Vec<Finding> {
     findings
 }
 
-/// Returns the pod template with the fixes, after checking that it is valid and has no further finding.
+/// Returns the pod template with the fixes applied. Asserts that the fixed manifests are valid and have no further
+/// finding.
 fn fixed(edits: &[[&str; 2]]) -> Value {
     let model = model(&edited(edits));
     let target = verification::apply(&model.target, findings(&model).iter().filter_map(Finding::fix));

@@ -26,7 +26,7 @@ fn findings(text: &str) -> Vec<Finding> {
     find(&model, &worst_behaviors(&model))
 }
 
-/// Returns the severity of a rule's finding, and the document and the pointer that its fix sets first.
+/// Describes a rule's finding by its severity, and by the document and pointer of its first change.
 fn remedy(text: &str, rule: Rule) -> String {
     let finding = findings(text).into_iter().find(|finding| finding.rule == rule).unwrap_or_else(|| panic!("{text}"));
     match finding.fix().map(|fix| &fix.changes[0]) {

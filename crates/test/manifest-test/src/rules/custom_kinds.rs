@@ -1,5 +1,5 @@
-//! Adjusts the findings about a workload of a custom kind. The rules see such a workload only as a built-in kind, such
-//! as a Deployment, so a finding or its remedy may not apply.
+//! Adjusts the findings about a workload of a custom kind. The rules treat such a workload like a built-in kind, such
+//! as a Deployment. For the real kind, a finding or its remedy may not apply.
 
 use squall_manifest_files::change::Change;
 use squall_manifest_model::{Custom, Dialect, Method};
@@ -49,7 +49,7 @@ fn supports(case: &Case<'_>, custom: &Custom, change: &Change) -> bool {
     document != case.workload.object.document || custom.has_field(pointer) || is_written_number
 }
 
-/// Describes what to do for the custom kind, in place of the change that `rule` proposes for a Deployment.
+/// Returns instructions for the custom kind. They replace the change that `rule` would propose for a Deployment.
 fn alternative(custom: &Custom, rule: Rule) -> String {
     let text = match &custom.dialect {
         Dialect::Rollout(rollout) if rollout.method == Method::Canary => {

@@ -1,4 +1,4 @@
-//! Tests the changes whose result depends on the deploy tool and its settings, without a simulation.
+//! Tests how the deploy tool and its settings affect the result of a change. No simulation runs.
 
 use squall_manifest_files::deploy_tool::DeployTool;
 use squall_manifest_files::target::{Document, Target};
@@ -146,7 +146,7 @@ fn flux_upgrades_the_directory_crds_if_told_to() {
     }
 }
 
-/// Returns the kinds of problem that a text has with Helm 3 and with Flux.
+/// Returns the kind of the first problem in `text`, once with Helm 3 and once with Flux.
 fn problems(text: &str) -> [Option<ProblemKind>; 2] {
     [DeployTool::HELM_3, DeployTool::FLUX].map(|tool| deployed_by(tool, text).problems.first().map(|it| it.kind))
 }

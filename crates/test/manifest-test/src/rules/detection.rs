@@ -55,7 +55,7 @@ impl Detection {
         conclude(findings, others)
     }
 
-    /// Returns the findings of the upgrade that can be traced to a cause in the manifests.
+    /// Returns those upgrade findings that have a known cause in the manifests.
     pub fn of_upgrade(&self, transition: &Transition<'_>, behaviors: &[Behavior]) -> Vec<Finding> {
         let case = UpgradeCase { transition, behaviors, check: Check::Upgrade };
         let mut findings = Vec::new();

@@ -15,11 +15,11 @@ pub enum Detector {
     Workload(fn(&Case<'_>) -> Option<Finding>),
     /// Looks at one workload, and can report each of its containers.
     Containers(fn(&Case<'_>) -> Vec<Finding>),
-    /// Reports the problems of a workload that no earlier rule in the registry has explained.
+    /// Reports a workload's unexplained problems. The second argument has the findings of the earlier rules.
     Unexplained(fn(&Case<'_>, &[Finding]) -> Vec<Finding>),
-    /// Looks at the step from the old version of a target to the new one.
+    /// Looks at the upgrade of a target from the old version to the new one.
     Upgrade(fn(&UpgradeCase<'_>) -> Vec<Finding>),
-    /// Looks at the step back to the old version, given the findings of the upgrade.
+    /// Looks at the rollback to the old version. The second argument has the findings of the upgrade.
     Rollback(fn(&UpgradeCase<'_>, &[Finding]) -> Vec<Finding>),
     /// Looks at what the upgrade did to a workload. If the upgrade showed nothing, looks at the rollback. The last
     /// three arguments are the new workload's index, the old workload, and the new workload.

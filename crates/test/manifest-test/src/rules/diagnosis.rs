@@ -21,7 +21,7 @@ pub fn with_diagnosis(case: &Case<'_>, finding: Finding, obstacle: &Obstacle) ->
         Some(Blocker::VolumeInUse) => "volume-in-use",
         None => "not-ready",
     };
-    // The last log lines of a program that exits say more than `CrashLoopBackOff` does.
+    // If a program exits, the end of its log is more useful than the status `CrashLoopBackOff`.
     let log_explains =
         case.runs_real_program() && obstacle.blocker == Some(Blocker::ContainerFails) && !obstacle.log.is_empty();
     let diagnosis = lines.take(if log_explains { 0 } else { MAX_DIAGNOSIS_LINES });

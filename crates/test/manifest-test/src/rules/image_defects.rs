@@ -15,7 +15,7 @@ pub fn basis(container: &Container) -> String {
     format!("the configuration and the files of the image {}", container.image)
 }
 
-/// A defect that the real image of a container shows.
+/// A defect that was found by inspecting a container's real image.
 pub struct ImageDefect<'a> {
     case: &'a Case<'a>,
     pub container: &'a Container,

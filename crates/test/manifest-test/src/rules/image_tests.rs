@@ -18,7 +18,8 @@ const RULES: [Rule; 6] = [
     super::never_works::RULE,
 ];
 
-/// Returns the model of a container with some fields, whose image has the configuration `config`.
+/// Returns a model with one container. The container has the given `fields`, and its image has the configuration
+/// `config`.
 fn inspected(config: &str, fields: &str) -> Model {
     let text = format!(
         "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: web}}, spec: {{selector: {{matchLabels: {{a: b}}}}, \

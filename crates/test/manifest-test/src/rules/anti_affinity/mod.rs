@@ -29,10 +29,11 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(anti_affinity)];
 
-/// The minor version of Kubernetes from which `matchLabelKeys` in affinity terms is on by default.
+/// Since this minor version of Kubernetes, `matchLabelKeys` in affinity terms is on by default.
 const MATCH_LABEL_KEYS_SINCE: u32 = 31;
 
-/// Reports a rollout whose new pod fits on no node, because it must not share a node or a zone with an old pod.
+/// Reports a rollout whose new pod fits on no node. Anti-affinity keeps the new pod out of the node or zone of every
+/// old pod.
 fn anti_affinity(case: &Case<'_>) -> Option<Finding> {
     let Some(SurgeConflict::AntiAffinity(index)) = case.workload.surge_conflict() else { return None };
     let can_match_versions = case.workload.template_hash_label() == Some("pod-template-hash")

@@ -44,7 +44,8 @@ fn autoscaled(case: &Case<'_>) -> Option<Finding> {
     Some(case.finding(RULE, "/spec/replicas", message, checks).with_decision(text, Vec::new()))
 }
 
-/// Reports an upgrade that resets `replicas` to the manifest's value, and so leaves a workload without a ready pod.
+/// Reports an upgrade that resets `replicas` to the manifest's value. The reset is reported only if it leaves the
+/// workload without a ready pod.
 fn reset(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let findings = transition.pairs().filter(|(.., new)| !stops_first(new)).filter_map(|(index, old, new)| {
@@ -61,7 +62,7 @@ fn reset(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports an upgrade that removes the field `replicas`, which can scale the workload down to one pod.
+/// Reports an upgrade that removes the field `replicas`. The removal can scale the workload down to one pod.
 fn removed_replicas(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let findings = transition.old.model.workloads.iter().enumerate().filter_map(|(index, before)| {

@@ -68,7 +68,7 @@ fn describe_exposure(case: &Case<'_>, rollout: &Rollout) -> Option<String> {
     Some(format!("a version that returns errors reaches {reach} {until}{caveat}"))
 }
 
-/// Notes how many users would reach a version that passes its probes and then fails.
+/// Estimates how many users a bad version would affect. A bad version passes its probes, and then fails.
 fn bad_version(case: &Case<'_>) -> Option<Finding> {
     if let Some(rollout) = case.workload.rollout() {
         return Some(case.note(RULE, describe_exposure(case, rollout)?));

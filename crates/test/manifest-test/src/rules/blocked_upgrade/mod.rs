@@ -46,7 +46,7 @@ fn refusal(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports each hook, and each workload in a sync wave, that cannot finish.
+/// Reports each hook that cannot finish. Also reports each workload that blocks its sync wave.
 fn stages(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let tool = transition.tool;
@@ -141,8 +141,8 @@ impl Awaited<'_> {
             Some(_) => "is in a later wave",
         };
         finding.details.push(format!("{object} {reason}"));
-        // With Helm, the finding counts as new even if the old version has it too. With Argo CD, the finding does not
-        // count as new. Users may have deployed the old version by syncing single objects by hand.
+        // With Helm, the finding counts as new even if the old version has it too. With Argo CD, such a finding is not
+        // new, because users may have synced the old version's objects one by one.
         Some(if tool.is_helm() { finding.recurring() } else { finding })
     }
 

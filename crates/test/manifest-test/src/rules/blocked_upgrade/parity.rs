@@ -1,4 +1,5 @@
-//! Compares a hook with the workloads of its release. Charts often pass a setting to every template except a hook's.
+//! Compares a hook with the workloads of its release. Charts often pass a setting to every workload, but forget the
+//! hook.
 
 use std::collections::BTreeSet;
 
@@ -19,8 +20,10 @@ pub fn missing_pull_secret(transition: &Transition<'_>, hook: &Item<'_>) -> Opti
     })
 }
 
-/// Compares a hook with the workloads that have the same image. Finds a Secret that all of these workloads read, but
-/// the hook does not. The hook must already get at least half of their common Secret references.
+/// Finds a Secret that a hook is probably missing.
+///
+/// The hook is compared with the workloads that run the same image. Some Secret references are common to all of these
+/// workloads. A missing reference is reported only if the hook already has at least half of the common references.
 pub fn missing_input(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let lacking = |release: &Release<'_>, hook: &Item<'_>| {
         let image = |item: &Item<'_>| item.containers().next().map(|it| it.image.clone());

@@ -40,7 +40,8 @@ pub fn hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports the first hook that is deleted only if it succeeds. If it fails once, it stays and blocks later upgrades.
+/// Reports the first hook whose deletion policy covers only success. After one failure, such a hook stays and blocks
+/// later upgrades.
 pub fn leftovers(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let (transition, tool) = (case.transition, case.transition.tool);
     let stays = |hook: &&Item<'_>| {
@@ -57,7 +58,7 @@ pub fn leftovers(case: &UpgradeCase<'_>) -> Vec<Finding> {
     }))
 }
 
-/// Returns the workloads that get new pods, including those of API versions that Squall does not serve.
+/// Returns the workloads that get new pods. A workload counts even if Squall does not serve its API version.
 fn rolled<'t>(transition: &'t Transition<'_>) -> impl Iterator<Item = &'t Item<'t>> {
     let is_workload = |it: &&Item<'_>| !it.is_task() && !it.key.is("CronJob") && !transition.tool.is_hook(it);
     transition.applied().filter(is_workload).filter(|new| {
@@ -95,7 +96,8 @@ fn awaited_by_pods(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspi
     })
 }
 
-/// Finds a hook that creates an object or a key for the new pods, but runs too late or only in an installation.
+/// Finds a hook that does not create its output in time. The new pods need an object or a key from the hook. However,
+/// the hook runs too late, or only in an installation.
 fn late_product(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let Transition { old, new, tool, .. } = transition;
     let problem = match tool.stage(hook).map(|stage| stage.phase) {
@@ -125,7 +127,7 @@ fn late_product(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicio
     })
 }
 
-/// Finds a new hook that runs only in an installation, so that an existing release never gets it.
+/// Finds a new hook that runs only in an installation. An existing release never gets such a hook.
 fn never_applied(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let tool = transition.tool;
     let is_skipped = |item: &Item<'_>| {
@@ -137,7 +139,8 @@ fn never_applied(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspici
     let image = |item: &Item<'_>| item.containers().next().map(|it| repository_name(&it.image).to_owned());
     let is_missed = match hook.is_task() {
         true => !transition.applied().chain(transition.old.items()).any(|it| it.is_task() && image(it) == image(hook)),
-        // Other findings cover an object if a pod refers to it, or if it may belong to a new Job or Pod.
+        // Skip the object if a pod refers to it, or if it may belong to a new Job or Pod. Other findings cover those
+        // cases.
         false => {
             tool.leaves_in_place(hook)
                 && !transition.new.items().any(|it| it.is_task() && is_skipped(it))
@@ -152,7 +155,8 @@ fn never_applied(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspici
     })
 }
 
-/// Finds a migration hook that runs only after the pods of the new image have started, or does not run at all.
+/// Finds a migration hook that runs too late, after the new pods have started. Also finds a migration hook that the
+/// upgrade skips.
 fn misplaced_migration(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let migrates = |item: &Item<'_>| {
         let containers = item.pods().into_iter().flat_map(|pods| &pods.template.spec.containers);
@@ -221,7 +225,7 @@ fn late_permission(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspi
     })
 }
 
-/// Finds a hook that has the address of a new Service, but runs before the upgrade adds that Service.
+/// Finds a hook that refers to a new Service too early, before the upgrade has created the Service.
 fn late_service(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let stage = transition.tool.stage(hook).filter(|_| hook.is_task())?;
     let settings = transition.new.instructions(hook).replace('.', " ");
@@ -234,7 +238,8 @@ fn late_service(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicio
     })
 }
 
-/// Finds a hook that repeats its work from the installation without checking whether that work is already done.
+/// Finds a hook that is not safe to run twice. The hook already ran during the installation, and does not check whether
+/// its work is done.
 fn unrepeatable(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     transition.tool.stage(hook).filter(|_| hook.is_task())?;
     let old = transition.counterpart(hook).filter(|old| transition.tool.installation_stage(old).is_some())?;

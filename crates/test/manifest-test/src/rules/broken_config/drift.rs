@@ -1,7 +1,9 @@
-//! Finds the settings that a new chart changes although the user's values stay the same.
+//! Finds the settings that differ between two versions of a chart, even with the same user values.
 //!
-//! Most such changes are intentional, so only two cases are reported. In the first, the image stays the same, so no new
-//! program version explains the change. In the second, the setting ties the app to its data or its peers.
+//! Most such changes are intentional, so only two cases are reported:
+//!
+//! - The image stays the same, so a new version of the program cannot explain the change.
+//! - The setting ties the app to its data or its peers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,13 +19,13 @@ use crate::upgrade::release::{Item, Key, Release};
 
 /// The number of changes that the finding lists.
 const MAX_LISTED: usize = 10;
-/// The length of the longest value that a finding quotes.
+/// A finding does not quote a longer value.
 const MAX_QUOTED_LEN: usize = 100;
-/// The minimum length of a value that identifies a renamed setting. A removed and an added setting may share a shorter
-/// value by chance.
+/// A removed setting counts as renamed if an added setting has the same value, of at least this length. Shorter values
+/// may be equal by chance.
 const MIN_DISTINCT_LEN: usize = 6;
 
-/// One value that a program gets.
+/// One configuration value of a program.
 #[derive(Clone)]
 struct Setting {
     /// The variable, the flag or the path in a file.
@@ -32,7 +34,7 @@ struct Setting {
     value: Option<String>,
     pointer: String,
     is_secret: bool,
-    /// Whether it is a part of a file or of a command line.
+    /// Whether the setting is part of a file or a command line.
     is_parsed: bool,
 }
 
@@ -126,7 +128,7 @@ fn changes<'t>(transition: &'t Transition<'t>) -> Vec<Change<'t>> {
     all
 }
 
-/// Whether a value changes by more than a version number or additional lines.
+/// Whether a value really changes. A new version number does not count, and neither do added lines.
 fn is_replaced(old: &str, new: &str) -> bool {
     let is_version = |word: &&str| {
         let parts = word.trim_start_matches('v').split('.');
@@ -212,7 +214,7 @@ fn value_of(release: &Release<'_>, item: &Item<'_>, variable: &EnvVar) -> Option
 }
 
 impl Setting {
-    /// Returns the words of the name in lower case, whatever separates them.
+    /// Splits the name into lower-case words. For example, `dataDir` and `DATA_DIR` give the same words.
     fn words(&self) -> Vec<String> {
         let mut spaced = String::new();
         for character in self.name.chars() {

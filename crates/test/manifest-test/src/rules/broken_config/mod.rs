@@ -42,7 +42,7 @@ fn lost_values(case: &UpgradeCase<'_>) -> Vec<Finding> {
     ]
 }
 
-/// Reports each object with a malformed setting or file, unless the same problem was reported for an earlier object.
+/// Reports each object with a malformed setting or file. A problem that several objects share is reported only once.
 fn damaged(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let mut seen = BTreeSet::new();

@@ -7,7 +7,8 @@ use squall_manifest_files::config::Damage;
 
 use crate::upgrade::{Item, Release, Transition};
 
-/// Returns the broken references in the object `new`, except those that its old version has too.
+/// Returns the broken references in the object `new`. A reference is left out if it was already broken in the old
+/// version.
 pub fn damages(transition: &Transition<'_>, new: &Item<'_>) -> Vec<Damage> {
     let old = transition.counterpart(new);
     let flaws = |release: &Release<'_>, item: &Item<'_>| {
@@ -21,7 +22,7 @@ pub fn damages(transition: &Transition<'_>, new: &Item<'_>) -> Vec<Damage> {
     added.chain(undefined_variable(transition, new)).collect()
 }
 
-/// Finds each `$(NAME)` that the kubelet leaves as it is, because no earlier variable has that name.
+/// Finds each `$(NAME)` that the kubelet cannot expand. The kubelet needs an earlier variable with that name.
 fn unexpanded(release: &Release<'_>, item: &Item<'_>) -> Vec<Damage> {
     let mut all = Vec::new();
     let needs = item.needs();
@@ -82,7 +83,8 @@ fn repeated_variables(item: &Item<'_>) -> BTreeMap<String, Damage> {
     all
 }
 
-/// Finds a new `${NAME}` in a file, if no pod that reads the file gets that variable.
+/// Finds an undefined variable in a file's new `${NAME}` references. The variable is undefined if none of the file's
+/// readers sets it. A reader is a pod that uses the file.
 fn undefined_variable(transition: &Transition<'_>, new: &Item<'_>) -> Option<Damage> {
     let before = transition.counterpart(new).filter(|old| !old.data().is_empty())?.data();
     let reads_it = |item: &&Item<'_>| item.needs().iter().any(|need| need.object == new.key);

@@ -1,4 +1,4 @@
-//! Tests which changes of a chart's settings are worth advice.
+//! Tests which changes to a chart's settings are reported as advice.
 
 use squall_manifest_files::deploy_tool::DeployTool;
 

@@ -32,7 +32,7 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(missing)];
 
-/// The minor version of Kubernetes from which `unhealthyPodEvictionPolicy` is on by default.
+/// Since this minor version of Kubernetes, `unhealthyPodEvictionPolicy` is on by default.
 const EVICTION_POLICY_SINCE: u32 = 27;
 
 /// Reports a workload without a `PodDisruptionBudget`. Drains may then evict all of its pods at once.
@@ -98,8 +98,8 @@ fn unused_namesakes(case: &Case<'_>) -> Vec<String> {
         .collect()
 }
 
-/// Returns the metadata of a new budget. The name is not in use yet. The namespace is set only if the workload's
-/// manifest hard-codes one.
+/// Returns the metadata of a new budget. The budget gets a name that no other budget has. The namespace is set only if
+/// the workload's manifest hard-codes one.
 fn metadata(case: &Case<'_>) -> Value {
     let object = &case.workload.object;
     let target = &case.model.target;

@@ -39,7 +39,7 @@ const ENDED: Symptom = Symptom::LostByAny(CauseKind::ContainerEnded);
 const CUT: Symptom = Symptom::LostByAny(CauseKind::CutShort);
 /// How long an injected proxy should outlive the app. The app's last requests and calls need this time.
 const MESH_MARGIN: Duration = Duration::from_secs(5);
-/// If responses take this long, Istio's proxy may exit with its default settings before open requests have finished.
+/// With its default settings, Istio's proxy may exit during a response that takes this long.
 const SLOW_RESPONSE: Duration = Duration::from_secs(2);
 const ANNOTATIONS: &str = "/spec/template/metadata/annotations";
 
@@ -47,11 +47,11 @@ const ANNOTATIONS: &str = "/spec/template/metadata/annotations";
 #[derive(Default)]
 struct Repair {
     changes: Vec<Change>,
-    /// What the user has to do for the containers that have no safe change.
+    /// Instructions for the user, for each container that Squall cannot fix safely.
     decisions: Vec<String>,
-    /// The longest time by which a hook grows.
+    /// The largest increase in the duration of a hook.
     added: Duration,
-    /// The longest of the new hooks.
+    /// The duration of the longest new hook.
     longest: Duration,
     has_sidecar: bool,
 }
@@ -105,10 +105,11 @@ fn resting_on_use(case: &Case<'_>, member: &Member, finding: Finding) -> Finding
     finding
 }
 
-/// Turns a finding into a finding of the rule `pre-stop`. This is for a main container behind a mesh's proxy.
+/// Turns a finding into a finding of the rule `pre-stop`. This applies when the main container is behind the proxy of a
+/// service mesh.
 ///
-/// The mistake is the same as without the mesh. With the same rule and cause, baselines and `ignore` entries match the
-/// finding with or without the mesh.
+/// The mistake is the same as without the mesh. The finding therefore gets the same rule and cause, so that baselines
+/// and `ignore` entries match it in both cases.
 fn as_pre_stop(case: &Case<'_>, member: &Member, finding: Finding) -> Finding {
     let is_marginal =
         member.serves_for() >= MARGINAL_HOOK && case.workload.needed_hook().as_secs() <= ENDPOINT_PROPAGATION_SECONDS;
@@ -118,13 +119,13 @@ fn as_pre_stop(case: &Case<'_>, member: &Member, finding: Finding) -> Finding {
         .advice_if(is_marginal)
 }
 
-/// Whether this rule reports a container. `pre-stop` reports the main container if it takes the connections, and
-/// `hook-program` reports a hook that cannot run.
+/// Whether this rule reports a container. Two cases belong to other rules. The rule `pre-stop` covers a main container
+/// that accepts the pod's connections. The rule `hook-program` covers a hook that cannot run.
 fn is_early(case: &Case<'_>, deadline: &Deadline<'_>) -> bool {
     let member = deadline.member;
     let is_reported_elsewhere = member.hook_fails() || (member.is_main && !case.workload.chain.explains_early_exit());
-    // Meeting the deadline may not be enough. Open requests need a back end until the app has exited. Also, a container
-    // that exits at once cuts its open requests.
+    // Meeting the deadline may not be enough. The app needs its back ends until it has exited, in order to finish open
+    // requests. Also, a container that exits at once cuts its open requests.
     let is_needed_longer = member.role == ContainerRole::Backend
         || (member.behavior() == Some(Shutdown::Immediate) && member.serves_for() <= deadline.last_request);
     !member.is_sidecar()
@@ -198,7 +199,8 @@ fn outlived(case: &Case<'_>) -> Option<Finding> {
     Some(finding.caused_by(name).advice_if(!is_certain).with_decision(text, Vec::new()))
 }
 
-/// Reports an injected proxy that exits before the app. No request failed in the test, but the app's own calls would.
+/// Reports an injected proxy that exits before the app. No request failed in the test, but the real app's outgoing
+/// calls would fail.
 fn mesh_advice(case: &Case<'_>, mesh: &Mesh, time: Duration) -> Option<Finding> {
     let serves_for = mesh.serves_for?;
     let app = case.workload.chain.app().filter(|app| app.serves_for() > serves_for)?;
@@ -217,7 +219,7 @@ fn mesh_advice(case: &Case<'_>, mesh: &Mesh, time: Duration) -> Option<Finding> 
     Some(finding.advice_if(true).with_decision(text, mesh_changes(case, mesh, time).unwrap_or_default()))
 }
 
-/// Returns the changes of the annotations that make an injected proxy serve for `time`.
+/// Returns changes to the pod's annotations. With these changes, an injected proxy keeps serving for `time`.
 fn mesh_changes(case: &Case<'_>, mesh: &Mesh, time: Duration) -> Option<Vec<Change>> {
     let seconds = container_edits::seconds(time);
     let (key, value) = match mesh.kind {
@@ -311,8 +313,8 @@ impl Repair {
     }
 }
 
-/// Returns a startup probe that makes the app wait for a new native sidecar. Only a database proxy gets one, because
-/// another container may need the app in order to start.
+/// Returns a startup probe that makes the app wait for a new native sidecar. Only a database proxy gets such a probe,
+/// because any other sidecar may need the app in order to start.
 fn startup_probe(case: &Case<'_>, member: &Member) -> Option<Value> {
     let container = member.container(case.workload);
     let port = member.reachable_port.filter(|_| member.is_database_proxy && container.startup_probe.is_none())?;

@@ -34,7 +34,7 @@ pub const RULE: Rule = Rule(&Declaration {
 pub const DETECTORS: &[Detector] = &[Detector::Workload(starts_late)];
 
 const LATE: Symptom = Symptom::LostByAny(CauseKind::ContainerLate);
-/// The fields of a probe that say what it checks.
+/// The fields that select a probe's handler.
 const HANDLERS: [&str; 4] = ["exec", "grpc", "httpGet", "tcpSocket"];
 
 /// Reports the containers that no probe waits for. The pod gets requests before these containers listen.
@@ -125,8 +125,8 @@ fn liveness_handler(case: &Case<'_>, member: &Member) -> Option<Value> {
 
 /// Reports an injected proxy that the app does not wait for.
 ///
-/// The proxy's own probe keeps incoming requests away, so only the app's outgoing calls fail. A simulated app makes no
-/// such calls, so the finding is advice.
+/// No requests arrive until the proxy passes its own probe, so only the app's outgoing calls fail. A simulated app
+/// makes no such calls, so the finding is advice.
 fn mesh_advice(case: &Case<'_>) -> Option<Finding> {
     let mesh = case.workload.chain.mesh.as_ref().filter(|_| !case.workload.dependencies.is_empty())?;
     // By default, Linkerd delays the app until its proxy is ready. Other meshes do so only with a native sidecar.

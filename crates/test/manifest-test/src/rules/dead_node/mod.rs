@@ -30,7 +30,7 @@ const DEFAULT_TOLERATION_SECONDS: i64 = 300;
 fn dead_node(case: &Case<'_>) -> Option<Finding> {
     let (index, seconds) = case.workload.dead_node_toleration()?;
     let is_long = seconds.is_none_or(|seconds| seconds > DEFAULT_TOLERATION_SECONDS);
-    // Skip a workload that must run as one pod, because its pod may still be running on the dead node. Also skip
+    // Skip a workload that cannot run two pods at once. Its old pod may still be running on the dead node. Also skip
     // StatefulSets, which never replace such a pod.
     let is_replaceable =
         case.workload.kind == WorkloadKind::Deployment && !matches!(case.workload.role, Role::Singleton(_));

@@ -37,7 +37,7 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Containers(in_one_version), Detector::BothDirections(in_upgrade)];
 
-/// Reports each downtime limit in the project file that the workload exceeds. The finding names the first check that
+/// Reports each exceeded downtime limit. The limits come from the project file. The finding names the first check that
 /// exceeds the limit.
 fn in_one_version(case: &Case<'_>) -> Vec<Finding> {
     let mut occasions = BTreeSet::new();

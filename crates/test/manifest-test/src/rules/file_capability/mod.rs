@@ -22,7 +22,7 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Containers(dropped_capabilities)];
 
-/// Reports the containers that drop a capability which is set on their executable file.
+/// Reports each container that drops a file capability of its own executable.
 fn dropped_capabilities(case: &Case<'_>) -> Vec<Finding> {
     let findings = image_defects::defects(case).into_iter().filter_map(|found| {
         let Defect::FileCapabilities { program, dropped } = found.defect else { return None };

@@ -23,7 +23,8 @@ pub const DETECTORS: &[Detector] = &[
     Detector::Upgrade(suspects::removed_apis),
 ];
 
-/// Reports the objects that move from a hook or from the directory `crds` into the release. They share one finding.
+/// Reports the objects that Helm refuses to take over. Such an object used to be a hook or in the directory `crds`, and
+/// becomes an ordinary object of the release. All of these objects share one finding.
 fn foreign_objects(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let later = || Some(case.if_upgraded_before(foreign(case, &case.transition.after_earlier_upgrade())?));
     Vec::from_iter(foreign(case, case.transition).or_else(later))

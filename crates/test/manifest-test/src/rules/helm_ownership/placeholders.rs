@@ -52,8 +52,8 @@ fn ca_bundle(item: &Item<'_>) -> Option<Placeholder> {
     Some(Placeholder { pointer: bundle.pointer.clone(), name: "caBundle".to_owned(), writer })
 }
 
-/// Finds a blank entry of a ConfigMap or a Secret that a pod probably fills in. The pod must name or mount the object,
-/// and be allowed to update it.
+/// Finds a blank ConfigMap or Secret entry that a pod probably fills in. A pod counts as the writer only if it names or
+/// mounts the object, and also has permission to update the object.
 fn entry(transition: &Transition<'_>, item: &Item<'_>) -> Option<Placeholder> {
     let old = &transition.old;
     let is_blank = |text: &str| {
@@ -78,7 +78,8 @@ fn entry(transition: &Transition<'_>, item: &Item<'_>) -> Option<Placeholder> {
     Some(Placeholder { pointer, name: name.to_owned(), writer: old.items().find(writes)?.key.to_string() })
 }
 
-/// Whether a later Job or Pod of the same upgrade names `item`, and so probably fills the placeholder in again.
+/// Whether a later Job or Pod in the same upgrade mentions `item`. That Job or Pod probably fills the placeholder in
+/// again.
 fn is_refilled(transition: &Transition<'_>, item: &Item<'_>) -> bool {
     let tool = transition.tool;
     let runs_later = |task: &&Item<'_>| match tool.is_hook(task) {

@@ -37,8 +37,8 @@ pub fn existing_objects(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports an object of the old release whose API version Kubernetes has removed. Helm reads the installed manifests
-/// before it changes anything, so such an object fails the upgrade.
+/// Reports an old object that uses a removed Kubernetes API version. Helm reads the installed manifests before it
+/// changes anything, so such an object fails the upgrade.
 pub fn removed_apis(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let (transition, tool) = (case.transition, case.transition.tool);
     let removal = |item: &Item<'_>| removed_in(item.text("/apiVersion"), item.kind());
@@ -64,7 +64,8 @@ pub fn removed_apis(case: &UpgradeCase<'_>) -> Vec<Finding> {
     }))
 }
 
-/// Returns the objects that presumably exist in a cluster that runs `release`, each with the reason.
+/// Returns the objects that presumably exist wherever `release` is installed. Each object comes with the reason for
+/// presuming so.
 fn implied_objects(release: &Release<'_>) -> BTreeMap<Key, String> {
     let mut all = BTreeMap::new();
     for item in release.items() {

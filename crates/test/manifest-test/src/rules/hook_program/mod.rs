@@ -28,11 +28,12 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(hook_program)];
 
-/// The symptoms of a failed `preStop` hook. Which one shows depends on the container's place on the request path.
+/// The symptoms of a failed `preStop` hook. The container's place on the request path decides which symptom occurs.
 const SYMPTOMS: [Symptom; 2] = [Symptom::Misrouted, Symptom::LostByAny(CauseKind::ContainerEnded)];
 
-/// Reports hooks that run a malformed `sleep`, or a program that the container's image lacks. Kubernetes
-/// stops a container at once if its `preStop` hook fails, and kills it if its `postStart` hook fails.
+/// Reports hooks that cannot run. Either the hook has a malformed `sleep`, or its program is missing from the
+/// container's image. Kubernetes stops a container at once if its `preStop` hook fails, and kills it if its `postStart`
+/// hook fails.
 fn hook_program(case: &Case<'_>) -> Option<Finding> {
     let members = case.workload.chain.members();
     let mut broken: Vec<(&Member, &MissingProgram)> =

@@ -28,7 +28,7 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(host_port)];
 
-/// Reports a rollout whose new pod needs a host port that an old pod holds on each node.
+/// Reports a rollout whose new pod cannot get its host port. On each node, an old pod still holds that port.
 fn host_port(case: &Case<'_>) -> Option<Finding> {
     let Some(SurgeConflict::HostPort(port)) = case.workload.surge_conflict() else { return None };
     let pod = case.workload.pod();

@@ -31,7 +31,7 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(kept_connections)];
 const ORDERLY_SHUTDOWN: &str = "Only the app can fix this; no preStop hook closes a connection. On SIGTERM, it must \
     stop accepting connections, close the idle ones, finish the open requests with `Connection: close` (GOAWAY in \
     HTTP/2 and gRPC), and then exit. As PID 1, a program needs a handler for SIGTERM, or it ignores the signal.";
-/// The remedy for a shell that remains PID 1.
+/// The remedy when a shell remains PID 1.
 const USE_EXEC: &str = "The container's command runs in a shell, which may keep SIGTERM from the app. Put `exec` \
     before the last command, and do not run that command in a pipe or in the background.";
 
@@ -39,7 +39,8 @@ const USE_EXEC: &str = "The container's command runs in a shell, which may keep 
 /// the Service.
 fn kept_connections(case: &Case<'_>) -> Option<Finding> {
     let rollout = case.behavior.observations.get(&Check::Rollout).filter(|_| has_strict_users(case))?;
-    // If the real image shows that a shell or a launcher blocks the signal, the rule `shell-signal` reports that.
+    // If the real image shows that a shell or a launcher such as npm blocks the signal, the rule `shell-signal` reports
+    // that.
     let has_launcher = |member: &Member| member.role != ContainerRole::Backend && launcher(case, member).is_some();
     if case.workload.chain.path.iter().any(has_launcher)
         || behind_shell(case).is_some_and(|member| case.workload.inspections.contains_key(&member.name))
@@ -114,7 +115,7 @@ fn stale_addresses(case: &Case<'_>, rollout: &Observation) -> Option<Finding> {
     Some(finding.caused_by("headless").advice_if(true).with_decision(decision, Vec::new()))
 }
 
-/// Returns the proxy or app container whose program runs in a shell, and so may not get the stop signal.
+/// Returns the first proxy or app container whose program runs in a shell. Such a program may not get the stop signal.
 fn behind_shell<'a>(case: &Case<'a>) -> Option<&'a Member> {
     case.workload.chain.path.iter().find(|member| member.is_behind_shell && member.role != ContainerRole::Backend)
 }
@@ -130,7 +131,7 @@ fn depends_on_shell(case: &Case<'_>) -> Option<Finding> {
     Some(finding.with_basis(basis).caused_by("shell").advice_if(true).with_decision(USE_EXEC, Vec::new()))
 }
 
-/// Notes which shutdown behaviors would make an unknown app lose requests.
+/// If the app's shutdown behavior is unknown, notes which behaviors would lose requests.
 fn depends_on_app(case: &Case<'_>) -> Option<Finding> {
     let mut affected = basis::affected(case, |observation| cut_requests(case, observation) > 0);
     // Leave out `Delay`. Squall chooses the length of the simulated delay, which may happen to exceed the grace period.

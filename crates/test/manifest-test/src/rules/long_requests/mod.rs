@@ -28,7 +28,7 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(long_requests)];
 
-/// The time that a fix allows beyond the longest request, in seconds.
+/// A fix gives the app this many seconds to exit after its longest request.
 const EXIT_SECONDS: u64 = 5;
 
 /// Reports long requests or streams that outlive the hook, the app's shutdown timeout or the grace period.

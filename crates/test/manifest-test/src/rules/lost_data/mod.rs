@@ -72,8 +72,8 @@ fn deletion(case: &UpgradeCase<'_>, old: &Item<'_>, workload: Option<usize>, wha
     case.if_deleted(old, finding).caused_by(old.key.to_string()).with_decision(text, Vec::new())
 }
 
-/// Reports the objects that Flux or Argo CD deletes because they lose their owner, such as a `Kustomization`. The
-/// finding is advice if only workloads are deleted.
+/// Reports the objects that lose their owner, for example when a `Kustomization` is removed. Flux or Argo CD deletes
+/// such objects. If only workloads are deleted, the finding is advice.
 fn disowned(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let mut by_cause: BTreeMap<&Deletion, Vec<&Item<'_>>> = BTreeMap::new();
     let rank = |old: &Item<'_>| ["CustomResourceDefinition", "Namespace", CLAIM].iter().position(|it| old.key.is(it));
@@ -113,7 +113,8 @@ fn owner_change<'a>(case: &UpgradeCase<'_>, old: &'a Item<'_>) -> Option<&'a Del
     old.document.deletion().filter(|_| is_change && case.transition.fate(old) != Fate::Deleted)
 }
 
-/// Reports a workload whose new pods do not mount the claim that holds the data of the old pods.
+/// Reports a workload that leaves its data behind. The old pods keep the data in a claim, but the new pods do not mount
+/// that claim.
 fn detached(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let findings = transition.pairs().filter_map(|(index, old, new)| {
@@ -123,7 +124,7 @@ fn detached(case: &UpgradeCase<'_>) -> Vec<Finding> {
             |name: &str| transition.old.get(&key(name)).is_some_and(|old| transition.fate(old) == Fate::Deleted);
         let (before, after) = (claims(old), claims(new));
         let left = before.difference(&after).find(|name| !is_deleted(name))?;
-        // A claim that exists already, or that has a source, may hold a copy of the data.
+        // An existing claim, or a claim with a data source, may hold a copy of the data.
         let is_empty = |name: &&String| match transition.new.get(&key(name)) {
             Some(claim) => {
                 let has_source = claim.content.claim().is_some_and(Claim::has_source);
@@ -162,7 +163,7 @@ fn deleted_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.into_iter().map(Finding::recurring).collect()
 }
 
-/// Reports a workload with claims that moves to another namespace.
+/// Reports a workload that moves to another namespace and leaves its claims behind.
 fn moved(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let harm = "its claims cannot move, so the new pods start without their data";
     transition_findings::moved(case, RULE, |old| (!claims(old).is_empty()).then(|| harm.to_owned()))

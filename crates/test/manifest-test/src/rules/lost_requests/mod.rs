@@ -37,7 +37,8 @@ fn lost_requests(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
     found.into_iter().map(|(_, finding)| finding).collect()
 }
 
-/// Returns the finding for the most serious unexplained loss in a check, with the kind of its cause if there is one.
+/// Returns a finding for the most serious unexplained loss of requests in a check. Also returns the kind of cause, if
+/// the finding has one.
 fn unexplained_in(
     case: &Case<'_>,
     check: Check,
@@ -103,7 +104,7 @@ fn loss(case: &Case<'_>, check: Check, client: Option<ClientKind>, cause: &Cause
         .caused_by(format!("{check}/{}", cause_key(kind)))
 }
 
-/// What is most likely behind a loss.
+/// The setting that most likely made the requests fail.
 enum Suspect {
     /// The field of the workload at this JSON pointer.
     Field(String),
@@ -147,8 +148,8 @@ fn suspect(case: &Case<'_>, check: Check, client: Option<ClientKind>, cause: &Ca
     Some(Suspect::Field(pointer))
 }
 
-/// Reports an additional client, such as the keep-alive client, that never got a healthy response. Such a client tested
-/// nothing.
+/// Reports an additional test client that never got a healthy response, and so tested nothing. The keep-alive client is
+/// one of the additional clients.
 fn silent_client(case: &Case<'_>, check: Check, observation: &Observation) -> Option<Finding> {
     let (kind, failure) =
         observation.clients.iter().find_map(|(kind, client)| Some((kind, client.failure.clone()?)))?;
@@ -157,8 +158,8 @@ fn silent_client(case: &Case<'_>, check: Check, observation: &Observation) -> Op
     Some(finding.advice_if(true).caused_by("no-response"))
 }
 
-/// Returns the name of a cause in finding IDs. Baselines and SARIF fingerprints store these names, so they never
-/// change.
+/// Returns the name that identifies a cause in the ID of a finding. Baselines and SARIF fingerprints store these names,
+/// so they never change.
 const fn cause_key(kind: CauseKind) -> &'static str {
     match kind {
         CauseKind::ErrorResponse => "badanswer",

@@ -1,4 +1,4 @@
-//! Requests that fail in an upgrade or a rollback, and not in an ordinary rollout.
+//! Finds the request failures that are specific to an upgrade or a rollback. An ordinary rollout does not have them.
 
 use squall_referee::evidence::CauseKind;
 
@@ -44,7 +44,8 @@ pub fn lost_requests(case: &UpgradeCase<'_>, index: usize, old: &Workload, new: 
     }
 }
 
-/// Reports a Job or a Pod, such as a migration, whose real image breaks the old pods before any workload is updated.
+/// Reports a Job or a Pod, such as a migration, that breaks the old pods. This is detected only with real images, and
+/// only before any workload is updated.
 fn harmful_task(case: &UpgradeCase<'_>, index: usize, new: &Workload) -> Option<Finding> {
     let observation = case.observation(index).filter(|_| case.check == Check::Upgrade)?;
     let name = observation.harmful_job.as_ref()?;

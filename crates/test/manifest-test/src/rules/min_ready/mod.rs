@@ -30,7 +30,7 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(min_ready)];
 
 /// The proposed `minReadySeconds`.
 const MIN_READY_SECONDS: i32 = 10;
-/// A readiness probe that succeeds within this many seconds lets almost any crashing version through.
+/// A readiness probe that succeeds within this many seconds is too quick to catch most crashing versions.
 const QUICK_PROBE_SECONDS: i32 = 5;
 /// The shortest progress deadline, in seconds, that leaves room for [`MIN_READY_SECONDS`].
 const SUFFICIENT_DEADLINE_SECONDS: i32 = 120;
