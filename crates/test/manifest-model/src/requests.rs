@@ -11,14 +11,14 @@ use super::durations::{duration_schema, read_duration};
 
 /// The highest gRPC status code.
 pub const MAX_GRPC_STATUS: u16 = 16;
-/// The highest `rate`. Requests are most of the cost of a simulation.
+/// The highest `rate`. It is limited because requests account for most of a simulation's cost.
 const MAX_RATE: u32 = 200;
 const MAX_HEADERS: usize = 32;
 /// The maximum length of a path, a header name or a header value.
 const MAX_LINE_BYTES: usize = 4 << 10;
 const MAX_METHOD_BYTES: usize = 20;
 const MAX_BODY_BYTES: usize = 64 << 10;
-/// The headers that the clients set themselves, in addition to those that start with `squall-`.
+/// The headers that Squall's clients set themselves. The clients also set the headers with the prefix `squall-`.
 const RESERVED_HEADERS: [&str; 5] = ["connection", "content-length", "host", "transfer-encoding", "upgrade"];
 
 /// The requests that the users of an app send. Squall infers what is absent.

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// The label that Argo Rollouts adds to pods, and to the selectors of the Services that it switches.
+/// The label that Argo Rollouts adds to pods. The controller also adds the label to a Service's selector, to switch
+/// that Service between versions.
 pub const ROLLOUT_HASH_LABEL: &str = "rollouts-pod-template-hash";
 /// The traffic router that sets the weights of HTTPRoutes.
 pub const GATEWAY_PLUGIN: &str = "argoproj-labs/gatewayAPI";
@@ -25,8 +26,8 @@ pub struct Rollout {
 /// The settings of a strategy.
 #[derive(Debug, Clone)]
 pub struct RolloutOptions {
-    /// The Services that the strategy names. Each pair has the field's JSON pointer, relative to [`Rollout::pointer`],
-    /// and the Service's name.
+    /// The Services that the strategy names. Each pair has the field's JSON pointer and the Service's name. The pointer
+    /// is relative to [`Rollout::pointer`].
     pub services: Vec<(&'static str, String)>,
     /// The keys of the labels that the controller adds to pods.
     pub phase_labels: BTreeSet<String>,
@@ -70,7 +71,7 @@ pub enum CanaryStep {
     Wait(Gate),
 }
 
-/// How many pods the new version gets, whatever its share of the requests.
+/// How many pods the new version gets. This number can be independent of its share of the requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CanaryScale {
     /// This number.
@@ -150,7 +151,7 @@ impl Rollout {
         self.options.has_analysis || self.gates().any(|gate| gate == Gate::Analysis)
     }
 
-    /// Returns the step at which a rollout is waiting after a total of `time` in pauses. Returns `None` if the new
+    /// Returns where a rollout is waiting once it has spent a total of `time` in pauses. Returns `None` if the new
     /// version has reached all users by then.
     #[must_use]
     pub fn exposure_after(&self, mut time: Duration) -> Option<Exposure> {

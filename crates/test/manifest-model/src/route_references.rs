@@ -18,13 +18,13 @@ use super::profile::knowledge::NAMES;
 use super::reading::content::Details;
 use super::reading::routes::ReferenceGrant;
 
-/// The search for similar Service names covers at most this many unknown names.
+/// The maximum number of unknown Service names to examine.
 const MAX_UNKNOWN_NAMES: usize = 100;
-/// The shortest word that can count as a typo. Shorter words often differ by one letter on purpose, as `api` and `app`
-/// do.
+/// The minimum length of a word that can count as a typo. Shorter words often differ by one letter on purpose, as `api`
+/// and `app` do.
 const MIN_TYPO_WORD_LEN: usize = 4;
 
-/// A route backend that refers, or is meant to refer, to a Service of the target.
+/// A route backend that refers to a Service of the target. The backend may have a mistake, such as a misspelled name.
 #[derive(Debug, Clone)]
 pub struct Reference {
     /// The index of the document with the route.
@@ -48,8 +48,8 @@ pub struct DanglingBackend {
     pub document: usize,
     /// The backend as it is written.
     pub backend: Backend,
-    /// The index of a Service that the backend may be meant for. No route refers to that Service. Its name differs from
-    /// the backend's only by a prefix or a suffix.
+    /// The index of the Service that the author may have meant. No route refers to that Service. Its name and the name
+    /// in the backend differ only by a prefix or a suffix.
     pub similar: Option<usize>,
 }
 
@@ -66,9 +66,10 @@ pub struct RouteFault {
     pub port_index: Option<usize>,
     /// The kind of mistake.
     pub kind: FaultKind,
-    /// Whether requests fail for certain. Otherwise that depends on the controller or on objects outside the target.
+    /// Whether requests fail for certain. If not, the outcome depends on the controller or on objects outside the
+    /// target.
     pub is_certain: bool,
-    /// Whether the route's controller is unknown, and the route would work with ingress-nginx.
+    /// Whether the route may still work: its controller is unknown, and ingress-nginx would serve the route.
     pub may_be_nginx: bool,
 }
 
@@ -82,7 +83,7 @@ pub enum FaultKind {
         /// Whether `written` is the `targetPort` of a Service port.
         is_target_port: bool,
     },
-    /// No Service has the name, but one has a very similar name.
+    /// No Service has the name in the route, but a Service has a very similar name.
     Name {
         /// The name in the route.
         written: String,
@@ -107,14 +108,15 @@ pub enum FaultKind {
 }
 
 impl Reference {
-    /// Returns the host name and the path of a request that the rule matches. The host name is empty if any will do.
+    /// Returns the host name and the path of a sample request for the rule. The host name is empty if the rule matches
+    /// any host.
     #[must_use]
     pub fn request(&self) -> (String, String) {
         let path = self.rule.sample_path.as_deref().filter(|path| path.starts_with('/'));
         (self.rule.host.replace('*', "www"), path.unwrap_or("/").to_owned())
     }
 
-    /// Returns the timeout and the retries of a rule of Gateway API. Returns the defaults for an Ingress, which has
+    /// Returns the timeout and the retries of a Gateway API rule. For an Ingress, returns the defaults. An Ingress has
     /// these settings only in controller-specific annotations.
     #[must_use]
     pub fn own_settings(&self, manifests: &Manifests) -> Settings {
@@ -131,7 +133,8 @@ impl Reference {
     }
 }
 
-/// Returns the backends that refer, or are meant to refer, to Services of the target, in the order of their documents.
+/// Returns the backends that refer to Services of the target, in document order. Also includes the backends that were
+/// evidently meant to refer to such a Service.
 #[must_use]
 pub fn references(manifests: &Manifests, links: &Links) -> Vec<Reference> {
     let services: BTreeMap<[&str; 2], usize> = (links.services.iter().enumerate())
@@ -141,7 +144,7 @@ pub fn references(manifests: &Manifests, links: &Links) -> Vec<Reference> {
     let backends =
         rules.iter().flat_map(|(document, rule)| rule.backends.iter().map(move |one| (*document, rule, one)));
     let routed: BTreeSet<usize> = backends.clone().filter_map(|(.., one)| services.get(&key(one)).copied()).collect();
-    // This includes the Services that have no selector or that a cluster would reject.
+    // `defined` also includes invalid Services and Services without a selector.
     let defined: BTreeSet<[&str; 2]> =
         (manifests.target.documents.iter().filter(|document| document.kind() == "Service"))
             .map(|document| [document.namespace_or(&manifests.target.namespace), document.name()])
@@ -175,7 +178,7 @@ pub fn references(manifests: &Manifests, links: &Links) -> Vec<Reference> {
     backends.filter_map(resolve).collect()
 }
 
-/// Returns the backends that match no Service of the target, one for each name.
+/// Returns the dangling backends, one for each Service name.
 #[must_use]
 pub fn dangling(manifests: &Manifests, links: &Links, references: &[Reference]) -> Vec<DanglingBackend> {
     let services = manifests.target.documents.iter().filter(|document| document.kind() == "Service");
@@ -194,7 +197,7 @@ pub fn dangling(manifests: &Manifests, links: &Links, references: &[Reference]) 
                 && (extends(name, written) || extends(written, name))
         })
     };
-    // The AWS Load Balancer Controller uses this port name for a backend that is an action and not a Service.
+    // With the AWS Load Balancer Controller, this port name marks a backend as an action instead of a Service.
     let is_action = |backend: &Backend| matches!(&backend.port, BackendPort::Name(name) if name == "use-annotation");
     let mut dangling = Vec::new();
     for (document, rule) in rules(manifests) {
@@ -207,7 +210,7 @@ pub fn dangling(manifests: &Manifests, links: &Links, references: &[Reference]) 
     dangling
 }
 
-/// Returns the name of a Service or a workload without a suffix that only indicates its kind, such as `-svc`.
+/// Strips a kind suffix, such as `-svc`, from the name of a Service or a workload.
 #[must_use]
 pub fn name_stem(name: &str) -> &str {
     NAMES.kind_suffixes.iter().find_map(|suffix| name.strip_suffix(suffix)).unwrap_or(name)
@@ -241,8 +244,8 @@ fn port_fault(service: &Service, named: &BackendPort) -> FaultKind {
     FaultKind::Port { written, is_target_port }
 }
 
-/// Returns the index of the Service port that a wrong reference evidently means. A reference to a container port means
-/// the Service port that forwards there. Any other reference means the Service's only port.
+/// Guesses which Service port a wrong backend was meant to name, and returns the port's index. If the backend names a
+/// container port, the guess is the Service port that forwards there. Otherwise the guess is the Service's only port.
 fn intended_port(links: &Links, service: &Service, named: &BackendPort) -> Option<usize> {
     let workload = &links.workloads[*service.workloads.first()?];
     let mut declared = workload.running_containers().flat_map(|container| &container.ports);
@@ -265,8 +268,8 @@ fn intended_port(links: &Links, service: &Service, named: &BackendPort) -> Optio
     }
 }
 
-/// Returns the Service that the unknown `name` probably means. It must be the only Service with a very similar name,
-/// and no route may refer to it yet.
+/// Guesses which Service the unknown `name` means. Returns `None` unless exactly one Service has a very similar name.
+/// Also returns `None` if a route already refers to that Service.
 fn similar_service(links: &Links, [namespace, name]: [&str; 2], routed: &BTreeSet<usize>) -> Option<usize> {
     let mut candidates = links.services.iter().enumerate().filter(|(_, service)| {
         let own = &service.object.name;

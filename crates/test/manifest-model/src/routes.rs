@@ -1,4 +1,5 @@
-//! Finds the Services that requests from outside reach: through a route of any kind, or from the apiserver.
+//! Finds the Services that get requests from outside. Such requests come through a route of any kind, or from the
+//! apiserver.
 
 use std::collections::{HashMap, HashSet};
 
@@ -10,7 +11,8 @@ use super::route_references::Reference;
 pub struct Routes {
     /// The backends of Ingresses, HTTPRoutes and GRPCRoutes, by the index of their Service.
     pub references: HashMap<usize, Vec<Reference>>,
-    /// The namespaces and names of the Services that other kinds of routes, or the apiserver, may send requests to.
+    /// The Services that may get requests from the apiserver or from other kinds of routes. Each entry is a namespace
+    /// and a name.
     pub mentioned: HashSet<[String; 2]>,
 }
 

@@ -21,18 +21,19 @@ use super::reading::autoscalers::Autoscaler;
 use super::reading::workload::{UpdateFields, WorkloadFields};
 use super::rollout::{ROLLOUT_HASH_LABEL, Rollout};
 
-/// If the app takes at least this long to respond, all of its requests count as long requests.
+/// The threshold for long requests. If the app usually takes this long to respond, all its requests count as long.
 const LONG_REQUEST: Duration = Duration::from_secs(2);
 
 /// What the manifests and the user say about a workload.
 #[derive(Debug, Clone)]
 pub struct WorkloadSpec {
-    /// The name in reports, unique within the manifests: `web`, or `web-shop-3` if several workloads share the name.
+    /// The name in reports, such as `web`. If several workloads share a name, the title is made unique, as in
+    /// `web-shop-3`.
     pub title: String,
     /// The kind of `object`.
     pub kind: WorkloadKind,
-    /// The object, with Kubernetes' defaults. For a custom kind, this is the built-in workload that is tested in its
-    /// place.
+    /// The object, with Kubernetes' defaults. For a custom kind, this is the equivalent built-in workload, which Squall
+    /// tests instead.
     pub object: Object,
     /// How the manifest's custom object maps to `object`; `None` for a built-in kind.
     pub custom: Option<Custom>,
@@ -71,7 +72,7 @@ pub enum Strategy {
 }
 
 impl WorkloadSpec {
-    /// Returns the key under `apps` in `squall.yaml` that matches only this workload.
+    /// Returns this workload's key under `apps` in `squall.yaml`. The key matches no other workload.
     #[must_use]
     pub fn app_key(&self) -> String {
         let Object { namespace, name, .. } = &self.object;
@@ -116,8 +117,8 @@ impl WorkloadSpec {
         claims.map(|claim| claim.claim_name.as_str())
     }
 
-    /// Whether the workload keeps data in a volume without a claim. Examples are a disk, a network file system and a
-    /// host directory.
+    /// Whether the workload keeps data in a volume that has no claim. Examples of such a volume are a disk, a network
+    /// file system and a host directory.
     #[must_use]
     pub fn has_inline_disk(&self) -> bool {
         let mut directories = self.pod().volumes.iter().filter_map(|volume| volume.volume_source.host_path.as_ref());
@@ -184,7 +185,7 @@ impl WorkloadSpec {
         own(format!("{parent}{rest}"))
     }
 
-    /// Returns the label that tells the versions of a Deployment or a Rollout apart; `None` for other kinds.
+    /// Returns the pod label that distinguishes the versions of a Deployment or a Rollout; `None` for other kinds.
     #[must_use]
     pub fn template_hash_label(&self) -> Option<&'static str> {
         match &self.custom {

@@ -1,4 +1,4 @@
-//! A workload that is tested, with everything that is declared, inferred and measured about it.
+//! A tested workload, with all its declared, inferred and measured facts.
 
 use std::ops::Deref;
 use std::time::Duration;
@@ -29,7 +29,7 @@ pub struct Workload {
     pub chain: Chain,
     /// The value of [`Profile::role`].
     pub role: Role,
-    /// The value of [`Profile::is_data_store`]. The checks that roll out a broken version skip such a workload.
+    /// The value of [`Profile::is_data_store`]. No check rolls out a broken version of a data store.
     pub is_back_end: bool,
 }
 
@@ -47,13 +47,13 @@ impl Workload {
         Self { role: profile.role.value, is_back_end: profile.is_data_store.value, app, profile, edge, chain }
     }
 
-    /// Returns the spec mutably, so that a copy of the workload can be adapted for a simulation. Values that were
-    /// derived from the spec are not updated.
+    /// Returns the spec mutably, so that a copy of the workload can be adapted for a simulation. Changing the spec does
+    /// not update the values derived from it.
     pub fn spec_mut(&mut self) -> &mut WorkloadSpec {
         &mut self.app.linked.spec
     }
 
-    /// Whether a name or a `namespace/name` from `squall.yaml` refers to this workload.
+    /// Whether `name` refers to this workload. `name` comes from `squall.yaml`, and may have the form `namespace/name`.
     #[must_use]
     pub fn is_named(&self, name: &str) -> bool {
         name == self.object.name || name.split_once('/') == Some((&self.object.namespace, &self.object.name))
@@ -78,7 +78,7 @@ impl Workload {
         self.edge.as_ref().map_or(direct, |edge| edge.profile.needed_hook().max(direct))
     }
 
-    /// Returns the shutdown of the container that takes the connections; `None` if it is unknown.
+    /// Returns the shutdown behavior of the container that accepts client connections; `None` if it is unknown.
     #[must_use]
     pub fn shutdown(&self) -> Option<KnownShutdown> {
         match self.chain.simulated_mesh() {
@@ -87,13 +87,13 @@ impl Workload {
         }
     }
 
-    /// Returns the shutdown of the app behind any proxies; `None` if it is unknown.
+    /// Returns the shutdown behavior of the app container behind any proxies; `None` if it is unknown.
     #[must_use]
     pub fn app_shutdown(&self) -> Option<KnownShutdown> {
         self.chain.app()?.shutdown.clone()
     }
 
-    /// Whether the app, or a proxy in front of it, is simulated with an assumed shutdown behavior.
+    /// Whether the simulation has to assume the shutdown behavior of the app or of one of its proxies.
     #[must_use]
     pub fn has_unknown_shutdown(&self) -> bool {
         let is_unknown = |member: &Member| member.shutdown.is_none() && member.role != ContainerRole::Backend;
@@ -108,7 +108,7 @@ impl Workload {
         names.find(|name| self.inspections.get(*name).is_none_or(|inspection| !inspection.may_run))
     }
 
-    /// Whether an image shows that the pods cannot work.
+    /// Whether the inspection of an image has shown that the pods cannot work.
     #[must_use]
     pub fn has_image_defect(&self) -> bool {
         self.inspections.values().any(|inspection| {

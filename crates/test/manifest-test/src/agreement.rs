@@ -1,4 +1,5 @@
-//! Compares a simulated check with the same check on real containers, and corrects the findings where they differ.
+//! Compares a simulated check with the same check on real containers, and corrects the findings if the two runs
+//! disagree.
 //!
 //! Real runs are noisy, so a difference counts only if a second run repeats it.
 
@@ -23,7 +24,7 @@ pub enum Agreement {
     RealPasses,
 }
 
-/// A check that a workload went through with real containers.
+/// One check of one workload, run with real containers.
 #[derive(Debug, Clone)]
 pub struct RealRun {
     /// The index of the workload.
@@ -36,14 +37,16 @@ pub struct RealRun {
     pub agreement: Agreement,
 }
 
-/// Returns the number of requests that failed on new connections, or through the ingress controller or load balancer.
-/// The other clients are left out, because their losses depend on how long a request takes.
+/// Counts the failed requests of two clients. One opens a new connection for each request, and the other goes through
+/// the ingress controller or load balancer. Other clients do not count, because their losses depend on the length of a
+/// request.
 pub fn failed_requests(observation: &Observation) -> usize {
     observation.lost() + observation.clients.get(&ClientKind::Edge).map_or(0, ClientObservation::avoidable)
 }
 
-/// Returns the evidence of an overloaded machine, but only if overload could explain all failures of the run. Overload
-/// can make requests fail through bad timing, but it cannot cause an error response, a failed hook or a stuck rollout.
+/// Returns the evidence that the machine was overloaded. Returns `None` unless overload could explain all failures of
+/// the run. Overload can make requests fail through bad timing. It cannot cause an error response, a failed hook or a
+/// stuck rollout.
 pub fn explaining_overload(observation: &Observation) -> Option<&str> {
     let is_race = observation.failed_hook.is_none()
         && observation.harmful_job.is_none()
@@ -53,7 +56,7 @@ pub fn explaining_overload(observation: &Observation) -> Option<&str> {
 }
 
 impl RealRun {
-    /// Sets `agreement`. Also drops each real finding that is already in `simulated`.
+    /// Sets `agreement`. Also drops a finding of the real run if `simulated` already contains that finding.
     pub fn compared_with(mut self, simulated: &[Finding]) -> Self {
         let has_error = |about_open_requests: bool| {
             let mut errors = simulated.iter().filter(|one| self.concerns(one) && one.severity == Severity::Error);

@@ -1,4 +1,4 @@
-//! The inputs and results of the checks that simulate all workloads of a target together, as one application. A
+//! The inputs and results of the application checks. These checks simulate all workloads of a target together. A
 //! *target* is a chart, an overlay or a group of manifests.
 
 use std::collections::BTreeMap;
@@ -18,9 +18,9 @@ pub struct ApplicationResult {
     pub failures: Vec<TracedFailure>,
     /// The call graph.
     pub connections: Vec<Connection>,
-    /// The names of the workloads that call each workload, directly or through others.
+    /// Maps each workload to the names of its direct and indirect callers.
     pub callers: BTreeMap<ObjectId, Vec<String>>,
-    /// Why the application was not simulated, although a simulation could have found a problem.
+    /// Why the application was not simulated. It is set only if a simulation could have found a problem.
     pub untested: Option<String>,
 }
 
@@ -39,12 +39,12 @@ pub enum Origin {
     Unknown,
     /// The old version has the failure too.
     OldVersion,
-    /// The change causes the failure. The list has a minimal set of the responsible edits. The list is empty if the
-    /// search for these edits was skipped or gave up. It is also empty for a secret value.
+    /// The change under test causes the failure. The list has a minimal set of the responsible edits. The list is empty
+    /// if the search for these edits was skipped or gave up. It is also empty for a secret value.
     Change(Vec<Cause>),
 }
 
-/// Returns the old version with which a target is compared; `None` if the change adds the target.
+/// Returns the old version of a target, for comparison; `None` if the target is new.
 pub fn old_version(model: &Model) -> Option<&Model> {
     model.old_version().filter(|old| old.target.own_documents().next().is_some())
 }
@@ -63,7 +63,8 @@ pub fn events(checks: &[Check]) -> Vec<Event> {
     all.into_iter().filter(|event| checks.contains(&check_of(*event))).collect()
 }
 
-/// Describes what each container of a target does in the checks, or why the target is too large to simulate.
+/// Describes what each container of a target does in the checks. If the target is too large to simulate, describes the
+/// exceeded limit instead.
 #[must_use]
 pub fn describe(model: &Model, context: &Context) -> Vec<String> {
     let surroundings = Surroundings { context, neighbors: &Neighbors::default(), events: &[] };

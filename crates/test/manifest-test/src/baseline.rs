@@ -1,10 +1,10 @@
-//! The baseline: a file of known findings, which do not fail a test.
+//! The baseline: a file of known findings. A known finding does not fail a test.
 //!
 //! The current format, format 2, starts with a header. Each following line describes one finding with three
 //! tab-separated fields: the rule, the affected object and the cause.
 //!
-//! Format 1 has no header. Each line describes one finding, and is `WORKLOAD: CHECK`, `WORKLOAD: never works` or the
-//! finding's error message.
+//! Format 1 has no header. Each line describes one finding. A line is either `WORKLOAD: CHECK`, `WORKLOAD: never works`
+//! or the finding's error message.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use crate::finding::{Finding, Status};
 use crate::report::visible;
 use crate::rule::{Property, Rule};
 
-/// The first line of a baseline, without the format version that follows it.
+/// The start of a baseline's first line. The format version follows.
 const HEADER: &str = "# squall test baseline, format ";
 const VERSION: &str = "2";
 
@@ -73,7 +73,8 @@ impl Baseline {
         let models = outcome.targets.iter().map(|target| &target.model);
         let current: BTreeSet<String> =
             models.flat_map(|model| model.workloads.iter().map(move |it| subject(model, it, repository))).collect();
-        // A line may refer to a workload by its former name, but only if no current workload has that name.
+        // A line may use a workload's former name (see `is_former_line`). A name counts as former only if no current
+        // workload has it.
         let is_former = |line: &&String| line.split('\t').nth(1).is_some_and(|subject| !current.contains(subject));
         let former = Vec::from_iter(self.lines.iter().filter(is_former));
         for target in &mut outcome.targets {
@@ -116,8 +117,8 @@ fn subject(model: &Model, workload: &Workload, repository: &Repository) -> Strin
 
 /// Whether `line` describes `finding` under its *former names*.
 ///
-/// The settings of Flux or Argo CD rename the tested chart or overlay. They may also change the names and namespaces of
-/// its objects. The former names are the names without these settings.
+/// A chart or overlay gets a different name when Squall tests it with the settings of Flux or Argo CD. The settings may
+/// also change the names and namespaces of the objects. The former names are the names before these changes.
 fn is_former_line(line: &str, model: &Model, finding: &Finding, repository: &Repository) -> bool {
     let target = &model.target;
     let mut fields = line.split('\t');

@@ -1,8 +1,8 @@
-//! Keeps the results of simulations between tests. A simulation repeats exactly, so its result depends only on the
-//! Squall binary, the simulation's inputs and the seed.
+//! Keeps the results of simulations between runs of `squall test`. A simulation is deterministic, so its result depends
+//! only on the Squall binary, the simulation's inputs and the seed.
 //!
-//! Each entry is one file, named after its key. It starts with a checksum, and is written atomically by a rename. Tests
-//! can therefore share the cache without locks. A damaged file counts as missing.
+//! Each entry is one file, named after its key. The file starts with a checksum, and is written atomically by a rename.
+//! Concurrent runs can therefore share the cache without locks. A damaged file counts as missing.
 
 use std::cmp::Reverse;
 use std::fmt::Write as _;
@@ -26,14 +26,14 @@ const BLOCK_BYTES: u64 = 4096;
 const USE_RESOLUTION: Duration = Duration::from_secs(60 * 60);
 /// The prefix of an entry that is still being written.
 const PARTIAL_PREFIX: &str = "partial-";
-/// The mode bits that let the group or other users write.
+/// The mode bits that give write permission to the group or to other users.
 const FOREIGN_WRITE: u32 = 0o022;
 
 const ELF_MAGIC: &[u8] = b"\x7fELF";
-/// The part of an ELF file in which linkers put the build ID.
+/// Linkers put the build ID within this many bytes from the start of an ELF file.
 const HEADER_BYTES: u64 = 4096;
-/// The start of an ELF note that holds a build ID of [`BUILD_ID_BYTES`] bytes: the lengths of the name and the value,
-/// the note's type, and the name `GNU`.
+/// The header of the ELF note for a build ID of [`BUILD_ID_BYTES`] bytes. It holds the name's length, the value's
+/// length, the note's type and the name `GNU`.
 const BUILD_ID_NOTE: &[u8] = b"\x04\0\0\0\x14\0\0\0\x03\0\0\0GNU\0";
 const BUILD_ID_BYTES: usize = 20;
 
@@ -64,8 +64,8 @@ impl Key {
     }
 }
 
-/// A directory of results: a user's cache, or the output of a shard (one machine's part of a split test). Each build of
-/// Squall sees only its own entries.
+/// A directory of results: either a user's cache or the output of a shard. A *shard* is one machine's part of a split
+/// test. Each build of Squall sees only its own entries.
 #[derive(Debug, Clone)]
 pub struct Cache {
     directory: PathBuf,
@@ -74,7 +74,7 @@ pub struct Cache {
 }
 
 impl Cache {
-    /// Opens the cache of the current user. `boundary` covers the files under test, and the cache must be outside it.
+    /// Opens the cache of the current user. The cache must be outside `boundary`, which covers the files under test.
     ///
     /// # Errors
     /// If the directory cannot be used, or if its entries could come from someone else.
@@ -94,7 +94,7 @@ impl Cache {
         Ok(Self { directory: directory.to_owned(), program: hash_of_programs(&programs()?, hash_of_content)? })
     }
 
-    /// Opens the results of shards in a directory and in its subdirectories.
+    /// Opens the shard results that are stored in `directory` and in its subdirectories.
     ///
     /// # Errors
     /// If the directory cannot be read, or is in the project.
@@ -119,7 +119,7 @@ impl Cache {
         Ok(Self { program: hash_of_programs(programs, |path| shared.hash_of_file(path))?, ..shared })
     }
 
-    /// Returns the hash of a file's content. It is computed only once for a file that does not change.
+    /// Returns the hash of a file's content. The hash is cached until the file changes.
     fn hash_of_file(&self, path: &Path) -> io::Result<Vec<u8>> {
         let now = path.metadata()?;
         let identity = (path, now.dev(), now.ino(), now.len(), now.ctime(), now.ctime_nsec());
@@ -165,7 +165,7 @@ impl Cache {
         write().with_context(|| format!("writing to {}", self.directory.display()))
     }
 
-    /// Removes the entries beyond the limit of the cache.
+    /// Removes the least recently used entries until the cache fits its size limit.
     pub(crate) fn trim(&self) -> anyhow::Result<()> {
         self.trim_to(MAX_BYTES).with_context(|| format!("removing old entries from {}", self.directory.display()))
     }
@@ -202,7 +202,7 @@ impl Cache {
         self.directory.join(name)
     }
 
-    /// The checksum covers the key, so that an entry is not valid under another name.
+    /// The checksum covers the key, so that a renamed entry is invalid.
     fn checksum(&self, key: Key, value: &[u8]) -> Key {
         Key::of(&[&self.program.0, &key.0, value])
     }
@@ -230,7 +230,7 @@ fn programs() -> anyhow::Result<Vec<PathBuf>> {
     Ok(programs)
 }
 
-/// Returns a hash that is the same on every machine with these programs.
+/// Hashes the programs. Identical programs have the same hash on every machine.
 fn hash_of_programs(programs: &[PathBuf], hash: impl Fn(&Path) -> io::Result<Vec<u8>>) -> anyhow::Result<Key> {
     let hashes = programs.iter().map(|path| hash(path).with_context(|| format!("reading {}", path.display())));
     Ok(Key::of(&[&hashes.collect::<anyhow::Result<Vec<_>>>()?.concat()]))

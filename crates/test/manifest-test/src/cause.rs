@@ -1,4 +1,4 @@
-//! Locates and describes the parts of a change that cause a finding.
+//! Locates and describes the edits that cause a finding.
 
 use std::path::Path;
 
@@ -44,7 +44,8 @@ impl Cause {
                 value.as_str().filter(|_| *is_line).map_or_else(|| to_inline_yaml(value), |it| it.trim().to_owned())
             })
         });
-        // Hide a value that may contain a password: a URL, a connection string, a setting or a list of settings.
+        // Hide any value that may contain a password. URLs, connection strings and `key=value` settings are such
+        // values.
         let is_shown = |text: &String| {
             !text.contains(['@', '?', '=', '{'])
                 && !CREDENTIAL_WORDS.iter().any(|word| format!("{subject} {text}").to_lowercase().contains(word))

@@ -12,7 +12,8 @@ use squall_manifest_model::{
     AdmissionRequest, Amounts, Availability, Hang, Model, NAMESPACE_NAME_LABEL, Role, Strategy, Webhook, Workload,
 };
 
-/// Declares [`Check`] from a table. Each row has the results of `name`, `title`, `occasion`, `when` and `description`.
+/// Declares [`Check`] from a table. Each row gives the return values of the methods `name`, `title`, `occasion`, `when`
+/// and `description`.
 macro_rules! checks {
     ($($variant:ident { $name:literal, $title:literal, $occasion:ident, $when:literal, $description:literal })*) => {
         /// An event that a workload is tested against.
@@ -123,7 +124,7 @@ pub enum Occasion {
     NodeFailure,
     /// A zone fails.
     ZoneFailure,
-    /// Something else that the workload needs is missing.
+    /// The workload lacks something else that it needs, such as quota or a back end.
     Other,
 }
 
@@ -182,8 +183,8 @@ impl Check {
             Self::Drain | Self::NodeDies => has_other_node,
             Self::NodeLost => {
                 let tolerates = workload.dead_node_toleration().is_some() && workload.kind == WorkloadKind::Deployment;
-                // In this check, the first node dies. If a workload has one replica, the check places its pod on that
-                // node. Skip the check if the pod cannot run there.
+                // In this check, the first node dies. If a workload has one replica, its pod is placed on that node.
+                // Skip the check if the pod cannot run there.
                 let can_be_hit = !workload.has_one_pod() || nodes.is_none_or(|nodes| nodes.contains(&0));
                 has_other_node && can_be_hit && ((tolerates && !is_singleton) || (has_users && workload.has_one_pod()))
             }
@@ -208,7 +209,7 @@ impl Check {
         matches!(self, Self::Upgrade | Self::Rollback)
     }
 
-    /// Returns whether requests also pass through the ingress controller or the load balancer in the check.
+    /// Returns whether the check also sends requests through the ingress controller or the load balancer.
     #[must_use]
     pub const fn uses_edge(self) -> bool {
         matches!(self, Self::Rollout | Self::Drain)
@@ -220,7 +221,7 @@ impl Check {
         matches!(self, Self::Rollout | Self::Undo | Self::Scale | Self::Drain | Self::Failover | Self::Autoscaler)
     }
 
-    /// Returns whether nodes fail in the check, so that its result depends on where the pods run.
+    /// Returns whether nodes fail in the check. The result of such a check depends on where the pods run.
     #[must_use]
     pub const fn is_node_failure(self) -> bool {
         matches!(self, Self::NodeDies | Self::NodeLost | Self::Zone)
@@ -240,7 +241,7 @@ impl Check {
     }
 }
 
-/// Whether a full cluster can affect the workload's rollout in a way that the `rollout` check does not show.
+/// Whether the `no-room` check can reveal more about the workload than the `rollout` check.
 fn depends_on_room(model: &Model, workload: &Workload) -> bool {
     if model.cluster.is_stated() {
         return workload.needs_surge() && workload.placement.is_full;
@@ -254,7 +255,8 @@ fn depends_on_room(model: &Model, workload: &Workload) -> bool {
     }
 }
 
-/// Whether an admission webhook sees a request of a rollout: the update of a workload, or the creation of its pods.
+/// Whether an admission webhook sees any API request of a rollout. These requests update the workload, and create its
+/// revisions and pods.
 #[must_use]
 pub fn intercepts(webhook: &Webhook, model: &Model, workload: &Workload) -> bool {
     let mut namespace_labels =

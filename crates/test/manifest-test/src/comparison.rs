@@ -1,7 +1,7 @@
 //! Compares the behavior of a workload with and without fixes: whether a symptom is gone, and what got worse.
 //!
-//! A [`Symptom`] is a measurable effect of a problem, such as a number of failed requests. The *main stream* is the
-//! requests that a check sends, each on a new connection. *Additional clients* send other traffic, such as long
+//! A [`Symptom`] is a measurable effect of a problem, such as a number of failed requests. The *main stream* is a
+//! check's basic traffic, with a new connection for each request. *Additional clients* send other traffic, such as long
 //! requests.
 
 use std::collections::BTreeMap;
@@ -13,22 +13,23 @@ use crate::check::Check;
 use crate::finding::{Comparison, Symptom};
 use crate::observation::{Behavior, ClientKind, ClientObservation, Observation};
 
-/// A fix may increase the losses of a check by 50%, plus this many seconds of traffic. Larger losses count as a
-/// regression. The margin is needed because a fix changes when and where pods run.
+/// A fix is allowed to increase the losses of a check by 50%, plus this many seconds of traffic. Larger losses count as
+/// a regression. The margin is needed because a fix changes when and where pods run.
 const TOLERATED_SECONDS: usize = 2;
-/// A fix may lengthen an outage by 50%, plus this duration. A longer outage counts as a regression. The margin covers
-/// one period of a readiness probe, which is 10 s by default.
+/// A fix is allowed to lengthen an outage by 50%, plus this duration. A longer outage counts as a regression. The
+/// margin covers one period of a readiness probe, which is 10 s by default.
 const TOLERATED_OUTAGE: Duration = Duration::from_secs(12);
-/// If an additional client lost nothing before a fix, up to this many losses with the fix count as chance.
+/// A fix is allowed to raise the losses of an additional client from zero to this number. Such small losses count as
+/// chance.
 const TOLERATED_CLIENT_LOSSES: usize = 4;
 
-/// Measures a symptom before and after a fix, in the checks that exposed it. A check runs once for each random seed,
-/// and the worst run counts.
+/// Measures a symptom before and after a fix. Uses the checks that exposed the symptom. A check runs once for each
+/// random seed, and the worst run counts.
 pub fn symptoms(symptom: Symptom, exposed_by: &[Check], before: &Behavior, after: &Behavior) -> Vec<Comparison> {
     // A failure of a node or of the control plane hits a pod only by chance, so prefer checks without such a failure.
     let is_chance = |check: Check| check.is_node_failure() || check == Check::Failover;
-    // Also avoid the checks in which no pod was ready at some point. Nodes then keep sending requests to a terminating
-    // pod until it exits, and those losses need a different fix.
+    // Also avoid the checks in which no pod was ready at some point. Without a ready pod, nodes keep sending requests
+    // to a terminating pod until it exits. Those losses need a different fix.
     let needs_other_fix = |check: Check| {
         matches!(symptom, Symptom::Lost(CauseKind::EarlyEnd) | Symptom::Misrouted)
             && after.trials(check).iter().any(|trial| trial.had_no_ready_pod)
@@ -48,8 +49,8 @@ pub fn symptoms(symptom: Symptom, exposed_by: &[Check], before: &Behavior, after
     checks.into_iter().map(compare).collect()
 }
 
-/// Describes the failed requests that remain after the fix and are not counted by `symptom`. Examples are the requests
-/// of additional clients. Returns nothing unless `symptom` counts requests.
+/// Describes the requests that still fail after the fix. Covers only the failures that `symptom` does not count, such
+/// as those of additional clients. Returns nothing unless `symptom` counts requests.
 ///
 /// Without this text, `6 → 0` would suggest that no request fails anymore.
 pub fn remaining(symptom: Symptom, compared: &[Comparison], before: &Behavior, after: &Behavior) -> Vec<String> {
@@ -97,8 +98,9 @@ pub fn regressions(before: &Behavior, after: &Behavior) -> Vec<String> {
 }
 
 fn new_problem(check: Check, old: &[Observation], new: &[Observation]) -> Option<String> {
-    // Some checks stall by design: a broken version never finishes, and the safest strategies wait if there is no room
-    // for a surge pod. In `node-lost`, a stall can only come from a pod on the dead node, so it does not count either.
+    // Some checks stall by design. The rollout of a broken version never finishes, and the safest strategies wait for
+    // room for a surge pod. A stall in `node-lost` does not count either, because only a pod on the dead node can cause
+    // it.
     let must_finish = !check.has_broken_version() && !matches!(check, Check::NodeLost | Check::NoRoom);
     let problems = [
         (Symptom::Stall, must_finish, "the rollout is stuck"),
@@ -167,18 +169,18 @@ fn longer_outage(check: Check, old: &[Observation], new: &[Observation]) -> Opti
 }
 
 fn more_losses(check: Check, old: &[Observation], new: &[Observation]) -> Option<String> {
-    // If a fix unblocks a Service, a drain or a rollout, the losses that then appear are not the fix's fault.
+    // A fix may unblock a Service, a drain or a rollout. Do not blame the fix for the losses that then appear.
     let was_stuck = |trial: &Observation| trial.eviction_rejected || (check == Check::Rollout && trial.stall.is_some());
     if old.iter().all(|trial| trial.requests == 0 || was_stuck(trial)) {
         return None;
     }
-    // A fix to the pod template makes the upgrade replace pods that would otherwise stay. Those old pods lack the fix,
-    // so do not blame the fix for how they shut down.
+    // Any fix to the pod template causes the upgrade to replace pods that would otherwise stay. Those old pods lack the
+    // fix, so do not blame the fix for how they shut down.
     if check.has_two_versions() && (check == Check::Rollback || old.iter().all(|trial| trial.surviving_pods > 0)) {
         return None;
     }
     let old_lost = old.iter().map(Observation::lost).max()?;
-    // A broken version gets requests from its first successful probe until the undo, so its losses vary by a whole
+    // A broken version gets requests between its first successful probe and the undo. So its losses vary by a whole
     // probe period.
     let seconds = if check.has_broken_version() { TOLERATED_OUTAGE.as_secs() as usize } else { TOLERATED_SECONDS };
     let noise = seconds * new.first()?.rate as usize;
@@ -195,7 +197,7 @@ fn more_losses(check: Check, old: &[Observation], new: &[Observation]) -> Option
             | CauseKind::ContainerEnded
             | CauseKind::ContainerLate
             | CauseKind::Unknown => true,
-            // Whether a broken version gets any request before the undo can depend on a single probe.
+            // The timing of one probe can decide whether a broken version gets any request before the undo.
             CauseKind::ErrorResponse | CauseKind::Crash => !check.has_broken_version() || had(cause.breaker),
             CauseKind::Gap
             | CauseKind::Fault
@@ -207,8 +209,8 @@ fn more_losses(check: Check, old: &[Observation], new: &[Observation]) -> Option
     };
     let is_worse = |trial: &Observation| has_new_outage(trial) || loses_more(trial);
     let is_regression = match check.is_node_failure() {
-        // A node failure can hit the only pod, or all pods, by chance. A regression therefore counts only if every seed
-        // gives a worse result with the pods spread out.
+        // A node failure can hit the only pod, or all pods, by chance. So a regression needs two things in every run:
+        // the pods are spread out, and the result is worse.
         true => new.iter().all(|trial| trial.pods > 1 && !trial.is_concentrated && is_worse(trial)),
         false => new.iter().any(is_worse),
     };

@@ -6,7 +6,7 @@ use squall_edge::{Refusal, Settings};
 use crate::manifests::Manifests;
 use crate::object::Object;
 
-/// The kinds that describe the controller of a route or configure a load balancer.
+/// The kinds of object that configure a route's controller or a load balancer.
 const RELATED_KINDS: [&str; 9] = [
     "BackendConfig",
     "BackendTrafficPolicy",
@@ -32,7 +32,7 @@ impl<'a> EdgeObjects<'a> {
         Self { manifests, related: related.map(|document| &document.json).collect() }
     }
 
-    /// Detects the edge settings of `route`, which is a document index. Without a route, detects the settings of the
+    /// Detects the edge settings of a route. `route` is a document index. If it is `None`, detects the settings of the
     /// Service's load balancer.
     pub fn detect(&self, route: Option<usize>, service: &Object) -> Option<Settings> {
         squall_edge::detect(route.map(|index| &self.manifests.document(index).json), &service.json, &self.related)

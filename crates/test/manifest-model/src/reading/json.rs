@@ -1,5 +1,5 @@
-//! Reads single fields of a JSON value. A field that is absent or has another type counts as empty. For built-in kinds,
-//! validation has already reported such mistakes.
+//! Reads single fields of a JSON value. A missing field counts as empty, and so does a field of the wrong type. For
+//! built-in kinds, validation has already reported such mistakes.
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -21,7 +21,7 @@ pub fn field<T: DeserializeOwned + Default>(value: &Value, pointer: &str) -> T {
     value.pointer(pointer).and_then(|value| T::deserialize(value).ok()).unwrap_or_default()
 }
 
-/// Returns the mapping at `pointer`, without the entries whose values are not strings.
+/// Returns the mapping at `pointer`. Keeps only the entries with string values.
 pub fn string_map(value: &Value, pointer: &str) -> Labels {
     let entries = value.pointer(pointer).and_then(Value::as_object).into_iter().flatten();
     entries.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect()

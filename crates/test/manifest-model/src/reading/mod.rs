@@ -1,8 +1,8 @@
 //! Reads the JSON of the documents. The rest of the model sees only the types that these modules return.
 //!
 //! `validation`, `api_versions`, `custom_validation` and `rollout_validation` decide which objects a cluster accepts.
-//! `content` reads each document once, with a module for each family of kinds. `stand_in` and `pod_template` turn an
-//! object of a custom kind into a built-in workload.
+//! `content` reads each document once. It uses a separate module for each family of kinds. `stand_in` and
+//! `pod_template` turn an object of a custom kind into a built-in workload.
 
 pub mod api_versions;
 pub mod custom_validation;

@@ -1,4 +1,4 @@
-//! A NetworkPolicy, both as it is evaluated and as it is written.
+//! A NetworkPolicy in two forms: parsed for evaluation, and as written in the manifest.
 
 use serde::Deserialize;
 use serde_json::Value;
@@ -27,7 +27,7 @@ pub struct IngressRule {
     pub ports: Vec<PolicyPort>,
 }
 
-/// The pods that a rule allows. Both selectors are absent for a block of addresses.
+/// The pods that a rule allows. An `ipBlock` peer has neither selector.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct PolicyPeer {

@@ -1,4 +1,4 @@
-//! Decides whether an object of a custom kind has a pod template that can be tested.
+//! Decides whether a custom object has a testable pod template.
 
 use squall_manifest_files::pod_template::pod_templates;
 use squall_manifest_files::target::Document;
@@ -14,12 +14,12 @@ pub enum Unusable {
     Several,
     /// The pods run to completion.
     Job,
-    /// The template is incomplete: a controller merges it into a template that the controller generates.
+    /// The template is incomplete. A controller merges it into a generated template.
     Partial,
 }
 
 impl Unusable {
-    /// Returns the reason as reports give it.
+    /// Returns the reason as text for reports.
     pub const fn reason(self) -> &'static str {
         match self {
             Self::Missing => "it has no pod template",
@@ -30,8 +30,8 @@ impl Unusable {
     }
 }
 
-/// Returns the JSON pointer of the object's only pod template. The template must be complete, and its pods must not run
-/// to completion.
+/// Returns the JSON pointer of the object's only pod template. Returns an error if the template is incomplete, or if
+/// its pods run to completion.
 pub fn find(document: &Document) -> Result<String, Unusable> {
     let mut found = pod_templates(document);
     let (pointer, template) = found.pop().ok_or(Unusable::Missing)?;
@@ -39,7 +39,7 @@ pub fn find(document: &Document) -> Result<String, Unusable> {
     let kind_ends_with = |suffixes: &Words| suffixes.suffix_of(document.kind()).is_some();
     let pod = &template["spec"];
     let containers = pod["containers"].as_array().map_or(&[][..], Vec::as_slice);
-    // The image triggers of OpenShift fill in the images.
+    // A DeploymentConfig needs no images, because OpenShift's image triggers fill them in.
     let has_images = document.kind() == "DeploymentConfig" || containers.iter().all(|one| one["image"].is_string());
     let is_override = kind_ends_with(&NAMES.pattern_kinds) || NAMES.override_fields.occurs_in(&path);
     let ends = matches!(pod["restartPolicy"].as_str(), Some("Never" | "OnFailure"));

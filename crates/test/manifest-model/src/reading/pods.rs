@@ -8,8 +8,8 @@ use super::json::{field, items, string_map, text};
 
 /// The JSON pointers of the pod template in the various kinds of objects.
 const TEMPLATES: [&str; 2] = ["/spec/template", "/spec/jobTemplate/spec/template"];
-/// The fields of a volume that [`Pods::has_inline_disk`] ignores. Most of these fields do not refer to a disk. Claims
-/// and `hostPath` volumes are handled separately.
+/// The volume fields that [`Pods::has_inline_disk`] ignores. Most of these fields do not refer to a disk. Claims and
+/// `hostPath` volumes are handled separately.
 const OTHER_VOLUME_FIELDS: [&str; 10] = [
     "configMap",
     "downwardAPI",
@@ -28,7 +28,7 @@ const OTHER_VOLUME_FIELDS: [&str; 10] = [
 pub struct Pods {
     /// The JSON pointer of the template; empty for a Pod.
     pub pointer: &'static str,
-    /// The template. Its spec is empty if it is malformed.
+    /// The template. A malformed spec is read as empty.
     pub template: PodTemplateSpec,
     /// Whether a volume names a writable disk or network file system directly, without a claim.
     pub has_inline_disk: bool,
@@ -72,7 +72,7 @@ impl Pods {
     }
 }
 
-/// Returns the container images of an object that is given as JSON.
+/// Returns the container images in an object's JSON.
 pub fn images(object: &Value) -> impl Iterator<Item = &str> {
     let pods = [""].into_iter().chain(TEMPLATES).filter_map(|pointer| object.pointer(pointer));
     let containers = pods.flat_map(|pod| items(pod, "/spec/containers").chain(items(pod, "/spec/initContainers")));

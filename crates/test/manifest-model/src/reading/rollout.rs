@@ -9,7 +9,7 @@ use squall_manifest_files::change::escape;
 use super::json::{field, items, string_map, text};
 use crate::rollout::{CanaryScale, CanaryStep, GATEWAY_PLUGIN, Gate, Method, Rollout, RolloutOptions};
 
-/// The fields of a strategy that name a Service.
+/// The strategy fields that name a Service.
 const SERVICE_FIELDS: [&str; 6] = [
     "/activeService",
     "/stableService",
@@ -18,7 +18,7 @@ const SERVICE_FIELDS: [&str; 6] = [
     "/pingPong/pingService",
     "/pingPong/pongService",
 ];
-/// The fields of a strategy that label the pods only during one phase, such as the canary phase.
+/// The strategy fields that label the pods for a single phase, such as the canary phase.
 const PHASE_METADATA: [&str; 4] = ["activeMetadata", "canaryMetadata", "previewMetadata", "stableMetadata"];
 const ANALYSIS_FIELDS: [&str; 3] = ["analysis", "postPromotionAnalysis", "prePromotionAnalysis"];
 
@@ -76,7 +76,7 @@ fn read_step(step: &Value, max_weight: u64) -> Option<CanaryStep> {
     }
 }
 
-/// Returns the weight that stands for all requests.
+/// Returns the weight that means 100% of the requests.
 pub(super) fn max_weight(canary: &Value) -> u64 {
     canary["trafficRouting"]["maxTrafficWeight"].as_u64().unwrap_or(100).max(1)
 }

@@ -1,7 +1,7 @@
-//! Finds the strategy mistakes that make Argo Rollouts mark a Rollout as degraded.
+//! Finds mistakes in the strategy of a Rollout. Argo Rollouts marks such a Rollout as degraded.
 //!
-//! The fields that a Deployment also has are validated in `stand_in`. References to other objects are checked later, by
-//! a rule of `squall test`.
+//! The module `stand_in` validates the fields that a Rollout shares with a Deployment. A rule of `squall test` later
+//! checks the references to other objects.
 
 use serde_json::Value;
 

@@ -1,4 +1,4 @@
-//! Ingresses, the routes and grants of Gateway API, and the routes of other vendors.
+//! Reads Ingresses, Gateway API routes, ReferenceGrants and vendor-specific routes.
 
 use std::collections::BTreeMap;
 
@@ -76,7 +76,7 @@ impl Route {
 }
 
 impl ReferenceGrant {
-    /// Whether routes of `kind` in `namespace` may refer to `service`, which is in the grant's own namespace.
+    /// Whether routes of `kind` in `namespace` may refer to `service`. That Service is in the grant's own namespace.
     pub(crate) fn allows(&self, kind: &str, namespace: &str, service: &str) -> bool {
         let is_service = |to: &GrantedObjects| {
             to.kind == "Service" && to.name.as_ref().is_none_or(|name| name.is_empty() || name == service)
@@ -115,7 +115,7 @@ pub(super) fn mentioned_services(json: &Value, namespace: &str) -> Vec<[String; 
     names.into_iter().map(|name| [namespace, name].map(str::to_owned)).collect()
 }
 
-/// Collects the strings in a route's spec that may be Service names.
+/// Collects the possible Service names in a route's spec.
 fn collect_names<'a>(value: &'a Value, names: &mut Vec<&'a str>) {
     match value {
         Value::Array(items) => items.iter().for_each(|item| collect_names(item, names)),

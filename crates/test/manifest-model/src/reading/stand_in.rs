@@ -1,5 +1,5 @@
-//! Builds a *stand-in* for a workload of a custom kind: an equivalent built-in workload that can be tested in its
-//! place. For example, the stand-in for an Argo Rollout is a Deployment.
+//! Builds a *stand-in* for a workload of a custom kind. A stand-in is an equivalent built-in workload, which Squall
+//! tests instead. For example, the stand-in for an Argo Rollout is a Deployment.
 
 use std::collections::HashMap;
 
@@ -17,15 +17,15 @@ use crate::custom::{Custom, Dialect, Field};
 use crate::manifests::{MAX_WORKLOADS, Manifests};
 use crate::object::Object;
 
-/// The label by which a stand-in selects its pods if the custom object has no selector.
+/// The label for a stand-in's selector. It is used only if the custom object has no selector.
 const OWNER_LABEL: &str = "squall.test/owner";
-/// The fields of `spec` that are copied to the stand-in unchanged.
+/// The `spec` fields that are copied to the stand-in unchanged.
 const COPIED_FIELDS: [&str; 4] = ["minReadySeconds", "paused", "progressDeadlineSeconds", "replicas"];
 /// The default port of a Knative container.
 const KNATIVE_PORT: i64 = 8080;
 /// How many seconds Knative's proxy delays the app's SIGTERM, so that requests can drain.
 const KNATIVE_DRAIN_SECONDS: u64 = 30;
-/// Knative's default request timeout, which is also the grace period, in seconds.
+/// Knative's default request timeout, in seconds. Knative also uses it as the grace period.
 const KNATIVE_GRACE_SECONDS: u64 = 300;
 
 /// A built-in workload, and the custom object that it stands in for.
@@ -44,7 +44,7 @@ enum Failure {
     Rejected(Mistake),
 }
 
-/// The indexes of documents by namespace, kind and name.
+/// A map from a namespace, a kind and a name to a document index.
 type Documents<'a> = HashMap<[&'a str; 3], usize>;
 
 /// Returns the stand-ins for the custom objects of a model. Also records which objects cannot be tested.
@@ -194,8 +194,8 @@ fn selector(dialect: &Dialect, spec: &Value, source: &Document, labels: &Value) 
     }
 }
 
-/// Returns a Deployment strategy that needs as many pods as the custom object's strategy; `None` if that number is
-/// unknown.
+/// Translates the custom object's strategy into a Deployment strategy with the same pod counts. Returns `None` if those
+/// counts are unknown.
 fn strategy(custom: &Custom, document: &Document, spec: &Value) -> Option<Value> {
     let limits = custom.limits_pointer().and_then(|pointer| document.json.pointer(pointer)).unwrap_or(&Value::Null);
     let limit = |name: &str, default: &str| if limits[name].is_null() { json!(default) } else { limits[name].clone() };

@@ -1,4 +1,4 @@
-//! Claims, PersistentVolumes and StorageClasses.
+//! Reads PersistentVolumeClaims, PersistentVolumes and StorageClasses.
 
 use serde_json::Value;
 use squall_api::core::v1::PersistentVolumeClaimSpec;
@@ -77,7 +77,7 @@ impl Claim {
         self.has_mode("ReadWriteMany") || self.has_mode("ReadOnlyMany")
     }
 
-    /// Whether a new claim like this one starts with the data of a volume or a snapshot.
+    /// Whether the claim gets its initial data from an existing volume or a snapshot.
     #[must_use]
     pub const fn has_source(&self) -> bool {
         self.spec.data_source.is_some() || self.spec.data_source_ref.is_some() || !self.spec.volume_name.is_empty()
@@ -98,7 +98,7 @@ impl Volume {
 }
 
 impl StorageClass {
-    /// Reads a StorageClass of the manifests or of a cluster.
+    /// Reads a StorageClass, which may come from the manifests or from a cluster.
     #[must_use]
     pub fn read(json: &Value) -> Self {
         Self {

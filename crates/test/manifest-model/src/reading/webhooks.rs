@@ -14,14 +14,14 @@ pub struct Webhook {
     pub name: String,
     /// Whether requests are rejected while the webhook is down.
     pub fails_closed: bool,
-    /// The namespace and the name of its Service; empty if it has a URL.
+    /// The namespace and the name of its Service; empty if the webhook has a URL instead.
     pub service: [String; 2],
     namespace_selector: Option<LabelSelector>,
     object_selector: Option<LabelSelector>,
     rules: Vec<WebhookRule>,
 }
 
-/// A write that admission sees.
+/// An API write request that goes through admission.
 #[derive(Debug, Clone, Copy)]
 pub struct AdmissionRequest<'a> {
     /// `CREATE` or `UPDATE`.

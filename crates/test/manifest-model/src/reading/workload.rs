@@ -1,4 +1,4 @@
-//! The fields of a Deployment, a StatefulSet or a DaemonSet, apart from its pod template.
+//! The fields of a Deployment, a StatefulSet or a DaemonSet. The pod template is not included.
 
 use serde_json::Value;
 use squall_api::intstr::IntOrString;

@@ -14,10 +14,10 @@ use crate::edit::rendering::{default_of, is_empty};
 const MAX_GUESSES: usize = 5;
 /// The keys that switch a feature on.
 const SWITCHES: [&str; 3] = ["enabled", "create", "enable"];
-/// The keys of values such as `extraDeploy`, which list objects for the chart to deploy unchanged.
+/// The keys of values such as `extraDeploy`. Such a value lists extra objects, and the chart deploys them unchanged.
 const OBJECT_LISTS: [&str; 6] =
     ["extraobjects", "extradeploy", "extramanifests", "extraresources", "extratemplates", "additionalobjects"];
-/// The field of a PodDisruptionBudget that older charts cannot set.
+/// The PodDisruptionBudget field that older charts cannot set.
 pub const EVICTION_POLICY: &str = "unhealthyPodEvictionPolicy";
 
 /// A wanted change to a rendered object.
@@ -32,14 +32,14 @@ pub struct Goal<'a> {
     pub template: &'a str,
 }
 
-/// Values to try.
+/// A set of Helm values to try.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Candidate {
     /// The pointer of the value that is expected to control the field.
     pub pointer: String,
-    /// The changes of the values.
+    /// The edits to the chart's values.
     pub changes: Vec<Change>,
-    /// Whether the values turn on or tune a probe or hook that is built into the chart. The rendered result may then
+    /// Whether the values enable or configure one of the chart's built-in probes or hooks. The rendered result may then
     /// differ from the verified fix.
     pub is_preset: bool,
 }
@@ -109,7 +109,8 @@ fn for_object(mut clues: Clues<'_>, goal: Goal<'_>, object: &Value) -> Vec<Candi
         for guess in guesses.iter().take(MAX_GUESSES) {
             candidates.extend(Slot::new(catalog, &guess.pointer).for_budget(&object["spec"], pods));
         }
-        // A chart that adds a budget by itself may still have a value for the budget's eviction policy.
+        // Some charts create a budget automatically. Such a chart may still offer a value for the budget's eviction
+        // policy.
         clues.fields.extend(words(EVICTION_POLICY));
         let values = clues.guesses(&["evictionpolicy"], &Value::Null);
         if let Some((guess, policy)) = values.first().zip(object["spec"].get(EVICTION_POLICY)) {
@@ -150,7 +151,7 @@ impl<'a> Slot<'a> {
         Self { catalog, pointer, current: catalog.values.pointer(pointer).unwrap_or(&Value::Null) }
     }
 
-    /// Returns the candidates that may produce `field` through this value, with the smallest edit first.
+    /// Returns the edits of this value that may produce `field`. The smallest edit comes first.
     fn for_field(&self, field: &Field<'_>) -> Vec<Candidate> {
         let Field { old, new, inner, .. } = *field;
         let replaced = |value: Value| self.candidate(vec![self.set("", value)]);
@@ -174,7 +175,7 @@ impl<'a> Slot<'a> {
             }
             (Value::Bool(false), _) if old.is_null() => vec![preset(true.into())],
             (Value::Bool(_), _) => Vec::new(),
-            // For example, `strategy: Recreate` stands for `strategy.type`.
+            // A string value may stand for one nested field. For example, `strategy: Recreate` sets `strategy.type`.
             (Value::String(_), _) if old.pointer(inner) == Some(self.current) => {
                 new.pointer(inner).cloned().map(replaced).into_iter().collect()
             }
@@ -213,8 +214,8 @@ impl<'a> Slot<'a> {
         variants.map(|changes| self.candidate(changes)).collect()
     }
 
-    /// Translates `inner` from a pointer into the `rendered` list to a pointer into this Helm value. The item's index
-    /// may differ, because the value may have only some of the items.
+    /// Translates `inner` into a pointer within this Helm value. `inner` points into the `rendered` list. The item's
+    /// index may differ, because the value may have only some of the items.
     fn same_item(&self, rendered: &Value, inner: &str) -> Option<String> {
         let (item, rest) = inner.split_at(inner[1..].find('/').map_or(inner.len(), |end| end + 1));
         let item = rendered.pointer(item)?;
@@ -222,7 +223,7 @@ impl<'a> Slot<'a> {
         Some(format!("/{}{rest}", self.current.as_array()?.iter().position(is_same)?))
     }
 
-    /// Returns the changes that switch this value on, such as `pdb.create` or `lifecycleEnabled`.
+    /// Returns the changes that switch this value on. They set keys such as `pdb.create` or `lifecycleEnabled`.
     fn switches(&self) -> Vec<Change> {
         let is_off = |switch: &String| {
             let pointer = format!("{}{switch}", self.pointer);

@@ -9,7 +9,7 @@ use squall_manifest_model::{items, text};
 
 use crate::edit::merge::merge;
 
-/// The maximum number of schema nodes that are visited. References can form cycles.
+/// The maximum number of schema nodes to visit. A limit is needed because `$ref`s can form cycles.
 const MAX_SCHEMA_NODES: usize = 20_000;
 /// The maximum number of charts that are visited. A subchart is visited once for each alias, so the number can grow
 /// exponentially with nesting.
@@ -26,7 +26,8 @@ pub struct Catalog {
     pub pointers: BTreeSet<String>,
     /// The templates, by a path such as `charts/redis/templates/service.yaml`.
     pub templates: BTreeMap<String, Template>,
-    /// The fields that templates read from a variable or from the context `.`, such as `lifecycle` in `$app.lifecycle`.
+    /// The fields that templates read from a variable or from the dot (`.`). An example is `lifecycle` in
+    /// `$app.lifecycle`.
     pub relative_fields: BTreeSet<String>,
     /// The whole paths of the `relative_fields` as JSON pointers, such as `/pdb/enabled` for `$app.pdb.enabled`.
     pub relative_paths: BTreeSet<String>,
@@ -54,7 +55,7 @@ impl Catalog {
         Self { values, ..catalog }
     }
 
-    /// Returns the key of a value, or the name of an item of a list.
+    /// Returns the key of a value. For a list item, returns the item's `name`.
     pub fn name_of<'a>(&'a self, pointer: &'a str) -> &'a str {
         let (parent, key) = pointer.rsplit_once('/').unwrap_or_default();
         let is_item = self.values.pointer(parent).is_some_and(Value::is_array);
@@ -70,7 +71,7 @@ impl Catalog {
         }
         for subchart in &chart.subcharts {
             for name in names_of(subchart, chart) {
-                // The templates of a library are included with the values of the chart that uses them.
+                // The templates of a library chart read the values of the parent chart.
                 let is_library = subchart.definition["type"] == "library";
                 let scope = if is_library { scope.to_owned() } else { format!("{scope}/{}", escape(name)) };
                 values[name] = self.add_chart(subchart, &scope, &format!("{directory}charts/{name}/"));
@@ -139,7 +140,8 @@ impl Catalog {
     }
 }
 
-/// Returns the keys of a subchart in its parent's values: the subchart's aliases, or else its name.
+/// Returns the keys under which the parent chart keeps a subchart's values. These keys are the subchart's aliases, or
+/// else its name.
 fn names_of<'a>(subchart: &'a ChartParts, parent: &'a ChartParts) -> BTreeSet<&'a str> {
     let name = text(&subchart.definition, "/name");
     let dependencies = items(&parent.definition, "/dependencies").filter(|dependency| dependency["name"] == name);

@@ -17,7 +17,7 @@ pub enum Destination<'a> {
     UserFile(PathBuf),
     /// The `values.yaml` of a chart in the project.
     Defaults(PathBuf),
-    /// The field at a JSON pointer in a `HelmRelease` or an `Application`; `None` if several fields are possible.
+    /// A field of a `HelmRelease` or an `Application`. The JSON pointer is `None` if several fields are possible.
     Release(&'a Document, Option<String>),
     /// The chart is not in the project, and the user has no values file.
     Nowhere,
@@ -125,7 +125,8 @@ impl<'a> Destination<'a> {
                 };
                 Ok(fields.iter().map(field).collect::<Result<Vec<_>>>()?.concat())
             }
-            // Null removes a default only in a user's values. In the chart's own `values.yaml`, delete the key instead.
+            // A null removes a default only if the null is in a user's values. In the chart's own `values.yaml`, delete
+            // the key instead.
             (_, Value::Null) if matches!(self, Self::Defaults(_)) => {
                 ensure!(!old.is_null(), "only a file of --values can remove a default of a subchart");
                 Ok(vec![Change::Remove { document: 0, pointer: pointer.to_owned() }])
@@ -141,7 +142,8 @@ impl<'a> Destination<'a> {
     }
 }
 
-/// Returns the JSON pointer of the values that take precedence in a `HelmRelease` or an `Application`.
+/// Returns the JSON pointer of the values in a `HelmRelease` or an `Application`. If the object has several values
+/// fields, chooses the field that takes precedence.
 fn values_pointer(release: &Document) -> Option<String> {
     if release.kind() == "HelmRelease" {
         return Some("/spec/values".to_owned());

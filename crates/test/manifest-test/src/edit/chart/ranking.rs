@@ -13,28 +13,29 @@ use crate::edit::rendering::is_empty;
 /// of the value.
 const USED: i32 = 8;
 const PARENT_USED: i32 = 3;
-/// The points for a value that equals the rendered field. A number that differs from the field loses this many points.
+/// The points for a value that equals the rendered field. If the two are different numbers, these points are
+/// subtracted.
 const SAME_VALUE: i32 = 6;
-/// The points for each word that occurs both in a value's path and in `Clues::names`. `UNRELATED_WORD` applies to each
-/// unrelated word.
+/// The points for each word of a value's path. `RELATED_WORD` applies if the word occurs in `Clues::names`, and
+/// `UNRELATED_WORD` applies otherwise. Neutral words and the words in `Clues::fields` get no points.
 const RELATED_WORD: i32 = 2;
 const UNRELATED_WORD: i32 = -3;
-/// The points for a value of a component that is switched off.
+/// The points for a value of a disabled component.
 const DISABLED: i32 = -10;
-/// The points for a value whose full path appears nowhere in the chart, and is therefore guessed.
+/// The points for a value with a guessed path. The full path appears nowhere in the chart.
 const GUESSED: i32 = -4;
 /// The score below which a value is not tried.
 const MIN_SCORE: i32 = -3;
-/// The words that say nothing about the component that a value belongs to.
+/// The words that do not help to identify a value's component.
 const NEUTRAL_WORDS: &str = "additional autoscaling budget config container count custom deploy deployment disruption \
                              extra hook hooks hpa manifests objects pdb pod replica resources sidecars sleep update";
 
-/// What is known about the object that a value has to change.
+/// What is known about the rendered object that needs the change.
 pub struct Clues<'a> {
     pub catalog: &'a Catalog,
     /// The templates that may read the value.
     pub templates: Vec<&'a Template>,
-    /// The JSON pointer of the values of the object's chart, such as `/redis` for a subchart.
+    /// The JSON pointer under which the object's chart keeps its values, such as `/redis` for a subchart.
     pub scope: &'a str,
     /// The words in the names of the object, its template and its container.
     pub names: BTreeSet<String>,
@@ -58,8 +59,8 @@ impl Clues<'_> {
         };
         let catalog = self.catalog;
         let fields: Vec<&String> = catalog.relative_fields.iter().filter(|field| matches(field)).collect();
-        // If a subchart does not contain the object, leave out its values. A fix in those values would be lost when the
-        // subchart is disabled or replaced.
+        // Leave out the values of subcharts that do not contain the object. A fix in those values would be lost if the
+        // subchart were disabled or replaced.
         let scopes = catalog.templates.values().map(|template| template.scope.as_str());
         let subcharts: BTreeSet<&str> = scopes.filter(|scope| !is_within(self.scope, scope)).collect();
         let is_own = |pointer: &str| {
