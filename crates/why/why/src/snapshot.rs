@@ -30,10 +30,10 @@ pub struct Snapshot {
     walk: Mutex<Walk>,
 }
 
-/// The position of a walk through the graph of who waits for whom.
+/// The progress of the search for a root cause. See the `root_cause::graph` module.
 #[derive(Debug, Default)]
 pub(crate) struct Walk {
-    /// The objects from the diagnosed one to the current one.
+    /// The objects on the current path, starting with the diagnosed object.
     pub path: Vec<Target>,
     pub visits: usize,
 }
@@ -87,7 +87,7 @@ pub(crate) enum Response {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ServedKind {
     pub kind: Kind,
-    /// Whether the kind has a status subresource, so that a controller probably reports on its objects.
+    /// Whether the kind has a status subresource. If so, a controller probably writes the status of its objects.
     pub has_status: bool,
 }
 
@@ -192,13 +192,14 @@ impl Snapshot {
         Some(objects.iter().filter(|object| namespace.is_empty() || object.meta().namespace == namespace).collect())
     }
 
-    /// Like [`Self::list`] for a [kind's name](Self::kind). Returns nothing if the kind is unknown or cannot be read.
+    /// Like [`Self::list`], but takes the [name of a kind](Self::kind). Returns nothing if the kind is unknown or
+    /// cannot be read.
     pub(crate) fn all(&self, kind: &str, namespace: &str) -> Vec<&Object> {
         let list = |kind: Kind| self.list(kind, if kind.info().is_namespaced() { namespace } else { "" });
         self.kind(kind).and_then(list).unwrap_or_default()
     }
 
-    /// Returns the kind that a name like `jobs`, `Job` or `Certificate.cert-manager.io` means.
+    /// Looks up a kind by a name like `jobs`, `Job` or `Certificate.cert-manager.io`.
     pub(crate) fn kind(&self, name: &str) -> Option<Kind> {
         Kind::from_user_name(name).or_else(|| {
             let (name, group) = name.split_once('.').unwrap_or((name, ""));
@@ -248,7 +249,7 @@ impl Snapshot {
         events
     }
 
-    /// Returns the newest event of an object with one of these reasons.
+    /// Returns an object's newest event that has one of these reasons.
     pub(crate) fn last_event(&self, object: &ObjectMeta, reasons: &[&str]) -> Option<&Event> {
         self.events(object).into_iter().find(|event| reasons.contains(&event.reason.as_str()))
     }

@@ -24,7 +24,8 @@ const SUPPORTING_KINDS: [&str; 9] = [
     "validatingwebhookconfigurations",
 ];
 
-/// Returns the built-in kinds to search for an object given only by name, most likely first.
+/// Returns the built-in kinds that can be explained. If the user gives a name without a kind, the kinds are searched in
+/// this order.
 pub fn explainable_kinds() -> impl Iterator<Item = Kind> {
     [
         Kind::Deployment,
@@ -85,8 +86,8 @@ pub fn custom_objects<'a>(snapshot: &'a Snapshot, namespace: &str) -> Vec<&'a Ob
     let kinds = snapshot.custom_kinds().iter().map(|served| served.kind);
     let kinds = kinds.filter(|kind| namespace.is_empty() || kind.info().is_namespaced());
     let mut objects: Vec<&Object> = kinds.filter_map(|kind| snapshot.list(kind, namespace)).flatten().collect();
-    // Skip objects whose custom owner is diagnosed too. Controllers keep failed objects as history, as Argo does with
-    // AnalysisRuns, so only the owner's status shows whether a failure matters.
+    // Skip an object if its owner is in this list too. Only the owner's status shows whether a failure matters, because
+    // controllers keep failed objects as history. Argo does so with AnalysisRuns.
     let owners: BTreeSet<&str> = objects.iter().map(|object| object.meta().uid.as_str()).collect();
     objects.retain(|object| {
         object.meta().deletion_timestamp.is_some()
@@ -115,7 +116,7 @@ pub fn supporting_objects<'a>(snapshot: &'a Snapshot, namespace: &str) -> Vec<&'
     objects
 }
 
-/// Counts the objects that a survey has read, by kind.
+/// Counts the examined objects of each kind.
 pub fn examined(snapshot: &Snapshot, namespace: &str) -> Vec<String> {
     let kinds = explainable_kinds()
         .filter(|kind| *kind != Kind::Namespace)

@@ -1,4 +1,5 @@
-//! A Flux object waits for its dependencies, its Helm release, and the objects that it has applied.
+//! Diagnoses Flux objects. A Flux object waits for its dependencies, its Helm release, and the objects that it has
+//! applied.
 
 use serde_json::json;
 use squall_api::Object;
@@ -13,7 +14,7 @@ use crate::snapshot::Snapshot;
 use crate::text::{items, mentions, string};
 
 const HELM_RELEASES: &str = "helmreleases.helm.toolkit.fluxcd.io";
-/// The built-in kinds that are searched for the objects of a Kustomization.
+/// The built-in kinds in which [`inventory`] looks for Flux's labels.
 const APPLIED: [&str; 7] = ["deployments", "statefulsets", "daemonsets", "jobs", "pvc", "services", "namespaces"];
 
 pub fn is_flux(object: &Object) -> bool {
@@ -35,8 +36,8 @@ pub fn dependency(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     })
 }
 
-/// Returns the objects that a Kustomization has applied. It also searches by Flux's labels, because the status omits
-/// pruned objects and the objects of an unfinished reconciliation.
+/// Returns the objects that a Kustomization has applied. Its status omits pruned objects, and the objects of an
+/// unfinished reconciliation. So this function also searches by Flux's labels.
 pub fn inventory<'a>(snapshot: &'a Snapshot, object: &Object) -> Vec<&'a Object> {
     let (json, meta) = (object.to_json(), object.meta());
     if object.kind().info().kind != "Kustomization" || is_remote(&json) {
@@ -59,7 +60,7 @@ pub fn inventory<'a>(snapshot: &'a Snapshot, object: &Object) -> Vec<&'a Object>
     listed.chain(labeled).filter(|it| seen.insert(Target::from(*it))).collect()
 }
 
-/// Finds which of its applied objects a Kustomization waits for. `message` is from the Kustomization's status.
+/// Finds the applied object that blocks a Kustomization. `message` is from the Kustomization's status.
 pub fn applied(snapshot: &Snapshot, object: &Object, message: &str) -> Option<Finding> {
     let waits = object.to_json()["spec"]["wait"] == true || mentions(message, &["health", "progress", "timeout"]);
     let awaited = inventory(snapshot, object).into_iter().filter(|it| waits || it.meta().deletion_timestamp.is_some());
@@ -110,7 +111,7 @@ pub fn reconcile(snapshot: &Snapshot, object: &Object) -> Option<Remedy> {
     is_flux(object).then(|| Remedy::new("make Flux reconcile it now", [request]))
 }
 
-/// Adds advice about Flux's retries and timeouts to the finding of a Flux object.
+/// Adds advice about Flux's retries and timeouts to `finding`.
 pub fn with_advice(object: &Object, finding: Finding) -> Finding {
     let status = object.to_json()["status"].to_string();
     let has_given_up = mentions(&status, &["retriesexceeded", "retries exhausted", "missingrollbacktarget"]);

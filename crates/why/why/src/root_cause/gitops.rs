@@ -1,6 +1,6 @@
-//! An Argo CD Application waits for its hooks and what it has deployed.
+//! Diagnoses Argo CD Applications. An Application waits for its hooks and for the objects that it has deployed.
 //!
-//! The functions that find an Application's destination and deployed objects also work for Flux objects.
+//! [`is_remote`], [`deployed`] and [`namespace`] also work for Flux objects.
 
 use serde_json::Value;
 use squall_api::{Kind, Object};
@@ -23,7 +23,7 @@ pub fn is_remote(json: &Value) -> bool {
         || !["", "in-cluster"].contains(&string(&destination["name"]))
 }
 
-/// Returns the hooks, resources and health checks that an object lists.
+/// Returns the hooks, resources and health checks that an Application or a Flux object may be waiting for.
 pub fn deployed(snapshot: &Snapshot, object: &Object) -> Vec<Target> {
     let json = object.to_json();
     let status = &json["status"];
@@ -44,7 +44,7 @@ pub fn namespace<'a>(object: &'a Object, json: &'a Value) -> &'a str {
     spec["destination"]["namespace"].as_str().or(spec["targetNamespace"].as_str()).unwrap_or(&object.meta().namespace)
 }
 
-/// Returns the Applications and Flux objects in other namespaces that deploy to `target`.
+/// Returns the Applications and Flux objects that deploy to the namespace `target` from another namespace.
 pub fn deployers<'a>(snapshot: &'a Snapshot, target: &str) -> Vec<&'a Object> {
     let kinds = snapshot.custom_kinds().iter().map(|served| served.kind);
     let kinds = kinds.filter(|kind| ["Application", "HelmRelease", "Kustomization"].contains(&kind.info().kind));
@@ -70,7 +70,7 @@ pub fn deletion(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     graph::worst(jobs.into_iter().filter(is_hook).filter_map(|job| graph::related(snapshot, job)))
 }
 
-/// Diagnoses an Argo CD Application. `own` is what its conditions and its health say.
+/// Diagnoses an Argo CD Application. `own` is the diagnosis from its conditions and its health alone.
 pub fn application(snapshot: &Snapshot, object: &Object, own: Finding) -> Finding {
     let json = object.to_json();
     let (status, namespace) = (&json["status"], namespace(object, &json));
@@ -152,7 +152,7 @@ fn rejected_write(snapshot: &Snapshot, json: &Value, namespace: &str) -> Option<
     Some(finding.advise("remove the cause in the source, and sync again"))
 }
 
-/// Describes an object that an Application still waits for, although nothing blocks the object.
+/// Describes an outdated wait: the Application still waits for an object, but nothing blocks that object.
 fn stale_wait(snapshot: &Snapshot, object: &Object, json: &Value) -> Option<Finding> {
     let (namespace, message) = (namespace(object, json), string(&json["status"]["operationState"]["message"]));
     let unhealthy = items(&json["status"]["resources"])

@@ -1,8 +1,8 @@
-//! Walks the graph of who waits for whom.
+//! Walks from a blocked object to its root cause, through a graph of objects that wait for each other.
 //!
-//! The nodes are objects. An edge leads from a waiting object to the object that it waits for. Each kind has a module
-//! that finds the edges of that kind, and follows them with [`blocker`]. This module finds cycles, bounds the walk, and
-//! chooses among several blockers.
+//! An edge leads from a waiting object to the object that it waits for. The module for an object's kind finds the
+//! object's edges, and follows them with [`blocker`]. This module finds cycles, bounds the walk, and chooses among
+//! several blockers.
 
 use std::cmp::Reverse;
 
@@ -32,10 +32,10 @@ pub fn blocker(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     Some(visit(snapshot, object)).filter(|found| found.outlook != Outlook::Complete)
 }
 
-/// Diagnoses an object that another one owns, deploys or refers to.
+/// Like [`blocker`], for a weaker relation: another object owns, deploys or refers to `object`.
 ///
-/// Such relations are often mutual, so a cycle does not count as a deadlock. A budget that allows no eviction, or a
-/// Service without endpoints, does not block its owner.
+/// Such relations are often mutual, so a cycle does not count as a deadlock. An owner is not blocked by an exhausted
+/// disruption budget, or by a Service without endpoints.
 pub fn related(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     let is_on_path = snapshot.walk().path.contains(&object.into());
     let found = match object.kind() {
@@ -77,7 +77,7 @@ pub fn worst(blockers: impl IntoIterator<Item = Finding>) -> Option<Finding> {
     let mut blockers = blockers.into_iter();
     let mut worst = blockers.next()?;
     let causes = |other: Finding| {
-        // For a Service, also keep the second link, which names the webhook or the API that needs the Service.
+        // For a Service, also keep the second link, which names the Service's user, such as a webhook.
         let is_service = other.chain.first().is_some_and(|root| root.target.kind == Kind::Service);
         other.chain.into_iter().take(if is_service { 2 } else { 1 }).chain(other.other_causes)
     };
@@ -90,8 +90,8 @@ pub fn worst(blockers: impl IntoIterator<Item = Finding>) -> Option<Finding> {
     Some(worst)
 }
 
-/// Returns the objects that `owner` owns. It searches the `built_in` kinds and the custom kinds of the owner's
-/// operator. In a foreground deletion, it searches all custom kinds.
+/// Returns the objects that `owner` owns. Searches the `built_in` kinds, and the custom kinds that belong to the same
+/// operator as `owner`. In a foreground deletion, searches all custom kinds.
 pub fn dependents<'a>(snapshot: &'a Snapshot, owner: &Object, built_in: &[&str]) -> Vec<&'a Object> {
     // An operator's kinds share a domain, as `cert-manager.io` and `acme.cert-manager.io` do.
     let domain = |kind: Kind| kind.info().group.rsplit('.').take(2).collect::<Vec<_>>();

@@ -16,16 +16,17 @@ use crate::text::mentions;
 /// Words that are common in the names of scratch volumes. A new pod recreates the files of such a volume.
 const SCRATCH_WORDS: [&str; 11] =
     ["tmp", "temp", "cache", "scratch", "logs", "shm", "sock", "conf", "cert", "istio", "linkerd"];
-/// The fields, in lower case, that protect a workload or its neighbors.
+/// A patch that mentions one of these fields may remove a protection. The names are in lower case.
 const PROTECTIONS: [&str; 7] =
     ["readinessgates", "schedulinggates", "affinity", "whenunsatisfiable", "/requests", "partition", "/taints"];
 
 /// What a write would lose. Later variants are worse.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Loss {
-    /// The user can undo the write. The remedy comes after the harmless ones, and has a trade-off.
+    /// The user can undo the write. The remedy is listed after the harmless remedies, with a warning.
     Reversible(&'static str),
-    /// Only the user can tell whether the write is safe. The remedy becomes the last advice, without a command.
+    /// Only the user can tell whether the write is safe. The remedy is only described as a last resort, without a
+    /// command.
     Grave(String),
 }
 
@@ -48,7 +49,7 @@ pub fn review(snapshot: &Snapshot, mut finding: Finding) -> Finding {
     finding.remedies(costly)
 }
 
-/// Returns whether all containers of a pod run. Such a pod may hold state even if it is not ready.
+/// Returns whether all containers of a pod are running. Such a pod may hold state even if it is not ready.
 pub fn is_working(pod: &Pod) -> bool {
     pod.status.phase == "Running" && pod.status.container_statuses.iter().all(|it| it.state.running.is_some())
 }

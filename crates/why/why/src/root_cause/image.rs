@@ -85,7 +85,7 @@ pub fn diagnose(workload: &Workload<'_>, pod: &Pod, container: &Container, waiti
         .external()
 }
 
-/// Corrects a URL, stray spaces, or a misspelling of the previous revision's repository.
+/// Corrects an image name. Removes a URL scheme and stray spaces, or restores the spelling that `old_image` had.
 fn corrected(image: &str, old_image: Option<&str>) -> Option<String> {
     let cleaned = image.trim().trim_start_matches("https://").trim_start_matches("http://");
     if cleaned != image {
@@ -96,7 +96,7 @@ fn corrected(image: &str, old_image: Option<&str>) -> Option<String> {
     Some(format!("{similar}:{}", tag?))
 }
 
-/// Finds a pull secret that the pod should have: from its service account, the previous revision, or the namespace.
+/// Proposes a pull secret for the pod. Looks in its service account, in the previous revision, and in the namespace.
 fn pull_secret(workload: &Workload<'_>, pod: &Pod, missing: &[String]) -> Option<Remedy> {
     let snapshot = workload.snapshot;
     let namespace = &pod.metadata.namespace;

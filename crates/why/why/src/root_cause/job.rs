@@ -1,4 +1,4 @@
-//! A CronJob waits for its Job, and a Job waits for every container of its pods to end.
+//! Diagnoses Jobs and CronJobs. A CronJob waits for its Job, and a Job waits until all containers of its pods end.
 
 use squall_api::Object;
 use squall_api::batch::v1::{CronJob, Job};
@@ -16,7 +16,7 @@ use crate::snapshot::Snapshot;
 use crate::symptom::{container_statuses, urgency};
 use crate::text::{format_duration, mentions, trimmed};
 
-/// Diagnoses a Job. `own` is what its status says.
+/// Diagnoses a Job. `own` is the diagnosis from its status alone.
 pub fn diagnose(workload: &Workload<'_>, job: &Job, own: Finding) -> Finding {
     let (snapshot, object) = (workload.snapshot, workload.object);
     let has = |kind: &str| job.status.conditions.iter().any(|it| it.r#type == kind && it.status == "True");
@@ -108,7 +108,8 @@ pub fn failed_pod(workload: &Workload<'_>, pod: &Pod) -> Finding {
     connection::follow(workload, pod, own.because(output::known_cause(workload, pod, log)).with_log(log))
 }
 
-/// Diagnoses a pod that should run to completion but is still running. All of its containers must have started.
+/// Diagnoses a pod that should run to completion but is still running. Returns `None` if a container is still waiting
+/// to start.
 pub fn unfinished_pod(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
     let snapshot = workload.snapshot;
     let statuses = &pod.status.container_statuses;
@@ -130,8 +131,8 @@ pub fn unfinished_pod(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
             "if {names} only assists, make it a native sidecar (an init container with restartPolicy: Always), or \
              stop it when the work ends; for an injected container, configure its injector to do so"
         ));
-        // Only containers that look like sidecars make the pod stuck. A second worker may rightly run for much longer
-        // than the first.
+        // The pod counts as stuck only if all running containers look like sidecars. A second worker may rightly run
+        // for much longer than the first.
         let assists = |status: &&ContainerStatus| {
             mentions(&status.name, &["proxy", "sidecar", "agent", "envoy"])
                 || container(&pod.spec, &status.name).is_some_and(|it| !it.ports.is_empty())
@@ -156,7 +157,7 @@ pub fn unfinished_pod(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
     })
 }
 
-/// Diagnoses a CronJob. `own` is what its status says.
+/// Diagnoses a CronJob. `own` is the diagnosis from its status alone.
 pub fn of_cron_job(snapshot: &Snapshot, object: &Object, cron_job: &CronJob, own: Finding) -> Finding {
     if matches!(own.reason, Reason::Suspended | Reason::Schedule | Reason::TimeZone) {
         return own;

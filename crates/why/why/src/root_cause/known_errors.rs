@@ -26,10 +26,11 @@ struct KnownError {
     meaning: String,
 }
 
-/// Explains a finding's error in the first advice. Does nothing if the finding has a remedy other than a rollback.
+/// Looks for a well-known error in `finding`, and inserts its meaning as the first piece of advice. Does nothing if the
+/// finding has a remedy other than a rollback.
 pub fn explain(mut finding: Finding) -> Finding {
     use Reason::{BackOff, BackoffLimit, Condition, CrashLoop, Failed, Init, Probe, ProbeKills, Running, Sync};
-    // Search the later links and the log only if the root cause is vague, like a crash loop. If the root cause is
+    // Search the rest of the chain and the log only for a vague root cause, like a crash loop. If the root cause is
     // specific, the errors in those places are just its effects.
     let is_symptom = matches!(
         finding.reason,

@@ -1,4 +1,4 @@
-//! Diagnoses pods that a LimitRange rejects. This includes pods that become invalid through the LimitRange's defaults.
+//! Diagnoses pods that a LimitRange rejects. This includes a pod that is invalid only after the defaults are applied.
 
 use serde_json::Value;
 use squall_api::core::v1::{PodSpec, ResourceRequirements};

@@ -1,8 +1,9 @@
 //! Finds the root cause of a blocked object, and proposes remedies.
 //!
 //! `graph` walks from an object to the objects that it waits for. At each object, `dispatch` selects the module for its
-//! kind. The modules for workloads find the pod that the controller waits for. `pod` then selects a module by that
-//! pod's stage. Each module returns a `Finding` with a chain of causes, and the caller appends the next link.
+//! kind. The modules for workloads find the pod that the controller waits for. `pod` then selects a module for that
+//! pod's stage, such as scheduling or the image pull. Each module returns a `Finding` with a chain of causes, and the
+//! caller appends its own object to the chain.
 //!
 //! A remedy never adds a new toleration, binds a volume that belongs to another claim, or disables an admission or
 //! security control. Where only such a change would help, the finding has advice instead. `harm` then judges each

@@ -16,11 +16,11 @@ use crate::snapshot::{Snapshot, as_event, as_pod, event_time};
 use crate::text::{counted, mentions, string, trimmed};
 
 const MAX_SHOWN: usize = 10;
-/// Further kinds to read if the survey of a namespace finds no problem. They are read only if the user may list nodes.
+/// The additional kinds to read if nothing in a namespace is stuck. They are read only if the user may list nodes.
 const FURTHER_KINDS: [&str; 6] =
     ["namespaces", "customresourcedefinitions", "horizontalpodautoscalers", "networkpolicies", "roles", "rolebindings"];
 
-/// Adds observations to the finding of an object.
+/// Adds signs of trouble, such as recent warnings, to the diagnosis of `object`.
 pub fn extend(snapshot: &Snapshot, object: &Object, finding: Finding) -> Finding {
     if finding.outlook != Outlook::Complete {
         let is_vague =
@@ -53,7 +53,7 @@ pub fn extend(snapshot: &Snapshot, object: &Object, finding: Finding) -> Finding
         .also(warning)
 }
 
-/// Returns observations about a namespace in which nothing is known to be stuck.
+/// Returns the signs of trouble in a namespace. The caller has found no stuck object there.
 pub fn in_namespace(snapshot: &Snapshot, namespace: &str) -> Vec<Link> {
     let mut objects =
         [snapshot.all("ingresses", namespace), crate::survey::custom_objects(snapshot, namespace)].concat();
@@ -104,7 +104,7 @@ fn worrying_condition(object: &Object) -> Option<Finding> {
     Some(Finding::progressing(Reason::Condition, object, message))
 }
 
-/// Finds a pod that contradicts the healthy status of its workload, or that is ready but logs a problem.
+/// Finds a suspicious pod in a workload whose status is healthy. For example, the pod is unready or logs a problem.
 fn of_pods(workload: &Workload<'_>) -> Option<Finding> {
     let is_odd = |pod: &&Pod| match pod.metadata.deletion_timestamp {
         Some(_) => !pod.metadata.finalizers.is_empty() || super::termination::is_overdue(workload.snapshot, pod),

@@ -1,4 +1,4 @@
-//! A finalizer or a custom object waits for its controller.
+//! Finds and diagnoses the controller that is responsible for a finalizer or a custom object.
 //!
 //! Kubernetes does not record which workload is a controller. This module therefore guesses. It takes the words of the
 //! finalizer or the API group, and looks for them in each workload's name, namespace and images. The output marks the
@@ -22,9 +22,9 @@ const COMMON_WORDS: &str = "com org net dev k8s sigs kubernetes example finalize
                             resource resources controller operator manager system app apps api delete deletion";
 const CONTROLLER_WORDS: [&str; 5] = ["operator", "controller", "manager", "provider", "provisioner"];
 
-/// Words in a log line that suggest that a controller is postponing or skipping work.
+/// In a log line, these words suggest that a controller is postponing or skipping work.
 const DELAYS: [&str; 7] = ["skip", "keeping", "still ", "in use", "remaining", "ignoring", "panic"];
-/// The maximum number of pods of a controller whose logs are read.
+/// Logs are read from at most this many pods of a controller.
 const MAX_REPLICAS: usize = 3;
 
 /// Returns the Deployments, StatefulSets and DaemonSets of a namespace.
@@ -106,7 +106,8 @@ pub fn outage(snapshot: &Snapshot, object: &Object, duty: &str) -> Option<Findin
         .then(|| reference::absent(snapshot, account).so(controller, format!("{role}, and has lost its access")))
 }
 
-/// Finds why the controller for `duty` does not handle an object: it is down, logs an error, or watches elsewhere.
+/// Finds why the controller for `duty` does not handle an object. The controller may be down, log an error, or watch
+/// only other namespaces.
 pub fn blocker(snapshot: &Snapshot, object: &Object, duty: &str) -> Option<Finding> {
     if let Some(outage) = outage(snapshot, object, duty) {
         return Some(outage);
@@ -129,7 +130,7 @@ pub fn blocker(snapshot: &Snapshot, object: &Object, duty: &str) -> Option<Findi
     };
     let subjects =
         [object.kind().info().singular, "finalizer", "forbidden", "unauthorized", "leader", "no matches for"];
-    // An error that does not name the object may be about another one. Use such an error only if the object is being
+    // An error that does not name the object may be about another object. Use such an error only if the object is being
     // deleted, or if the object's status reports no failure.
     let is_silent =
         meta.deletion_timestamp.is_some() || !mentions(&object.to_json()["status"].to_string(), &["fail", "error"]);
@@ -164,7 +165,7 @@ fn role(controller: &Object, duty: &str) -> String {
     format!("(in namespace {}) seems to be the controller for {duty}", controller.meta().namespace)
 }
 
-/// Says what is known about a controller for which [`blocker`] found nothing.
+/// Returns a clause that describes the controller for `duty`. Use it when [`blocker`] has found no problem.
 pub fn describe(snapshot: &Snapshot, object: &Object, duty: &str) -> String {
     let is_read = snapshot.unanswered().is_empty();
     match find(snapshot, object, duty) {

@@ -13,7 +13,7 @@ use crate::remedy::{Action, Remedy, Target};
 use crate::snapshot::Log;
 use crate::text::{between, mentions, trimmed};
 
-/// Words in a log line about something that went wrong.
+/// In a log line, these words mean that something went wrong.
 pub const TROUBLE: [&str; 11] = [
     "err",
     "fail",
@@ -37,7 +37,8 @@ pub fn known_cause(workload: &Workload<'_>, pod: &Pod, log: Option<&Log>) -> Opt
     })
 }
 
-/// Adds a fatal error from the log as the cause of `own`. A probe that fails after such an error is not at fault.
+/// Adds a fatal error from the log as the cause of `own`, the pod's diagnosis so far. If a probe fails after such an
+/// error, the probe itself is not at fault.
 pub fn with_fatal_error(pod: &Pod, mut own: Finding) -> Finding {
     let Some(log) = &own.log else { return own };
     let is_fatal = |line: &&str| {
@@ -95,8 +96,8 @@ fn own_service(workload: &Workload<'_>, pod: &Pod, line: &str) -> Option<Finding
     Some(finding.so(Target::of(pod), "is not ready until this Service has endpoints").remedies([publish]))
 }
 
-/// Recognizes an error about a value that the kubelet has set. Each Service gives the pods of its namespace a variable
-/// like `WEB_PORT=tcp://10.96.0.7:80`, which an app may take for its own setting.
+/// Recognizes an app that mistakes a service link for its own setting. For each Service in the namespace, the kubelet
+/// sets a variable like `WEB_PORT=tcp://10.96.0.7:80`.
 fn service_link(workload: &Workload<'_>, pod: &Pod, line: &str) -> Option<Finding> {
     let is_about_value = pod.spec.enable_service_links != Some(false)
         && !mentions(line, &["connect", "refused", "timeout", "timed out"]);

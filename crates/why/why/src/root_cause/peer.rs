@@ -13,13 +13,13 @@ use crate::remedy::Target;
 use crate::snapshot::typed;
 use crate::text::mentions;
 
-/// Words in a log line about a setting or a file that a program lacks.
+/// In a log line, these words mean that the program lacks a setting or a file.
 const ABSENCE: [&str; 8] =
     ["missing", "required", "not set", "must be set", "undefined", "is empty", "no such file", "keyerror"];
 /// The maximum number of variables and mounts that a finding lists.
 const MAX_INPUTS: usize = 4;
 
-/// Adds what distinguishes a crashing container from its working peers.
+/// Compares a crashing container with its working peers, and adds the differences to the diagnosis `own`.
 pub fn with_difference(workload: &Workload<'_>, pod: &Pod, container: &Container, own: Finding) -> Finding {
     let (inputs, node) = (missing_inputs(workload, container, &own), only_node(workload, pod, &own));
     own.because(inputs).also(node)
@@ -46,7 +46,7 @@ fn missing_inputs(workload: &Workload<'_>, container: &Container, own: &Finding)
     })
 }
 
-/// Names the variables, their sources and the mounts of a container, without any value.
+/// Returns the names of a container's variables, `envFrom` sources and mounts. Values are left out.
 fn inputs(container: &Container) -> BTreeSet<String> {
     let sources = container.env_from.iter().flat_map(|from| {
         let map = from.config_map_ref.iter().map(|it| format!("envFrom configmap/{}", it.local_object_reference.name));

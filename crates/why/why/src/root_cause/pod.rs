@@ -56,8 +56,8 @@ pub fn diagnose(workload: &Workload<'_>, pod: &Pod) -> Finding {
     connection::follow(workload, pod, own)
 }
 
-/// Returns whether a live kubelet reports a failing container in `pod`. Such a pod can make its node unready, as a
-/// broken network plugin does.
+/// Returns whether the kubelet is alive and reports a failing container in `pod`. Such a pod may be the reason why its
+/// node is unready. An example is a broken network plugin.
 pub fn reports_failure(workload: &Workload<'_>, pod: &Pod) -> bool {
     let mut conditions =
         workload.snapshot.node(&pod.spec.node_name).into_iter().flat_map(|node| &node.status.conditions);
@@ -105,7 +105,7 @@ fn outdated_condition(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
     })
 }
 
-/// Removes `nodeName` from the template, unless the pods keep data on that node.
+/// Proposes to remove `nodeName` from the template. Returns `None` if the pods keep data on that node.
 pub fn unpin(workload: &Workload<'_>) -> Option<Remedy> {
     let remedy =
         workload.edit("remove nodeName, so that the scheduler chooses a node", |spec| spec.node_name.clear())?;
@@ -245,7 +245,7 @@ fn starting(workload: &Workload<'_>, pod: &Pod) -> Finding {
     };
     let mut warnings: Vec<&str> =
         current.filter(|event| is_setup(&event.reason)).map(|event| trimmed(&event.message)).collect();
-    // Put this generic timeout message last, because it keeps repeating after the warning that names the cause.
+    // Put this generic timeout message last. It keeps repeating, and would otherwise hide the warning with the cause.
     warnings.sort_by_key(|message| message.starts_with("Unable to attach or mount volumes"));
     let known = |message: &&str| {
         config::missing_source(workload, pod, message).or_else(|| attachment::multi_attach(workload, pod, message))
@@ -280,7 +280,7 @@ fn starting(workload: &Workload<'_>, pod: &Pod) -> Finding {
         .external()
 }
 
-/// Finds an unready pod of a DaemonSet on the same node. Network and storage plugins run as such pods.
+/// Finds an unready DaemonSet pod on the same node as `pod`. Network and storage plugins run as such pods.
 fn broken_agent(snapshot: &Snapshot, pod: &Pod) -> Option<Finding> {
     let is_agent = |pod: &Pod| pod.metadata.owner_references.iter().any(|owner| owner.kind == "DaemonSet");
     let neighbors = (!is_agent(pod)).then(|| snapshot.pods_on(&pod.spec.node_name))??;

@@ -15,7 +15,7 @@ use crate::text::{mentions, trimmed};
 
 /// How long an apparently misconfigured probe may fail before its pod counts as stuck.
 const MISCONFIGURED_SECONDS: i64 = 60;
-/// The time that a proposed startup probe allows.
+/// How long a proposed startup probe gives the app to start.
 const STARTUP_SECONDS: i32 = 600;
 const PATIENT_TIMEOUT_SECONDS: i32 = 10;
 
@@ -26,7 +26,7 @@ pub fn unready(workload: &Workload<'_>, pod: &Pod, container: &Container, status
         if is_starting { ("Startup", &container.startup_probe) } else { ("Readiness", &container.readiness_probe) };
     let since = status.state.running.as_ref().map(|running| running.started_at).unwrap_or_default().timestamp();
     let delay = i64::from(probe.as_ref().map_or(0, |probe| probe.initial_delay_seconds));
-    // Skip a startup probe. It has its own time limit, after which the kubelet restarts the container.
+    // A startup probe never counts as overdue here. If it fails for too long, the kubelet restarts the container.
     let has_failed_for = |seconds| !is_starting && workload.has_elapsed(pod, since, delay.saturating_add(seconds));
     let is_overdue = has_failed_for(workload.allowed_seconds());
     let event = last_failure(workload, pod, container, kind);
@@ -57,7 +57,8 @@ pub fn unready(workload: &Workload<'_>, pod: &Pod, container: &Container, status
     finding.remedies(workload.rollback()).with_log(log)
 }
 
-/// Diagnoses restarts by a liveness or startup probe. Returns `None` if no probe has restarted the container.
+/// Diagnoses a container that is restarted because its liveness or startup probe fails. Returns `None` if no probe has
+/// restarted the container.
 pub fn killed(workload: &Workload<'_>, pod: &Pod, container: &Container, log: Option<&Log>) -> Option<Finding> {
     let name = &container.name;
     let events = workload.snapshot.events(&pod.metadata);
@@ -93,7 +94,7 @@ pub fn killed(workload: &Workload<'_>, pod: &Pod, container: &Container, log: Op
     Some(finding.advise("correct the probe, or the endpoint that it checks"))
 }
 
-/// Proposes to recreate a stateless pod of a Deployment, if other pods of the newest revision are ready.
+/// Proposes to recreate a Deployment's stateless pod. Returns `None` if no pod of the newest revision is ready.
 fn replace_odd_pod(workload: &Workload<'_>, pod: &Pod) -> Option<Remedy> {
     let others_work = workload.active_pods().any(|other| !workload.is_old(other) && is_pod_ready(other));
     (others_work && matches!(workload.controller, Controller::Deployment(_)) && drain::is_stateless(pod))
@@ -118,7 +119,8 @@ struct Failure<'a> {
 }
 
 impl Failure<'_> {
-    /// Returns the corrections for which there is evidence. A probe is never removed, since it may be right to fail.
+    /// Returns the corrections for which there is evidence. A probe is never removed, because its failure may show a
+    /// real problem.
     fn corrections(&self) -> impl Iterator<Item = Remedy> {
         [self.restore(), self.correct_port(), self.correct_request(), self.extend_timeout()].into_iter().flatten()
     }

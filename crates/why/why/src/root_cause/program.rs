@@ -1,4 +1,4 @@
-//! Asks the [`Profiler`](crate::Profiler) what the program in a container does, and what may keep it from starting.
+//! Asks the [`Profiler`](crate::Profiler) what the program in a container does, and why it may fail to start.
 
 use squall_api::Kind;
 use squall_api::core::v1::{Container, Pod, Service};
@@ -12,7 +12,7 @@ use crate::remedy::Target;
 use crate::snapshot::{Snapshot, typed};
 use crate::symptom::container_statuses;
 
-/// Returns the failing container of `pod`. `own` is the pod's finding.
+/// Returns the failing container of `pod`. `own` is the pod's diagnosis so far.
 pub fn suspect<'a>(pod: &'a Pod, own: &Finding) -> Option<&'a Container> {
     let started = container_statuses(pod).filter(|it| it.state.running.is_some() || it.restart_count > 0);
     let unready = started.min_by_key(|status| status.ready).map(|status| &status.name);
@@ -49,7 +49,7 @@ pub fn profile(workload: &Workload<'_>, pod: &Pod, container: &Container) -> Opt
     snapshot.unanswered().is_empty().then(|| profiler(&request))?
 }
 
-/// Adds the problems that the rules of `squall test` find in a failing container.
+/// Checks a failing container with the rules of `squall test`, and adds their results to the diagnosis `own`.
 pub fn with_concerns(workload: &Workload<'_>, pod: &Pod, own: Finding) -> Finding {
     let Some(container) = suspect(pod, &own) else { return own };
     let Some(profile) = profile(workload, pod, container) else { return own };

@@ -124,7 +124,7 @@ fn usage(spec: &PodSpec, resource: &str) -> Option<Milli> {
     }
 }
 
-/// Raises the quota so that all replicas fit, plus one surge pod if a rollout is in progress.
+/// Raises the quota so that all replicas fit. During a rollout, it also makes room for one surge pod.
 fn raise(workload: &Workload<'_>, quota: Target, lines: &[Line]) -> Remedy {
     let pods = workload.desired.saturating_add(workload.old_pods().next().is_some().into());
     let needed = lines.iter().map(|line| (line, line.usage_with(pods).max(line.used.plus(line.each))));
@@ -135,7 +135,7 @@ fn raise(workload: &Workload<'_>, quota: Target, lines: &[Line]) -> Remedy {
         .but("the namespace may use more of the cluster, which is for the quota's owner to decide")
 }
 
-/// Diagnoses pods that omit a request or limit that the quota requires. `demand` is the list in the rejection, like
+/// Diagnoses pods that lack a required request or limit. `demand` is the list in the rejection, like
 /// `limits.cpu for: app,proxy; limits.memory for: app`.
 fn unspecified(workload: &Workload<'_>, target: Target, quota: &ResourceQuota, demand: &str) -> Finding {
     let template = &workload.template.spec;
@@ -174,8 +174,8 @@ fn unspecified(workload: &Workload<'_>, target: Target, quota: &ResourceQuota, d
         .advise("a LimitRange can set defaults for all containers of the namespace, including injected ones")
 }
 
-/// Returns a modest request or limit for one container. If possible, it is small enough that `shares` such containers
-/// fit into the remaining quota.
+/// Returns a modest request or limit for one container. If possible, the amount is at most the remaining quota divided
+/// by `shares`.
 fn guess(quota: &ResourceQuota, resource: &str, shares: i128) -> Milli {
     let (unit, request, limit) = if resource.ends_with("cpu") { (1, 100, 500) } else { (MEBIBYTE, 128, 512) };
     let usual = if resource.starts_with("limits.") { limit } else { request };

@@ -13,7 +13,7 @@ use crate::remedy::Target;
 use crate::snapshot::{Snapshot, as_event, event_time};
 use crate::text::{between, mentions, string, trimmed};
 
-/// The maximum number of references of one object that are read.
+/// At most this many references are followed from one object.
 pub const MAX_REFERENCES: usize = 200;
 
 /// Follows an error message to the webhook, API or blocked object that it names.
@@ -93,7 +93,7 @@ pub fn last_warning(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     Some(finding.because(in_text(snapshot, &meta.namespace, &event.message)).external())
 }
 
-/// Reports a warning event about a deleted child of `owner`. A child is recognized by its name, which starts with the
+/// Finds a warning event about a deleted child of `owner`. A child is recognized by its name, which starts with the
 /// owner's name. Events older than `age_seconds` are ignored.
 pub fn deleted_child(snapshot: &Snapshot, owner: &Target, age_seconds: i64) -> Option<Finding> {
     let warnings = snapshot.selected(Kind::Event, &owner.namespace, "", "type=Warning")?.iter().filter_map(as_event);
@@ -109,8 +109,7 @@ pub fn deleted_child(snapshot: &Snapshot, owner: &Target, age_seconds: i64) -> O
     })
 }
 
-/// Starts a chain with an object that does not exist. If a blocked custom object should create the missing object, the
-/// custom object becomes the cause.
+/// Reports a missing object as the root cause. A missing Secret may have a deeper cause, such as a blocked Certificate.
 pub fn absent(snapshot: &Snapshot, target: Target) -> Finding {
     let cause = producer(snapshot, &target);
     let namespace = snapshot.known(&Target::new(Kind::Namespace, "", &target.namespace));
@@ -149,9 +148,9 @@ pub fn objects<'a>(snapshot: &'a Snapshot, object: &Object) -> Vec<&'a Object> {
 /// Finds a reference to a missing object in the spec of a custom object.
 pub fn missing(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     let targets = object.kind().is_custom().then(|| in_fields(snapshot, object, &["spec"]))?;
-    // A reference may also name an object that is yet to be created. So report a missing object only if:
-    // - the status of `object` names it or says "not found",
-    // - its kind is a class, such as a StorageClass, or
+    // The controller may create the referenced object later. So report a missing object only if:
+    // - the status of `object` names the missing object or says "not found",
+    // - the missing object is a class, such as a StorageClass, or
     // - `object` is being deleted.
     let status = object.to_json()["status"].to_string();
     let needs_all = object.meta().deletion_timestamp.is_some() || mentions(&status, &["not found"]);
@@ -199,8 +198,8 @@ fn in_fields(snapshot: &Snapshot, object: &Object, parts: &[&str]) -> Vec<Target
             }
             (None, Value::String(name)) if field.ends_with("Name") => {
                 let kind = snapshot.kind(&field.trim_start_matches("bound").trim_end_matches("Name").to_lowercase());
-                // Ignore fields like `secretName` and `roleName`, which often name an object yet to be created, or
-                // something outside the cluster.
+                // Ignore fields like `secretName` and `roleName`. They often name a future object, or something outside
+                // the cluster.
                 let is_input = mentions(field, &["nodename", "accountname", "classname", "claimname"]);
                 let kind = kind
                     .filter(|it| *it != object.kind() && (is_input || it.info().group == object.kind().info().group));

@@ -1,4 +1,4 @@
-//! A Helm release waits for its hooks, and then for the objects that `helm --wait` checks.
+//! Diagnoses Helm releases. A release waits for its hooks, and then for the objects that `helm --wait` checks.
 
 use squall_api::{Kind, Object};
 
@@ -40,7 +40,7 @@ pub fn diagnose(snapshot: &Snapshot, release: &Object, namespace: &str) -> Findi
             it.kind().is_custom() || it.meta().deletion_timestamp.is_some() || it.meta().annotations.contains_key(HOOK)
         }));
     }
-    // Helm does not record a hook's release on the hook. If the usual labels are missing, use the hook's name.
+    // Helm does not annotate a hook with its release. If the usual labels are missing, guess from the hook's name.
     let belongs = |object: &&Object| {
         let meta = object.meta();
         let label = meta.labels.get("app.kubernetes.io/instance").or(meta.labels.get("release"));
@@ -96,7 +96,7 @@ pub fn diagnose(snapshot: &Snapshot, release: &Object, namespace: &str) -> Findi
     }
 }
 
-/// Returns the objects that the releases of `namespace` have in other namespaces.
+/// Returns the objects that belong to a release in `namespace`, but are themselves in another namespace.
 fn in_other_namespaces<'a>(snapshot: &'a Snapshot, namespace: &str) -> Vec<&'a Object> {
     let kinds = AWAITED.into_iter().filter(|kind| *kind != "pods").filter_map(Kind::from_user_name);
     let all = kinds.flat_map(|kind| snapshot.labeled(kind, namespace, "app.kubernetes.io/managed-by=Helm"));
@@ -105,7 +105,7 @@ fn in_other_namespaces<'a>(snapshot: &'a Snapshot, namespace: &str) -> Vec<&'a O
     all.filter(|it| it.meta().namespace != namespace && is_from_here(it)).collect()
 }
 
-/// Reports a recent failure of the revision before the deployed one. An `--atomic` rollback leaves such a history.
+/// Checks whether the previous revision failed recently. That is the case after an `--atomic` rollback.
 fn rolled_back(snapshot: &Snapshot, release: &Object, record: &Record<'_>) -> Option<Finding> {
     let (meta, before) = (release.meta(), record.revision.saturating_sub(1));
     let failed = (snapshot.age(record.secret) < RECENT_SECONDS && before > 0)
@@ -143,7 +143,7 @@ fn outage(snapshot: &Snapshot, namespace: &str) -> Option<Finding> {
     graph::worst(outages.chain(namespace).chain(extension::unavailable_api(snapshot)))
 }
 
-/// Returns whether the pods of a finding may be waiting for a migration or for other setup.
+/// Returns whether `cause` suggests that the pods are waiting for a migration or for other setup.
 pub fn may_lack_setup(cause: &Finding) -> bool {
     let is_of_job =
         cause.chain.iter().any(|link| link.target.kind.info().kind == "Job") && cause.reason != Reason::NotFound;
@@ -299,8 +299,8 @@ fn unblocked(snapshot: &Snapshot, release: &Object, record: &Record<'_>) -> Find
         .only_if(snapshot.age(secret) > TIMEOUT_SECONDS)
 }
 
-/// Drops the remedies that conflict with a release tool such as Helm. The tool would mistake a rollback for a
-/// successful release. It would also fail on an object that a remedy has created.
+/// Drops the remedies that conflict with a release tool such as Helm: rollbacks, and the creation of objects. The tool
+/// would mistake a rollback for a successful release. It would also fail if one of its objects already existed.
 pub fn managed(mut finding: Finding) -> Finding {
     let conflicts =
         |remedy: &Remedy| remedy.actions.iter().any(|it| matches!(it, Action::Create { .. } | Action::Undo { .. }));
@@ -311,7 +311,7 @@ pub fn managed(mut finding: Finding) -> Finding {
     finding
 }
 
-/// Adds caveats and advice to the finding of a workload that is a hook, or that belongs to a Helm release.
+/// If `workload` is a hook or belongs to a Helm release, adds the relevant caveats and advice to `finding`.
 pub fn with_role(snapshot: &Snapshot, workload: &Object, mut finding: Finding) -> Finding {
     let annotations = &workload.meta().annotations;
     let hook = [("Argo CD", "argocd.argoproj.io/hook"), ("Helm", HOOK)];
@@ -327,7 +327,8 @@ pub fn with_role(snapshot: &Snapshot, workload: &Object, mut finding: Finding) -
         }
         return finding;
     };
-    // A simulation cannot reproduce a blocked hook. It lacks the objects that the release applies after the hook.
+    // A simulation cannot reproduce a blocked hook. The cluster does not yet have the objects that the release applies
+    // after the hook.
     let finding = finding.external();
     let role = format!("is a {events} hook of {tool}");
     let is_early = ["pre-install", "pre-upgrade", "PreSync"].iter().any(|event| events.contains(event));

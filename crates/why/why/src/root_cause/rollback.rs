@@ -26,7 +26,8 @@ pub struct Revision {
 }
 
 impl Workload<'_> {
-    /// Returns the earlier revision with the most ready pods, or else the newest one that is not known to fail.
+    /// Returns the earlier revision with the most ready pods. If none has a ready pod, returns the newest earlier
+    /// revision that is not known to fail.
     pub fn previous(&self) -> Option<Revision> {
         let is_usable = |revision: &Revision| {
             revision.ready_pods > 0 || (revision.pods == 0 && revision.template.spec != self.template.spec)

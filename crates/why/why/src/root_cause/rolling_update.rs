@@ -1,4 +1,4 @@
-//! Recognizes a `rolling-update` of ReplicationControllers that its client has not finished.
+//! Recognizes an unfinished `rolling-update` of ReplicationControllers. Only a client can finish such an update.
 
 use squall_api::core::v1::ReplicationController;
 use squall_api::{Kind, Object};

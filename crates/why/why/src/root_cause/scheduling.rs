@@ -84,7 +84,7 @@ fn gated(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
     Some(finding.only_if(workload.has_waited(pod, RETRY_SECONDS)))
 }
 
-/// Diagnoses a pod on which no scheduler has reported.
+/// Diagnoses a pod that no scheduler has considered yet.
 fn unseen(workload: &Workload<'_>, pod: &Pod) -> Finding {
     let name = &pod.spec.scheduler_name;
     let switch =
@@ -123,10 +123,10 @@ fn is_in_cloud(node: &Node) -> bool {
     node.spec.provider_id.split_once("://").is_some_and(|(provider, _)| !matches!(provider, "kind" | "k3s" | "squall"))
 }
 
-/// Reads the objects that determine where `pod` fits, including the pods that its affinity and spread rules select.
+/// Reads the objects that determine where `pod` fits. They include the pods selected by its affinity and spread rules.
 ///
-/// If the scheduler's `message` blames resources, host ports or the anti-affinity of existing pods, this also reads
-/// what runs on the candidate nodes.
+/// The pods on the candidate nodes are read only if the scheduler's `message` blames them. Such a message mentions
+/// resources, host ports or the anti-affinity of existing pods.
 fn read_cluster<'a>(workload: &Workload<'a>, pod: &'a Pod, nodes: Vec<&'a Node>, message: &str) -> Cluster<'a> {
     let snapshot = workload.snapshot;
     let pinned = node_affinity::pinned_to(&pod.spec);

@@ -1,4 +1,4 @@
-//! Describes the obstacle on the node that comes closest to taking a pod.
+//! Finds the node on which a pod most nearly fits, and describes why the pod does not fit there.
 
 use std::collections::BTreeSet;
 
@@ -131,7 +131,7 @@ fn describe(workload: &Workload<'_>, fit: &Fit<'_>, node: &Node, obstacle: Obsta
     }
 }
 
-/// Returns a selector that matches both pods, from the required anti-affinity of either one.
+/// Searches the required anti-affinity of both pods, and returns a selector that matches both.
 fn shared_labels(one: &Pod, other: &Pod) -> Option<Selector> {
     let rules = [one, other].into_iter().filter_map(|pod| pod.spec.affinity.as_ref()?.pod_anti_affinity.as_ref());
     let terms = rules.flat_map(|rule| &rule.required_during_scheduling_ignored_during_execution);

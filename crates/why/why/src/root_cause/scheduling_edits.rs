@@ -1,4 +1,4 @@
-//! The changes of a pod template that can make its pods fit.
+//! Ways to change a pod template so that its pods fit on a node.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,8 @@ use super::typo::similar_name;
 use super::workload::{container, containers_mut};
 use crate::text::format_amount;
 
-/// Labels that Kubernetes has renamed. The renamed control plane role is left out on purpose.
+/// Labels that Kubernetes has renamed. The role label of control plane nodes was renamed too, but is left out on
+/// purpose.
 const RENAMED_LABELS: [(&str, &str); 5] = [
     ("beta.kubernetes.io/os", "kubernetes.io/os"),
     ("beta.kubernetes.io/arch", "kubernetes.io/arch"),

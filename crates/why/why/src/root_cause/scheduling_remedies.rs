@@ -20,7 +20,7 @@ const MODERATE_PERCENT: i128 = 50;
 /// Bounds the work for a workload with an absurd number of replicas.
 const MAX_PLACED: i32 = 5000;
 
-/// Returns the remedies that the scheduler's filters accept, least invasive first.
+/// Returns the remedies after which the pods pass the scheduler's filters, least invasive first.
 pub fn that_fit(workload: &Workload<'_>, fit: &Fit<'_>) -> Vec<Remedy> {
     let trial = Trial { workload, fit };
     let nodes: Vec<&Node> = fit.cluster.nodes.values().copied().collect();
@@ -87,7 +87,7 @@ pub fn by_message(workload: &Workload<'_>, message: &str, mut finding: Finding) 
         .advise("add a node that meets the pod's requirements")
 }
 
-/// Tries changes on the model of the scheduler.
+/// Tests each proposed change against the scheduler's filters.
 struct Trial<'a> {
     workload: &'a Workload<'a>,
     fit: &'a Fit<'a>,
@@ -140,7 +140,8 @@ impl Trial<'_> {
         })
     }
 
-    /// Returns the remedy for an edit, if the whole workload fits afterwards and its rollout can start.
+    /// Returns the remedy for an edit. Returns `None` if the edited workload would not fit, or its rollout could not
+    /// start.
     fn edit(&self, edit: Edit<'_>) -> Option<Remedy> {
         let workload = self.workload;
         let remedy = remedy(workload, edit)?;
@@ -193,7 +194,7 @@ fn remedy(workload: &Workload<'_>, edit: Edit<'_>) -> Option<Remedy> {
     Some(workload.edit(edit.summary(), |spec| edit.apply(spec))?.but(edit.trade_off()))
 }
 
-/// Proposes to uncordon the worker nodes on which the cordon is the only obstacle.
+/// Proposes to uncordon worker nodes. A node qualifies if its cordon is the only obstacle for the pod.
 fn uncordon(fit: &Fit<'_>) -> Option<Remedy> {
     let is_worker = |node: &Node| {
         ["control-plane", "master"].iter().all(|role| label(node, &format!("node-role.kubernetes.io/{role}")).is_none())

@@ -1,4 +1,5 @@
-//! A Service waits for a ready pod, and a load balancer or an Ingress waits for an address.
+//! Diagnoses Services and Ingresses. A Service waits for a ready pod, and a load balancer or an Ingress waits for an
+//! address.
 
 use serde_json::Value;
 use squall_api::core::v1::{Pod, Service};
@@ -40,7 +41,8 @@ pub fn referenced(reference: &Value) -> Target {
     Target::new(Kind::Service, string(&reference["namespace"]), string(&reference["name"]))
 }
 
-/// Returns the active pods that a Service selects, or `None` if it has no selector or they cannot be read.
+/// Returns the active pods that a Service selects. Returns `None` if the Service has no selector, or the pods cannot be
+/// read.
 pub fn pods<'a>(snapshot: &'a Snapshot, service: &Service) -> Option<Vec<&'a Pod>> {
     let selector = Some(Selector::from_map(&service.spec.selector)).filter(|selector| !selector.is_everything())?;
     let pods = snapshot.pods(&service.metadata.namespace, &selector.to_string(), "")?;
@@ -68,7 +70,7 @@ pub fn without_endpoints(snapshot: &Snapshot, service: &Service) -> Option<Findi
     Some(finding.advise("deploy the pods of this Service, or correct its selector").external())
 }
 
-/// Returns the port of a pod to which a Service forwards `port`.
+/// Resolves the Service's `port` to the target port on `pod`.
 pub fn target_port(service: &Service, pod: &Pod, port: i32) -> Option<i32> {
     if service.spec.cluster_ip == "None" {
         return Some(port);

@@ -16,7 +16,7 @@ use crate::remedy::{Action, Remedy, Target};
 use crate::snapshot::{Snapshot, as_pod, typed};
 use crate::text::{counted, mentions};
 
-/// Phrases with which a status says that it waits for another object.
+/// In a status, these phrases mean that the object waits for another object.
 const WAITS: [&str; 6] = ["not ready", "notready", "waiting", "not found", "in progress", "health check"];
 const CHECK_CONTROLLER: &str = "if this lasts, check that the controller-manager runs, and restart it";
 

@@ -76,7 +76,8 @@ pub fn diagnose(workload: &Workload<'_>, set: &StatefulSet) -> Finding {
     cause.so(workload.object, effect)
 }
 
-/// Reports a partition that keeps some pods on an earlier template. All pods of the StatefulSet must be available.
+/// Reports a partition that keeps some pods on an earlier template. Call it only when all pods of the StatefulSet are
+/// available.
 pub fn held_by_partition(set: &StatefulSet) -> Option<Finding> {
     let old = set.spec.replicas.unwrap_or(1).saturating_sub(set.status.updated_replicas);
     let partition = partition(set).filter(|partition| *partition > 0 && old > 0)?;
@@ -163,7 +164,7 @@ fn outdated_pod(workload: &Workload<'_>, set: &StatefulSet, cause: Finding) -> F
     finding.so(workload.object, "has a newer template, but does not replace this pod before it is ready")
 }
 
-/// Finds a pod that has the name of a missing member, but does not belong to the StatefulSet.
+/// Finds a name conflict: a pod outside the StatefulSet has the name of a missing member.
 fn name_conflict(workload: &Workload<'_>, set: &StatefulSet) -> Option<Finding> {
     let present: std::collections::BTreeSet<i32> = workload.pods().filter_map(ordinal).collect();
     let missing = (first_ordinal(set)..i32::MAX).find(|ordinal| !present.contains(ordinal))?;
@@ -188,7 +189,8 @@ fn name_conflict(workload: &Workload<'_>, set: &StatefulSet) -> Option<Finding> 
     )
 }
 
-/// Returns the remedy for a deadlock: a member is not ready without its peers, but the peers wait for it to be ready.
+/// Returns the remedy for a deadlock between members. One member cannot become ready without its peers, but the peers
+/// wait until that member is ready.
 fn peer_remedy(workload: &Workload<'_>, set: &StatefulSet, cause: &Finding) -> Option<Remedy> {
     let log = cause.log.iter().flat_map(|log| &log.lines);
     let output = log.chain(cause.chain.iter().map(|link| &link.message)).cloned().collect::<Vec<_>>().join("\n");
@@ -204,7 +206,8 @@ fn peer_remedy(workload: &Workload<'_>, set: &StatefulSet, cause: &Finding) -> O
     parallel.into_iter().chain(publish).reduce(Remedy::and)
 }
 
-/// Recreates the StatefulSet without deleting its pods, because `podManagementPolicy` is immutable.
+/// Proposes to set `podManagementPolicy` to `Parallel`. That field is immutable, so the StatefulSet is recreated. Its
+/// pods are kept.
 fn start_in_parallel(workload: &Workload<'_>, set: &StatefulSet) -> Option<Remedy> {
     let spec = &workload.json["spec"];
     let deletes_claims = spec["persistentVolumeClaimRetentionPolicy"]["whenDeleted"] == "Delete";

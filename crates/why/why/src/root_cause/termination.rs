@@ -15,7 +15,7 @@ use crate::text::{format_duration, trimmed};
 
 /// How long a pod may remain after its grace period, while its kubelet or a finalizer's controller cleans up.
 const CLEANUP_SECONDS: i64 = 30;
-/// A node that restarts is back within this time.
+/// How long a node may take to restart.
 const REBOOT_SECONDS: i64 = 120;
 const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
 const COLLECTED: &str = "is about to be removed by the garbage collector";
@@ -119,7 +119,7 @@ pub fn is_lost(snapshot: &Snapshot, name: &str) -> bool {
     snapshot.node(name).is_some_and(is_silent) && dead_node(snapshot, name).outlook == Outlook::Stuck
 }
 
-/// Starts a chain with a node that is not ready.
+/// Reports an unready node as the root cause.
 pub fn dead_node(snapshot: &Snapshot, name: &str) -> Finding {
     let node = snapshot.node(name);
     let target = Target::new(Kind::Node, "", name);

@@ -1,4 +1,4 @@
-//! The time limits that the diagnoses of several kinds share.
+//! The time limits that several modules share.
 
 /// How long a missing dependency, such as a ConfigMap, is tolerated. It may be applied just after its workload.
 pub const APPLY_SECONDS: i64 = 20;

@@ -5,7 +5,7 @@ use squall_api::spelling;
 use crate::remedy::Target;
 use crate::snapshot::Snapshot;
 
-/// Returns the existing object that was probably meant, if a missing object's name looks like a typo.
+/// If the name of `missing` looks like a typo, returns the name of the object that was probably meant.
 pub fn similar_object<'a>(snapshot: &'a Snapshot, missing: &Target) -> Option<&'a str> {
     similar_name(
         &missing.name,
@@ -13,8 +13,8 @@ pub fn similar_object<'a>(snapshot: &'a Snapshot, missing: &Target) -> Option<&'
     )
 }
 
-/// Returns the known name that was probably meant, if `name` looks like a typo. Names of a series, like `db-1` and
-/// `db-2` or `zone-a` and `zone-b`, differ on purpose.
+/// If `name` looks like a typo of a `known` name, returns that known name. The members of a series are not typos of
+/// each other. For example, `db-1` is not a typo of `db-2`, nor is `zone-a` of `zone-b`.
 pub fn similar_name<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     let known: Vec<&str> = known.collect();
     if known.contains(&name) {

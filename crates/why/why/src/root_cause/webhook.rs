@@ -1,4 +1,4 @@
-//! A write waits for the admission webhooks that match it, and a webhook waits for its Service.
+//! Diagnoses admission webhooks. A write depends on the matching webhooks, and a webhook depends on its Service.
 
 use serde_json::Value;
 use squall_api::{Kind, Object};
@@ -50,7 +50,7 @@ fn has_lasted(workload: &Workload<'_>) -> bool {
     since.is_some_and(|since| workload.snapshot.seconds_since(since.timestamp()) > RETRY_SECONDS)
 }
 
-/// Follows an error of the apiserver to the webhook that it could not call.
+/// Diagnoses the webhook that is named in a "failed calling webhook" error.
 pub fn in_error(snapshot: &Snapshot, error: &str) -> Option<Finding> {
     let name = between(error, "failed calling webhook \"", "\"")?;
     let error = between(error, &format!("{name}\": "), "\n").unwrap_or(error);
@@ -69,7 +69,7 @@ pub fn of_configuration(snapshot: &Snapshot, configuration: &Object) -> Option<F
     webhooks_of(configuration).iter().find_map(|webhook| webhook.outage(snapshot))
 }
 
-/// Finds a webhook that rejects a write because its server is down.
+/// Finds a webhook that blocks `write` because the webhook's server is down.
 pub fn blocking(snapshot: &Snapshot, object: &Object, write: Write) -> Option<Finding> {
     let matching = all(snapshot).filter(|webhook| write.matches(snapshot, &webhook.json, object));
     graph::worst(matching.filter_map(|webhook| webhook.outage(snapshot)))

@@ -1,4 +1,4 @@
-//! One view of all kinds that run pods from a template.
+//! A common view of every workload kind, such as Deployments, StatefulSets and Jobs.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use crate::remedy::Target;
 use crate::snapshot::{Snapshot, as_pod, typed};
 use crate::symptom::{Children, urgency};
 
-/// The label with the template hash of a ReplicaSet that belongs to an Argo Rollout.
+/// The label in which an Argo Rollout stores the template hash of a ReplicaSet.
 pub const ROLLOUT_HASH_LABEL: &str = "rollouts-pod-template-hash";
 /// How long a pod may be unready before it counts as stuck. This is the default of `progressDeadlineSeconds`, and
 /// applies if the workload does not set that field.
@@ -142,12 +142,12 @@ impl<'a> Workload<'a> {
         self.pods().filter(|pod| is_pod_active(pod))
     }
 
-    /// Returns the active pods of earlier revisions that have a node.
+    /// Returns the active, scheduled pods of earlier revisions.
     pub fn old_pods(&self) -> impl Iterator<Item = &'a Pod> {
         self.active_pods().filter(|pod| self.is_old(pod) && !pod.spec.node_name.is_empty())
     }
 
-    /// Returns the unready pod of the newest revision that most likely blocks the workload.
+    /// Among the unready pods of the newest revision, returns the one that most likely blocks the workload.
     pub fn worst_new_pod(&self) -> Option<&'a Pod> {
         self.active_pods().filter(|pod| !self.is_old(pod) && !is_pod_ready(pod)).max_by_key(|pod| urgency(pod))
     }
@@ -179,7 +179,8 @@ impl<'a> Workload<'a> {
         !elapsed.is_negative() && elapsed.unsigned_abs() >= lasts(seconds, self.snapshot.node(&pod.spec.node_name))
     }
 
-    /// Returns whether a pod has been on its node for `seconds`. An unscheduled pod counts from its creation.
+    /// Returns whether a pod has been on its node for `seconds`. For an unscheduled pod, the time is measured from its
+    /// creation.
     pub fn has_waited(&self, pod: &Pod, seconds: i64) -> bool {
         self.has_elapsed(pod, pod.status.start_time.unwrap_or(pod.metadata.creation_timestamp).timestamp(), seconds)
     }

@@ -1,4 +1,4 @@
-//! Explains what a DaemonSet is waiting for, and why it has no pods if it fits no node.
+//! Explains what a DaemonSet is waiting for, or why its pods fit on no node.
 
 use jiff::Timestamp;
 use squall_api::apps::v1::DaemonSet;

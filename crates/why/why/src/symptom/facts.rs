@@ -25,9 +25,9 @@ pub struct Facts {
     /// The pods that the object controls. For a node, these are the pods on the node. For a claim, they are the pods
     /// that use the claim.
     pub pods: Vec<Pod>,
-    /// The events of the blocking pod and its claims, or else of the object itself.
+    /// The events of the blocking pod and its claims. If no pod blocks the object, these are the object's own events.
     pub events: Vec<Event>,
-    /// Any one node. It shows the speed of the cluster's clock, which may run fast in a Squall cluster.
+    /// One node of the cluster. It is used to scale time limits, because a Squall cluster's clock may run fast.
     pub node: Option<Node>,
     /// All nodes, if the object is a DaemonSet.
     pub nodes: Vec<Node>,
@@ -35,7 +35,7 @@ pub struct Facts {
     pub lease: Option<Lease>,
     /// The Jobs of a CronJob.
     pub jobs: Vec<Job>,
-    /// The claims, storage classes and volumes, if the blocking pod uses any claims.
+    /// The claims of the blocking pod, with the storage classes and volumes.
     pub storage: Arc<Storage>,
 }
 
@@ -108,8 +108,8 @@ impl Facts {
         Some(facts)
     }
 
-    /// Adds the events, storage and node that refine a first explanation. Pod events are read only for the pod that the
-    /// explanation names. Each such request makes the apiserver scan all events of the namespace.
+    /// Adds the events, storage and node that refine a first explanation. Each request for events makes the apiserver
+    /// scan all events of the namespace. So only one pod's events are read: those of the pod that `first` names.
     pub fn add_details(&mut self, snapshot: &Snapshot, object: &Object, first: &Explanation) {
         let meta = object.meta();
         let pod = self.pods.iter().find(|pod| first.pod() == Some(&pod.metadata.name));
@@ -137,7 +137,7 @@ impl Facts {
         self.pods.iter().filter(|pod| is_of_set(pod, set))
     }
 
-    /// The newest event of an object with one of these reasons.
+    /// Returns an object's newest event that has one of these reasons.
     pub fn last_event(&self, uid: &str, reasons: &[&str]) -> Option<&Event> {
         let matching = |event: &&Event| event.involved_object.uid == uid && reasons.contains(&event.reason.as_str());
         self.events.iter().filter(matching).max_by_key(|event| event_time(event))

@@ -54,7 +54,7 @@ pub fn explain_job(job: &Job, facts: &Facts, now: Timestamp) -> Explanation {
     explanation.with_evidence([evidence])
 }
 
-/// Explains a failed Job by the limit that it reached, with the last failed pod as evidence.
+/// Explains which limit made a Job fail. The last failed pod is the evidence.
 fn failure(job: &Job, condition: &JobCondition, facts: &Facts) -> Explanation {
     let spec = &job.spec;
     let (gate, limit) = match condition.reason.as_str() {

@@ -81,10 +81,10 @@ pub fn explain_pod(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timest
     Explanation::unblocked("is ready").with_evidence([evidence(&format!("ready for {}", format_duration(ready_for)))])
 }
 
-/// Returns a key that is greatest for the pod that most likely blocks its workload.
+/// Returns a sort key for pods. The pod with the greatest key is the most likely to block its workload.
 ///
-/// An unscheduled pod ranks below a starting pod. The unscheduled pod often just needs the room of an old pod. That old
-/// pod stops once the starting pod is available.
+/// An unscheduled pod ranks below a starting pod. The unscheduled pod often just waits for an old pod to free its
+/// resources. That old pod stops once the starting pod is available.
 pub fn urgency(pod: &Pod) -> impl Ord + use<> {
     let is_failing = |status: &ContainerStatus| {
         let is_starting = |reason: &str| matches!(reason, "ContainerCreating" | "PodInitializing");
@@ -183,8 +183,8 @@ pub fn missing_pull_secrets(event: Option<&Event>) -> Vec<String> {
     names.into_iter().flat_map(|names| names.split(", ")).map(str::to_owned).collect()
 }
 
-/// Returns why a container last stopped, and a clause for the message. The clause names the failed probe, the failed
-/// hook or the exit code.
+/// Returns why a container last stopped, both as a [`Termination`] and as a clause for the explanation. The clause
+/// names the failed probe, the failed hook or the exit code.
 fn last_termination(pod: &Pod, facts: &Facts, container: &str) -> Option<(Termination, String)> {
     let uid = &pod.metadata.uid;
     let by_probe = |event: &&Event| {

@@ -149,7 +149,7 @@ fn explain_progress(deployment: &Deployment, limits: &Limits, facts: &Facts, now
     explain_next_step(deployment, limits, new, facts, now).with_evidence([set_evidence])
 }
 
-/// Explains what delays the next step when all existing new pods are available.
+/// Explains why a rollout does not continue, although all its new pods are available.
 fn explain_next_step(
     deployment: &Deployment,
     limits: &Limits,
@@ -197,8 +197,8 @@ fn consequence(limits: &Limits, total: i32, available: i32) -> String {
     if parts.is_empty() { String::new() } else { format!("; until then {}", parts.join(" and ")) }
 }
 
-/// Returns the pod that is furthest from being available, with its explanation. Problems that need action rank above
-/// those that only need time.
+/// Returns the pod that is furthest from being available, with its explanation. A failing pod is preferred to a pod
+/// that only needs time.
 pub fn least_available_pod<'a>(
     pods: impl Iterator<Item = &'a Pod>,
     facts: &Facts,
