@@ -10,7 +10,7 @@ use squall_objects::ObjectId;
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Timeline {
     pub length: Duration,
-    /// The states of each [`Lane`], each with the time at which it began. The oldest lane is first.
+    /// Each [`Lane`] with its states and their start times. The oldest lane is first.
     pub lanes: Vec<(Lane, Vec<(Duration, LaneState)>)>,
 }
 
@@ -47,7 +47,7 @@ impl Timeline {
         self.length = at;
     }
 
-    /// Returns a copy that has only the lanes that `is_wanted` accepts.
+    /// Returns a copy with only the lanes that `is_wanted` accepts.
     pub(crate) fn select(&self, is_wanted: impl Fn(&Lane) -> bool) -> Self {
         Self { length: self.length, lanes: self.lanes.iter().filter(|(lane, _)| is_wanted(lane)).cloned().collect() }
     }

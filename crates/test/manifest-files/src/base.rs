@@ -9,13 +9,13 @@ use crate::target::Skipped;
 pub struct Base {
     /// The name by which the user knows the old version, such as `origin/main`.
     pub name: String,
-    /// Whether the old version is what a cluster runs. Which files and fields have changed is then unknown.
+    /// Whether the old version was read from a cluster. If so, Squall cannot tell which files and fields have changed.
     pub is_cluster: bool,
     /// The names of the unchanged [targets](crate::target::Target), which are not tested.
     pub unchanged: Vec<String>,
     /// The values files of the unchanged targets. `--fix` must not edit these files, because no fix was verified for
     /// those targets.
     pub unchanged_values: Vec<PathBuf>,
-    /// What was skipped without failing the test, such as an upgrade from an unreadable version.
+    /// The skipped items that do not fail the test, such as an upgrade from an unreadable version.
     pub tolerated: Vec<Skipped>,
 }

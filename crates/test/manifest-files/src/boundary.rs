@@ -1,16 +1,17 @@
 //! Decides which files and servers the input of a test may reach.
 //!
 //! A repository is untrusted: its links, charts, kustomizations and project file can name any path or URL. Only the
-//! command line is trusted. Every read of a path that the repository can influence goes through a [`Boundary`].
+//! command line is trusted. If the repository can influence a path, every read of that path goes through a
+//! [`Boundary`].
 
 use std::fmt::{self, Display};
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
 
-/// The name of the project file, which marks the root of a project that is not in a git repository.
+/// The name of the project file. Outside a git repository, this file marks the root of a project.
 pub const PROJECT_FILE: &str = "squall.yaml";
-/// The directories of a project that hold credentials: git's token, and the keys of a local cluster.
+/// These directories of a project hold credentials: git's token, and the keys of a local cluster.
 pub(crate) const PRIVATE_DIRECTORIES: [&str; 2] = [".git", ".squall"];
 /// The number of symbolic links that Linux follows in one path.
 const MAX_LINKS: usize = 40;
@@ -20,12 +21,12 @@ const MAX_LINKS: usize = 40;
 pub struct Boundary {
     /// The permitted directories and files, with symbolic links resolved.
     roots: Arc<Vec<PathBuf>>,
-    /// The directories on the command line that belong to no project, with symbolic links resolved. A *project* is a
-    /// git repository, or a directory with a project file.
+    /// The command line's directories that belong to no project, with symbolic links resolved. A *project* is a git
+    /// repository, or a directory with a project file.
     loose_directories: Arc<Vec<PathBuf>>,
     /// The arguments of the command line, as they were typed.
     typed: Arc<Vec<PathBuf>>,
-    /// Whether network connections are forbidden, whatever the input refers to.
+    /// Whether network connections are forbidden, even if the input refers to a server.
     pub is_offline: bool,
     /// Whether helmfile and the commands of the project file may run. The boundary does not restrict what they access.
     pub allows_commands: bool,
@@ -34,9 +35,9 @@ pub struct Boundary {
 /// The paths on a command line.
 #[derive(Debug, Default)]
 pub struct NamedPaths {
-    /// The manifests to test, and their old versions. Naming one permits its whole project.
+    /// The manifests to test, and their old versions. The whole project of each path is permitted.
     pub manifests: Vec<PathBuf>,
-    /// Other inputs, such as values files. Naming one permits only that file.
+    /// Other inputs, such as values files. Only these files themselves are permitted.
     pub files: Vec<PathBuf>,
     /// The paths of `--allow-path`. They are permitted even if a link in the project leads to them.
     pub allowed: Vec<PathBuf>,
@@ -59,7 +60,7 @@ impl Display for Outside {
 impl std::error::Error for Outside {}
 
 impl Boundary {
-    /// Returns the boundary of a command: the project of the working directory, and what the command line names.
+    /// Returns the boundary of a command. It permits the working directory's project and the paths in `named`.
     #[must_use]
     pub fn new(working_directory: &Path, named: &NamedPaths) -> Self {
         let mut boundary = Self::default().with(project_of(working_directory));
@@ -114,8 +115,7 @@ impl Boundary {
 
     /// Like [`Self::check`], for a file that the command line names, such as a report.
     ///
-    /// The user may name any path. But if the path passes through a symbolic link in the project, its destination must
-    /// be permitted.
+    /// The user may name any path. But a symbolic link in the project may lead only to a permitted destination.
     ///
     /// # Errors
     /// If a link in the project leads to a place that is not permitted.
@@ -139,7 +139,7 @@ impl Boundary {
         self.typed.iter().any(|typed| typed == argument)
     }
 
-    /// Returns the directories on the command line that belong to no project.
+    /// Returns the command line's directories that belong to no project.
     #[must_use]
     pub fn loose_directories(&self) -> &[PathBuf] {
         &self.loose_directories
@@ -158,7 +158,7 @@ impl Boundary {
     /// Returns whether a path passes through a symbolic link that is inside the boundary.
     fn has_link_in(&self, path: &Path) -> bool {
         let path = std::env::current_dir().unwrap_or_default().join(path);
-        // Collecting the components drops a trailing slash, which would make the system follow the link.
+        // A trailing slash would make the system follow the link. Collecting the components drops that slash.
         let path: PathBuf = path.components().collect();
         let mut links = path.ancestors().filter(|prefix| prefix.is_symlink());
         links.any(|link| link.parent().is_some_and(|directory| self.permits(directory)))

@@ -29,8 +29,8 @@ pub enum Change {
         /// The JSON pointer of the field.
         pointer: String,
     },
-    /// Moves an item of a list to the end of another list, which is created if necessary. This changes the indexes of
-    /// the items after it; see [`apply_all`].
+    /// Moves a list item to the end of another list, which is created if necessary. The later items of the first list
+    /// get new indexes; see [`apply_all`].
     Move {
         /// The index of the document.
         document: usize,
@@ -46,7 +46,7 @@ pub enum Change {
 }
 
 impl Change {
-    /// Returns the index of the document and the number of seconds, if the change sets a workload's grace period.
+    /// If the change sets a workload's grace period, returns the document's index and the period in seconds.
     #[must_use]
     pub fn grace_period(&self) -> Option<(usize, u64)> {
         let Self::Set { document, pointer, value } = self else { return None };

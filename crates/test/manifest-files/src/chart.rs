@@ -1,4 +1,4 @@
-//! A Helm chart under test, and the problems that rendering its upgrade can reveal: errors and ignored values.
+//! A Helm chart under test, and two problems that its upgrade can have: rendering errors and ignored values.
 
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -16,15 +16,17 @@ pub struct ChartInput {
     pub path: PathBuf,
     /// The temporary copy that Helm renders.
     pub copy: PathBuf,
-    /// The files of the chart that look like manifests, without those of subcharts.
+    /// The chart's files that look like manifests. Subcharts are not included.
     pub manifest_files: Vec<PathBuf>,
     /// The options of `helm template`.
     pub options: HelmOptions,
-    /// The Flux `HelmRelease` or the Argo CD `Application` that installs the chart, and that holds the user's values.
+    /// The Flux `HelmRelease` or the Argo CD `Application` that installs the chart. This object holds the user's
+    /// values.
     pub release_object: Option<Document>,
-    /// Helm's output, if the chart has no random or time-dependent value. Rendering it again would give the same text.
+    /// Helm's output, kept to avoid rendering the chart again. `None` if the chart has a random or time-dependent
+    /// value.
     pub stable_output: Option<Arc<str>>,
-    /// The objects that the chart renders. The test may include others.
+    /// The objects that the chart renders. The test may also include other objects.
     pub objects: HashSet<ObjectId>,
 }
 
@@ -39,7 +41,7 @@ pub struct HelmOptions {
     pub set_string: Vec<String>,
     /// Whether charts see `.Release.IsUpgrade`.
     pub is_upgrade: bool,
-    /// Whether the values are not validated against the chart's schema.
+    /// Whether to skip validating the values against the chart's schema.
     pub skips_schema: bool,
     /// Whether the values files replace the chart's own `values.yaml`.
     pub replaces_defaults: bool,
@@ -47,7 +49,7 @@ pub struct HelmOptions {
     pub release: Option<String>,
     /// The Kubernetes version that charts see; by default, the one that Squall's apiserver reports.
     pub kube_version: Option<String>,
-    /// The API versions that charts see in addition to those that Squall serves.
+    /// Extra API versions for charts to see, besides the ones that Squall serves.
     pub api_versions: Vec<String>,
 }
 
@@ -60,8 +62,8 @@ pub struct Refusal {
     pub message: String,
     /// The changed lines that lead to the error, as a sentence.
     pub cause: Option<String>,
-    /// Whether the tested change causes the error. If true, a real upgrade certainly fails, but the same values work in
-    /// an upgrade from the old version to itself.
+    /// Whether the tested change causes the error. If true, a real upgrade certainly fails, although redeploying the
+    /// old version works.
     pub is_caused_by_change: bool,
 }
 
@@ -70,7 +72,7 @@ pub struct Refusal {
 pub struct LostValue {
     /// The path, such as `auth.existingSecret`.
     pub path: String,
-    /// The object that gets the value only in the old version. `None` if the new chart ignores the value everywhere.
+    /// The object that loses the value. `None` if the new chart ignores the value everywhere.
     pub object: Option<String>,
     /// Where the chart or its release is defined.
     pub location: Location,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value};
 use squall_api::manifest;
 
-/// The kustomization fields in which a new list item replaces an existing item of the same name.
+/// In these kustomization fields, a new list item replaces an existing item of the same name.
 const NAMED_LISTS: [&str; 2] = ["images", "replicas"];
 
 /// What a Flux `Kustomization` or an Argo CD `Application` changes in the directory that it applies.
@@ -32,7 +32,7 @@ impl Customization {
         }
     }
 
-    /// Returns a field that is a string; empty if it is not set.
+    /// Returns the value of a string field, or the empty string if the field is not set.
     #[must_use]
     pub fn text(&self, field: &str) -> &str {
         self.fields.get(field).and_then(Value::as_str).unwrap_or_default()
@@ -68,8 +68,8 @@ impl Customization {
     }
 }
 
-/// Adds items to `list`, replacing those of the same name. As in `kustomize edit set image`, the value `*` keeps a
-/// field of the replaced item.
+/// Adds items to `list`, replacing those of the same name. As in `kustomize edit set image`, a field set to `*` keeps
+/// its value from the replaced item.
 fn replace_by_name(mut list: Vec<Value>, added: &[Value]) -> Vec<Value> {
     for item in added {
         let index = list.iter().position(|old| old["name"] == item["name"]).unwrap_or(list.len());

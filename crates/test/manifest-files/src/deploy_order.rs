@@ -1,4 +1,4 @@
-//! When each deploy tool applies an object, and whether it deletes the object once the manifests drop it.
+//! Decides when each deploy tool applies an object, and whether the tool deletes an object that leaves the manifests.
 
 use crate::deploy_tool::{DeployTool, Program, Settings};
 use crate::target::Document;
@@ -60,7 +60,7 @@ pub enum Cleanup {
 }
 
 impl DeployTool {
-    /// Whether the tool starts a sync wave only when the workloads of the earlier ones are available.
+    /// Whether the tool waits for a sync wave's workloads to be available before it starts the next wave.
     pub fn waits_for_workloads(self) -> bool {
         self.program == Program::Argocd
     }
@@ -76,7 +76,7 @@ impl DeployTool {
             && !self.sync_option(object, "Replace", Settings::REPLACE)
     }
 
-    /// Whether the tool treats an object as a hook, which it creates anew for each upgrade.
+    /// Whether the tool treats an object as a hook. The tool creates a hook anew for each upgrade.
     pub fn is_hook(self, object: &Document) -> bool {
         let has = |annotation| !object.annotation(annotation).is_empty();
         match self.program {
@@ -97,7 +97,7 @@ impl DeployTool {
         !self.is_hook(object) && !self.installs_once(object) && object.lender.is_none()
     }
 
-    /// Whether the tool leaves an object as it is if it exists already.
+    /// Whether the tool only creates the object, and never updates it.
     pub fn only_creates(self, object: &Document) -> bool {
         self.installs_once(object)
             || self.has_flux_mark(object, "ssa", "IfNotPresent")
@@ -109,7 +109,7 @@ impl DeployTool {
         let number = |annotation| object.annotation(annotation).parse::<i64>().ok();
         let is_later = operation != Operation::Install;
         let wave = match self.program {
-            // Another chart or overlay deploys this object. Assume that it does so first.
+            // Another chart or overlay deploys this object. Assume that this happens before all other stages.
             _ if object.lender.is_some() => return vec![Stage::FIRST],
             _ if object.is_install_only && is_later => return Vec::new(),
             _ if self.has_flux_mark(object, "ssa", "Ignore") => return Vec::new(),
@@ -130,7 +130,7 @@ impl DeployTool {
         phases.map(|phase| Stage { phase, wave: wave.unwrap_or(0) }).collect()
     }
 
-    /// Returns the first stage of an upgrade that applies an object; `None` if an upgrade leaves the object out.
+    /// Returns the first stage in which an upgrade applies an object; `None` if an upgrade leaves the object out.
     pub fn stage(self, object: &Document) -> Option<Stage> {
         self.stages(object, Operation::Upgrade).first().copied()
     }
@@ -140,7 +140,7 @@ impl DeployTool {
         self.stages(object, Operation::Install).first().copied()
     }
 
-    /// Returns the stage after which the tool deletes an object that the new version no longer has.
+    /// Returns the stage after which the tool deletes a removed object.
     pub fn deletion_stage(self, object: &Document) -> Stage {
         match self.prunes() && self.sync_option(object, "PruneLast", Settings::PRUNE_LAST) {
             true => Stage { phase: Phase::Main, wave: i64::MAX },
@@ -218,7 +218,8 @@ impl DeployTool {
         self.is_helm() && object.kind() == "CustomResourceDefinition" && is_from_crds && object.lender.is_none()
     }
 
-    /// Returns whether `setting` is on for `object`. The object can override it with the Argo CD sync option `name`.
+    /// Returns whether `setting` is on for `object`. The object can override the setting with the Argo CD sync option
+    /// `name`.
     fn sync_option(self, object: &Document, name: &str, setting: Settings) -> bool {
         let is =
             |value: bool| self.program == Program::Argocd && object.lists(ARGO_OPTIONS, &format!("{name}={value}"));

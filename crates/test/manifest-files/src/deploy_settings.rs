@@ -1,4 +1,4 @@
-//! Reads the settings of a deploy tool from the Argo CD or Flux object that configures it.
+//! Reads a deploy tool's settings from an Argo CD or Flux object.
 
 use serde_json::Value;
 
@@ -33,7 +33,7 @@ impl DeployTool {
         let is_server_side = match upgrade["serverSideApply"].as_str() {
             Some("enabled") => true,
             Some("disabled") => false,
-            // The versions of Flux that serve the beta APIs use Helm 3, which has no server-side apply.
+            // A beta API implies an older Flux, which uses Helm 3. Helm 3 has no server-side apply.
             Some(_) | None => {
                 release.json["spec"]["install"]["serverSideApply"] != false
                     && !release.text("/apiVersion").contains("beta")

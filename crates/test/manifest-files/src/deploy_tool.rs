@@ -41,7 +41,7 @@ bitflags! {
         const PRUNE = 1;
         /// Prunes only after all other objects are healthy.
         const PRUNE_LAST = 1 << 1;
-        /// Exempts every object from pruning, or asks a person first.
+        /// Never prunes (`Prune=false`), or prunes only after a person confirms (`Prune=confirm`).
         const SPARE = 1 << 2;
         /// Uses server-side apply.
         const SERVER_SIDE = 1 << 3;
@@ -49,7 +49,7 @@ bitflags! {
         const AS_INSTALLED = 1 << 4;
         /// Takes over the fields that other field managers own, instead of failing with a conflict.
         const TAKE_FIELDS = 1 << 5;
-        /// Adopts objects that already exist in the cluster into the Helm release.
+        /// Lets the Helm release adopt objects that already exist in the cluster.
         const TAKE_OBJECTS = 1 << 6;
         /// Deletes and recreates an object that it cannot update.
         const FORCE = 1 << 7;
@@ -67,7 +67,7 @@ bitflags! {
         const KEEP_REPLICAS = 1 << 13;
         /// Leaves the data of existing Secrets alone.
         const KEEP_SECRETS = 1 << 14;
-        /// Keeps the successful hooks when a later hook fails, as Helm does before 3.19.
+        /// Keeps the successful hooks when a later hook fails. Helm versions before 3.19 do this.
         const LEAVE_HOOKS = 1 << 15;
         /// Updates an object that exists in the cluster, but is missing from the previous revision of the Helm release.
         /// Helm does this from 4.2 on; earlier versions fail.

@@ -15,8 +15,8 @@ use crate::location::Location;
 pub struct Document {
     /// The object as it would be sent to a cluster.
     pub json: Value,
-    /// A copy of the object that keeps expressions such as `${VAR}` or `{{ .Release.Name }}` instead of the values that
-    /// Squall substituted. `None` if nothing was substituted.
+    /// The object before Squall substituted expressions such as `${VAR}` or `{{ .Release.Name }}`. `None` if nothing
+    /// was substituted.
     pub symbolic: Option<Value>,
     /// The file that the user edits to change the object.
     pub file: String,
@@ -28,14 +28,14 @@ pub struct Document {
     pub is_from_crds: bool,
     /// Whether the chart renders the object in an installation, but not in the upgrade that is tested.
     pub is_install_only: bool,
-    /// Whether each real deploy gives the object a new name, although it has the same name in both tested versions.
+    /// Whether each real deploy gives the object a new name. In the test, both versions still use the same name.
     pub is_renamed_each_time: bool,
-    /// The keys of a ConfigMap or a Secret whose values the chart generates anew in the upgrade that is tested.
+    /// For a ConfigMap or a Secret: the keys whose values the chart regenerates in the tested upgrade.
     pub regenerated: Vec<String>,
     /// Like `regenerated`, for an object of any other kind: the paths of the [texts](crate::config::texts) that are
     /// generated anew.
     pub regenerated_texts: Vec<String>,
-    /// The keys of a Secret that have a value in an installation, but none in the upgrade that is tested.
+    /// For a Secret: the keys that have a value in an installation, but not in the tested upgrade.
     pub install_only_keys: Vec<String>,
     /// `Some` if the object is *borrowed*: the tested manifests need it, but another chart or overlay defines it. The
     /// value is the deploy tool of that chart or overlay.
@@ -62,8 +62,8 @@ pub struct Deletion {
     pub location: Location,
     /// What to deploy first to prevent the deletion, such as ``Kustomization apps with `prune: false` ``.
     pub protection: String,
-    /// Whether the deletion happens automatically. It is false if the owner is removed from the manifests, but no
-    /// deploy tool in the tested paths prunes it.
+    /// Whether the deletion happens automatically. The value is false if no deploy tool in the tested paths prunes the
+    /// removed owner.
     pub is_automatic: bool,
 }
 
@@ -167,7 +167,7 @@ impl Document {
         !manifest::meta(&self.json, "uid").is_empty()
     }
 
-    /// Whether the object cannot conflict with a later deploy, because it deletes itself or has a generated name.
+    /// Whether the object deletes itself or has a generated name. Such an object cannot conflict with a later deploy.
     #[must_use]
     pub fn expires(&self) -> bool {
         self.name().is_empty()

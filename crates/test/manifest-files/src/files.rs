@@ -9,16 +9,16 @@ use crate::boundary;
 #[derive(Debug, Clone, Default)]
 pub struct FileUses(BTreeMap<PathBuf, FileUse>);
 
-/// What became of a file. If a file has several uses, the variant that is declared first wins.
+/// What became of a file. If a file has several uses, the earliest variant in this enum wins.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FileUse {
     /// It is an input of the [targets](crate::target::Target) with these names.
     Read(BTreeSet<String>),
     /// It cannot be tested. A [`Skipped`](crate::target::Skipped) reports the reason.
     Skipped(String),
-    /// The user's settings leave it out, for this reason.
+    /// The user's settings leave it out. The value is the reason.
     LeftOut(&'static str),
-    /// It cannot change a cluster, for this reason.
+    /// It cannot change a cluster. The value is the reason.
     NoEffect(&'static str),
 }
 

@@ -1,7 +1,7 @@
 //! Reads and edits the files of a repository for `squall test`. This crate contains no checks or rules.
 //!
 //! [`sources`] finds and renders charts, overlays and manifests within the [`boundary`], and divides them into
-//! [`target`]s. It also finds their old version, the [`base`], and their [`deploy_tool`], which determines the
+//! [`target`]s. It also finds their old version (the [`base`]) and their [`deploy_tool`]. The tool determines the
 //! [`deploy_order`]. [`files`] records how each file was used, and [`stamps`] detects when the files have to be read
 //! again.
 //!

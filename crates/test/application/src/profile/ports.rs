@@ -49,7 +49,7 @@ pub fn expected(view: View<'_>) -> Ports {
         .collect()
 }
 
-/// Returns the local ports that the command of a probe names.
+/// Returns the local ports in a probe's command, such as 8080 in `localhost:8080`.
 fn called_by(probe: &Probe) -> impl Iterator<Item = u16> {
     let words = probe.handler.exec.iter().flat_map(|exec| &exec.command).flat_map(|it| it.split([' ', '/', '"', '\'']));
     words.filter_map(|word| word.split_once(':').filter(|(host, _)| is_local(host))?.1.parse().ok())
@@ -74,7 +74,7 @@ pub fn probe_handler(probe: &Probe, new: View<'_>, old: Option<View<'_>>) -> Opt
     })
 }
 
-/// Returns the settings that may choose a port to listen on, each with that port.
+/// Returns the settings that may configure a listening port, each with its port.
 pub fn configured(view: View<'_>) -> impl Iterator<Item = (&Setting, u16)> {
     let settings = view.settings();
     let remote = settings.all.iter().filter(|it| addresses(it, settings).iter().any(|to| !is_local(&to.host)));
@@ -96,9 +96,9 @@ pub fn configured(view: View<'_>) -> impl Iterator<Item = (&Setting, u16)> {
     })
 }
 
-/// Returns the ports that an unchanged program plausibly listens on, besides those of the old version. Either a setting
-/// opens such a port, or the old manifests just did not mention it. Changing a port number only in a declaration, a
-/// probe or a Service opens no port.
+/// Returns the additional ports that an unchanged program plausibly listens on in the new version. Either a setting
+/// opens such a port, or the old manifests just did not mention it. A changed number in a declaration, a probe or a
+/// Service is not enough to open a port.
 fn credible_additions(new: View<'_>, old: View<'_>) -> Ports {
     let keeps = |ports: fn(View<'_>) -> Ports| ports(old).is_subset(&ports(new));
     let was_used = &probed(old) | &targets(old);
@@ -124,8 +124,8 @@ fn credible_additions(new: View<'_>, old: View<'_>) -> Ports {
     &credible & &expected(new)
 }
 
-/// Moves each port whose setting has changed. A server that moves to the loopback address becomes unreachable for other
-/// pods.
+/// Updates `ports` to match the changed settings. A server that moves to the loopback address becomes unreachable for
+/// other pods.
 fn follow_settings(ports: &mut Ports, new: View<'_>, old: View<'_>) {
     let (before, now) = (expected(old), Vec::from_iter(configured(new)));
     let is_loopback = |setting: &Setting| setting.value.contains("127.0.0.1") || setting.value.contains("localhost");
@@ -163,8 +163,8 @@ pub fn is_reconfigured(new: View<'_>, old: View<'_>) -> bool {
     new.settings().adds_to(old.settings()) || old.settings().adds_to(new.settings())
 }
 
-/// Returns the declared ports. If a container has no ports, settings or mounts, returns the default ports of its image,
-/// where those are known.
+/// Returns the declared ports. For a container without ports, settings or mounts, returns the known default ports of
+/// its image.
 fn claimed(view: View<'_>) -> Ports {
     let is_unconfigured = view.settings().all.is_empty() && view.container().volume_mounts.is_empty();
     if is_unconfigured && view.container().ports.is_empty() { defaults(view) } else { declared(view) }

@@ -86,7 +86,7 @@ fn handlers(new: View<'_>, old: Option<View<'_>>) -> BTreeMap<String, Handler> {
     probes.chain(hooks).map(|(name, handler)| (name.to_owned(), handler)).collect()
 }
 
-/// Returns whether the command, or a mounted script that it names, starts a program in the background.
+/// Returns whether the command starts a background program, either directly or through a mounted script.
 fn starts_daemon(view: View<'_>) -> bool {
     let line = view.member.command_line();
     let named = view.settings().files.iter().filter(|(path, _)| line.contains(*path));

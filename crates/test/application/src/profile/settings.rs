@@ -10,7 +10,7 @@ use squall_objects::pointer::escape;
 use super::knowledge::KNOWLEDGE;
 use crate::failure::Site;
 
-/// The maximum number of settings and files of one container that are read.
+/// The maximum number of settings and files to read for one container.
 const MAX_SETTINGS: usize = 1_000;
 /// The size limits for a setting's value and for a file. Anything longer is not read.
 const MAX_VALUE_LEN: usize = 2_048;
@@ -28,7 +28,7 @@ pub struct Settings {
     pub all: Vec<Setting>,
     /// The mounted files, each with its ConfigMap or Secret.
     pub files: BTreeMap<String, ObjectId>,
-    /// The directories whose files are all in `files`.
+    /// The directories whose complete contents are listed in `files`.
     pub directories: BTreeSet<String>,
     /// The ConfigMaps and Secrets whose entries are unknown. They may provide any variable or file.
     pub unknown_sources: BTreeSet<ObjectId>,
@@ -86,7 +86,7 @@ impl Settings {
         settings
     }
 
-    /// Returns the setting that corresponds to `other`, a setting of another version.
+    /// Given the setting `other` from another version, returns the matching setting in this version.
     pub fn counterpart(&self, other: &Setting) -> Option<&Setting> {
         let indexes = self.by_name.get(&(other.origin.clone(), other.name.clone()))?;
         self.all.get(*indexes.get(other.repetition)?)
@@ -96,7 +96,8 @@ impl Settings {
         self.all.get(*self.by_name.get(&(Origin::Variable, name.to_owned()))?.first()?)
     }
 
-    /// Returns whether these settings have a value or a source that `old` lacks. That may change what a program does.
+    /// Returns whether these settings have a value or a source that `old` lacks. Such an addition may change the
+    /// program's behavior.
     pub fn adds_to(&self, old: &Self) -> bool {
         let values: BTreeSet<_> = old.all.iter().map(|setting| (&setting.name, &setting.value)).collect();
         self.all.iter().any(|setting| !values.contains(&(&setting.name, &setting.value)))
@@ -159,7 +160,7 @@ impl Settings {
         }
     }
 
-    /// Reads the lines `name: value`, `name = value` and `name value;`, which covers most formats.
+    /// Reads lines of the form `name: value`, `name = value` or `name value;`. These forms cover most file formats.
     fn read_file(&mut self, path: String, id: &ObjectId, object: &Object, key: &str) {
         self.files.insert(path, id.clone());
         let entry = object.content.data().get(key).filter(|entry| entry.written.len() <= MAX_FILE_LEN);
@@ -263,7 +264,7 @@ fn words(name: &str) -> Vec<String> {
     spaced.to_ascii_lowercase().split_whitespace().flat_map(split_compound).map(str::to_owned).collect()
 }
 
-/// Splits a word that joins the name of a store and a part of its address, such as `dbhost` or `redisport`.
+/// Splits a word such as `dbhost` or `redisport` into the data store's name and the address part.
 fn split_compound(word: &str) -> Vec<&str> {
     let is_store = |name: &&str| KNOWLEDGE.database_words.contains(name) || KNOWLEDGE.scheme_ports.contains_key(*name);
     let split = |ending| Some(vec![word.strip_suffix(ending).filter(is_store)?, ending]);

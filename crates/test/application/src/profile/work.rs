@@ -45,8 +45,8 @@ pub fn lifetime(new: View<'_>, old: Option<View<'_>>) -> Lifetime {
     }
 }
 
-/// Returns whether another container in a Job's pod has a setting such as `localhost:5432` that points to this
-/// container. The port follows the host, in the same setting or in the next one.
+/// Returns whether another container in a Job's pod calls this container. The evidence is an address such as
+/// `localhost:5432` in the caller's settings. The host and the port may also be two consecutive settings.
 fn serves_siblings(view: View<'_>) -> bool {
     let ports = &ports::declared(view) | &ports::probed(view);
     let mut others = view.app.members.iter().filter(|other| !other.is_init && !std::ptr::eq(*other, view.member));
@@ -58,7 +58,7 @@ fn serves_siblings(view: View<'_>) -> bool {
     })
 }
 
-/// Returns whether the containers of a pod may end each other.
+/// Returns whether one container of the pod might stop another.
 pub fn may_stop_others(view: View<'_>) -> bool {
     let mut settings = view.app.members.iter().flat_map(|member| &member.settings.all);
     view.app.pod().share_process_namespace == Some(true)
@@ -118,7 +118,7 @@ pub fn awaits_migration(new: View<'_>, old: Option<View<'_>>) -> Option<Weight> 
                         .installation_stage(document)
                         .is_some_and(|it| it.phase == Phase::After)
             };
-            // A wait command in an init container with the app's own image probably waits for the schema.
+            // If an init container has the app's own image and a wait command, it probably waits for the schema.
             let waits = new.app.members.iter().any(|it| {
                 it.is_init && it.container.image == new.container().image && it.command_line().contains("wait")
             });

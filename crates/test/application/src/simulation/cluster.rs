@@ -23,7 +23,8 @@ use crate::plan::{COMPONENT_LABEL, Component, ComponentKind, Membership, NODES, 
 /// The pod annotation that changes with each rollout.
 const ROLLOUT_ANNOTATION: &str = "squall.test/rollout";
 pub const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// The time allowed for nodes to learn of a changed Service or policy, and for a program without a probe to start.
+/// How long nodes may take to learn of a changed Service or policy. A program without a probe gets the same time to
+/// start.
 pub const PROPAGATION_TIME: Duration = Duration::from_secs(4);
 /// The longest wait for pods that keep changing.
 const MAX_WAIT: Duration = Duration::from_secs(5 * 60 * 60);
@@ -35,7 +36,8 @@ pub struct Cluster {
     restarts: RefCell<BTreeMap<&'static str, usize>>,
 }
 
-/// Starts the processes of the test cluster, in lean mode: they skip work that no pod or request depends on.
+/// Starts the processes of the test cluster in *lean mode*. In this mode, they do only the work that pods and requests
+/// depend on.
 pub async fn start(directory: &Path) -> anyhow::Result<(squall_cluster::Cluster, Client)> {
     squall_server::lean::enable();
     squall_server::direct::allow();

@@ -1,4 +1,4 @@
-//! Acts as the deploy tool: applies a version step by step, waits for each step, and deletes what the version drops.
+//! Acts as the deploy tool: applies a version step by step, waits for each step, and prunes the removed objects.
 
 use std::collections::BTreeSet;
 
@@ -74,7 +74,8 @@ impl Cluster {
         Ok(failures)
     }
 
-    /// Makes a version the current one. If this version drops some data, a rollback is not expected to restore it.
+    /// Makes `version` the current one. Forgets the data directories that `version` lacks, so a rollback need not
+    /// restore their data.
     fn switch_to(&self, version: &'static Version) {
         let kept = version.components.iter().flat_map(|component| {
             let data = component.programs.iter().flat_map(|program| &program.data);

@@ -74,14 +74,14 @@ impl Cluster {
         Ok(failures)
     }
 
-    /// Drains each node in turn, while the Jobs run. It evicts only the pods of Jobs, of workloads with state, and of
-    /// one-replica workloads that other workloads call.
+    /// Drains each node in turn, while the Jobs run. Only these pods are evicted: Job pods, stateful pods, and the only
+    /// pod of a workload that has callers.
     pub async fn drain_all(&self) -> anyhow::Result<Vec<Failure>> {
         let (world, version) = (self.world, self.world.version());
         let is_needed_alone = |it: &Component| it.pods == 1 && !world.plan.callers(it.id()).is_empty();
         let workloads =
             Vec::from_iter(self.working(ComponentKind::Workload).filter(|it| it.has_state() || is_needed_alone(it)));
-        // Leave out hooks, which run only during a deploy, when someone is watching.
+        // Leave out hooks. They run only during a deploy, so someone would notice their failure.
         let plain_jobs = self.working(ComponentKind::Job).filter(|job| job.manifest.upgrade == Some(MAIN_STEP));
         let jobs = Vec::from_iter(self.working(ComponentKind::CronJob).chain(plain_jobs));
         let own_entry = |workload: &'static Component| {
@@ -134,7 +134,7 @@ impl Cluster {
             let metadata = json!({"name": component.label, "namespace": component.id().namespace});
             self.write(json!({"kind": "PodDisruptionBudget", "metadata": metadata, "spec": spec})).await?;
         }
-        // Evict each pod only once, as happens when new nodes replace the old ones.
+        // Evict each pod only once. This imitates a cluster in which new nodes replace the old ones.
         let pods = Vec::from_iter(components.iter().flat_map(|component| self.current_pods(component)));
         for node in 0..NODES - 1 {
             self.patch_node(node, &json!({"spec": {"unschedulable": true}})).await?;

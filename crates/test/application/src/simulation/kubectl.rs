@@ -1,5 +1,5 @@
-//! Simulates a container's requests to the apiserver. It checks permissions and may wait for an object, but changes
-//! nothing.
+//! Simulates a container's requests to the apiserver. A simulated request checks permissions and may wait for an
+//! object, but changes nothing.
 
 use serde_json::Value;
 use squall_api::labels::Labels;
@@ -98,8 +98,8 @@ impl Command {
         Err(Obstacle { depends_on: vec![awaited.id.clone()], ..obstacle })
     }
 
-    /// Returns the object that the command reads, if it is part of the application. A command that reads any other
-    /// object is assumed to succeed.
+    /// Returns the application's object that the command reads. Returns `None` for an object outside the application;
+    /// the command is then assumed to succeed.
     fn awaited(&self, world: &World, kind: Kind, request: &Permission) -> Option<&'static Manifest> {
         let labels = if kind == Kind::Pod { "/spec/template/metadata/labels" } else { "/metadata/labels" };
         let is_meant = |it: &&Manifest| match request.verb.as_str() {

@@ -3,7 +3,7 @@
 //! - `run` takes the application through its events, such as a deploy and a drain.
 //! - `cluster` writes objects and follows pods, `deploy` acts as the deploy tool, and `disruptions` replaces pods.
 //! - `traffic` watches the application during an event, and `verdicts` checks it afterwards.
-//! - `process` is the program in each container, and `world` is the state that all programs share.
+//! - `process` simulates the program in each container, and `world` holds the state that all programs share.
 //! - `network` opens a program's connections, `script` runs its commands, `kubectl` sends its requests to the
 //!   apiserver, and `storage` reads and writes its files.
 

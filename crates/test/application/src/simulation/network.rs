@@ -21,7 +21,7 @@ const DNS_PORT: u16 = 53;
 const POLICY_HINT: &str = "Allow the connection in the policies of both pods, and DNS if they restrict egress.";
 const PORT_HINT: &str = "Use the port on which the app listens, or configure the app to listen on this one.";
 
-/// Who opens a connection.
+/// The client side of a connection.
 #[derive(Clone, Copy)]
 pub struct Caller<'a> {
     pub world: &'a World,
@@ -48,7 +48,7 @@ impl Container {
         }
     }
 
-    /// Makes a call, and describes it if it fails.
+    /// Makes a call, and returns the failure, if any.
     pub async fn failure_of(&self, call: &Call) -> Option<Failure> {
         let (obstacle, id) = (self.call(call).await.err()?, self.component.id());
         let failure = obstacle.into_failure(Outcome::RequestsSucceed, call.site.clone(), &id.name);
@@ -114,8 +114,8 @@ impl<'a> Caller<'a> {
         if pods.is_empty() {
             return Err(self.without_pods(address, service));
         }
-        // Clients of a headless Service may use ports that it does not list. So connect to its pods only if the caller
-        // is a workload and the address includes a port.
+        // The port list of a headless Service does not show which ports its clients use. So connect to its pods only if
+        // a workload's address names the port.
         let has_port = !service.is_headless || (self.component.is_some() && address.port.is_some());
         for pod in pods.iter().filter(|_| has_port) {
             let connection = match self.component {
@@ -222,7 +222,7 @@ impl<'a> Caller<'a> {
     async fn leave_cluster(self, address: &Address) -> Result<Vec<SocketAddr>, Obstacle> {
         let Some((component, port)) = self.component.zip(address.port) else { return Ok(Vec::new()) };
         let host = if address.host.parse::<IpAddr>().is_ok() { &address.host } else { OUTSIDE_HOST };
-        // The pods behind another target's Service have unknown labels, so accept any rule that may allow them.
+        // The pod labels are unknown for a Service outside the application. So accept any rule that might match.
         let is_service = self.world.plan.hosts.parse(&address.host, "").is_some();
         if (is_service && may_allow(self.world, component, port))
             || !matches!(self.network.connect(host, port, CONNECT_TIMEOUT).await, Connection::TimedOut(_))
@@ -257,7 +257,7 @@ impl<'a> Caller<'a> {
     }
 }
 
-/// Returns why a resolver does not find a Service under the name `host`; `None` if it does.
+/// Returns why `resolver` cannot look up the Service name `host`; `None` if the lookup works.
 fn why_unresolved(resolver: Resolver, host: &str) -> Option<&'static str> {
     match resolver {
         Resolver::Cluster => None,
@@ -268,8 +268,8 @@ fn why_unresolved(resolver: Resolver, host: &str) -> Option<&'static str> {
     }
 }
 
-/// Returns whether an egress rule in the caller's namespace may allow a connection to a Service with unknown pods.
-/// Those pods may listen on any port, so a rule for any port other than DNS counts.
+/// Returns whether the caller's namespace has an egress rule that might allow a connection to an unknown Service. The
+/// Service's pods may listen on any port, so every rule counts except one for DNS alone.
 fn may_allow(world: &World, component: &Component, port: u16) -> bool {
     let objects = world.version().objects.iter().filter(|it| it.id.namespace == component.id().namespace);
     objects.flat_map(|policy| items(&policy.json, "/spec/egress")).any(|rule| {

@@ -1,6 +1,6 @@
 //! The program in each container: it starts, serves or works, answers its probes and hooks, and stops.
 //!
-//! A program that cannot start retries instead of crashing, so that the run need not wait for the kubelet's back-off.
+//! If a program cannot start, it retries instead of crashing. The simulation thus avoids the kubelet's back-off.
 
 use std::future::pending;
 use std::net::SocketAddr;
@@ -40,7 +40,7 @@ struct Running {
     has_task: bool,
 }
 
-/// Returns the program for a container that a runtime starts.
+/// Returns the simulated program for a starting container.
 pub fn launch(world: &'static World, launch: Launch) -> Option<Arc<dyn HostedProgram>> {
     let Launch { image: name, mut command, args, environment } = launch;
     if name == CLIENT_IMAGE {
@@ -169,7 +169,7 @@ impl Container {
 
     async fn serve(&self) {
         sleep(self.program.starts_in).await;
-        // A real program may create any file that a probe looks for.
+        // A probe may look for a file, and the real program might have created it.
         self.environment.files.mark_unknown_writes();
         let mut listeners = Vec::new();
         for port in self.program.ports.keys() {

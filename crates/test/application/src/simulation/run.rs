@@ -1,4 +1,5 @@
-//! Takes an application through each [`Event`], and returns the failures that no other failure explains.
+//! Takes an application through each [`Event`], and returns the failures. A failure is left out if another failure
+//! explains it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
@@ -52,7 +53,8 @@ impl Response {
     }
 }
 
-/// Returns the first process of a simulation. That process runs a [`Plan::request`] and prints a [`Response`].
+/// Returns the first process of a simulation. That process simulates the plan in `request` (see [`Plan::request`]), and
+/// prints a [`Response`].
 ///
 /// # Errors
 /// If the request cannot be decoded.
@@ -108,8 +110,8 @@ async fn run_events(cluster: &Cluster) -> anyhow::Result<Response> {
         }
         world.state.lock().event = Some(event);
         let (stuck, recording) = cluster.record(perform(cluster, event)).await?;
-        // Skip the remaining events if the change certainly breaks a workload. After an uncertain failure, continue, so
-        // that it does not hide other failures.
+        // Skip the remaining events if the change certainly breaks a workload. An uncertain failure does not stop the
+        // run, because stopping could hide other failures.
         let is_decided = plan.old.is_some()
             && stuck.iter().any(|it| it.outcome == Outcome::PodsStart && !matches!(it.weight, Weight::OnlyIf(_)));
         stuck.into_iter().for_each(|failure| world.report(Failure { is_stuck: true, ..failure }));
@@ -118,7 +120,7 @@ async fn run_events(cluster: &Cluster) -> anyhow::Result<Response> {
         if event == Event::Deploy {
             cluster.verify_permissions().await?;
         }
-        // A lasting failure usually explains the brief interruptions, so report them only if there is no such failure.
+        // A lasting failure usually explains the brief interruptions, so report interruptions only if no failure lasts.
         if world.state.lock().failures.iter().all(|it| it.outcome == Outcome::NeedsNothingNew) {
             interruptions.extend(recording.interruptions());
         }

@@ -31,22 +31,22 @@ use crate::profile::knowledge::KNOWLEDGE;
 
 /// The message of the C library for `EROFS`.
 pub const READ_ONLY: &str = "Read-only file system";
-/// How long a script is watched after its last progress.
+/// How long to keep watching a script after it last made progress.
 const WATCH_TIME: Duration = Duration::from_secs(3);
 /// For this long after a failed attempt, a running script is assumed to be waiting to retry.
 const RETRY_TIME: Duration = Duration::from_secs(31);
-/// The maximum number of characters of an error message that are shown.
+/// The maximum number of characters to show from an error message.
 const MAX_MESSAGE_LEN: usize = 200;
 
 /// One run of a command. It intercepts the shell's connections, and records why they fail.
 struct Script {
     container: Arc<Container>,
-    /// The failure of its latest attempt to reach something.
+    /// When and why the script's latest connection, lookup or wait failed.
     obstacle: Arc<Mutex<Option<(Instant, Obstacle)>>>,
 }
 
-/// Runs a command until it exits, or until it seems to have become a server. While the command keeps retrying
-/// something, calls `waiting` with the reason.
+/// Runs a command until it exits, or until it seems to have become a server. While the command is in a retry loop,
+/// `waiting` is called with the reason.
 pub async fn run(container: &Arc<Container>, argv: &[String], waiting: impl Fn(Obstacle)) -> Result<(), Obstacle> {
     let script = Arc::new(Script { container: container.clone(), obstacle: Arc::default() });
     let environment = Environment { image: script.clone(), network: script.clone(), ..container.environment.clone() };
@@ -92,8 +92,8 @@ impl Script {
         obstacle.is_none()
     }
 
-    /// Returns whether a failed connection is put off for a later retry. That happens while the old version is being
-    /// installed, because its pods start in any order.
+    /// Saves a failed connection for a later retry, and returns whether it did so. This applies only while the old
+    /// version is being installed, because its pods start in any order.
     fn postpones(&self, address: &Address, result: &Result<(), Obstacle>) -> bool {
         let world = self.container.world;
         let is_early = world.is_learning() && result.as_ref().is_err_and(|it| !it.key.starts_with("localhost"));

@@ -35,7 +35,7 @@ impl Container {
             let obstacle =
                 Obstacle { weight: need.weight.clone(), ..Obstacle::new(&need.lack, need.lack.clone(), hint) };
             match self.unless_tolerated(if is_met { Ok(()) } else { Err(obstacle) }) {
-                // Continue after a need that is only suspected, so that it does not hide a later failure.
+                // This need is uncertain. Report it and continue, because stopping could hide a later failure.
                 Err(obstacle @ Obstacle { weight: Weight::OnlyIf(_), .. }) => {
                     let subject = format!("container {}", self.program.name);
                     self.world.report(obstacle.into_failure(Outcome::PodsStart, self.program.site.clone(), &subject));
@@ -46,8 +46,8 @@ impl Container {
         Ok(())
     }
 
-    /// Checks that data survives. Looks for the marker file that an earlier pod left in a data directory, and writes
-    /// one for the next pod.
+    /// Checks that data survives. Looks for an earlier pod's marker file in the data directory. Then writes a marker
+    /// file for the next pod.
     pub async fn open_data(&self, data: &DataDirectory) -> Result<(), Obstacle> {
         let (id, path) = (self.component.id(), &data.path);
         let pod = &self.environment.network.pod().name;

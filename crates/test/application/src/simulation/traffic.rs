@@ -21,8 +21,8 @@ const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub struct Recording {
     pub timeline: Timeline,
-    /// The calls that failed because of a name, a port or a policy. The map's key is the caller and the failure's key.
-    /// Each value includes how long the call kept failing.
+    /// The calls that failed because of a name, a port or a policy. Each map key is a pair of the caller and
+    /// [`Failure::key`]. Each value includes how long the call kept failing.
     broken_calls: BTreeMap<(ObjectId, String), (Failure, Duration)>,
 }
 
@@ -98,7 +98,7 @@ impl Cluster {
         real.map(|it| ((it.subject.clone(), it.key.clone()), it)).collect()
     }
 
-    /// Returns the state of the requests to each Service and route, and to each workload that has dependencies.
+    /// Returns whether requests succeed, for each Service, each route and each workload with dependencies.
     async fn request_states(
         &self,
         failures: &BTreeMap<(ObjectId, String), Failure>,

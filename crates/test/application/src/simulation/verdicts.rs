@@ -28,7 +28,7 @@ impl Cluster {
         Ok(failures)
     }
 
-    /// Returns why a component has not settled: what a container reports, or else the diagnosis of `squall why`.
+    /// Returns why a component has not settled. If no container reports a reason, uses the diagnosis of `squall why`.
     pub async fn explain(&self, component: &Component) -> anyhow::Result<Failure> {
         let (outcome, symptom) = match component.kind {
             ComponentKind::Workload => {

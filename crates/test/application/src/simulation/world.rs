@@ -1,4 +1,4 @@
-//! The state that is shared between the simulated containers and the code that drives the test.
+//! The shared state of the simulated containers and the test driver.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
@@ -34,18 +34,18 @@ pub struct State {
     /// The current event, or `None` while the old version is being installed. Failures during that installation are not
     /// reported, but added to `tolerated`.
     pub event: Option<Event>,
-    /// The keys of the [`Obstacle`]s that the old version meets too. That version works in production, so these
+    /// The keys of the [`Obstacle`]s that also occur in the old version. That version works in production, so these
     /// obstacles are flaws of the simulation.
     pub tolerated: BTreeSet<String>,
-    /// The Services that the old version uses, although it does not define them.
+    /// The Services that the old version uses but does not define.
     pub outside_services: BTreeSet<String>,
-    /// The connections of the old version's scripts, to be tried again once everything runs.
+    /// The failed connections of the old version's scripts. They are retried once everything runs.
     pub postponed: Vec<(Arc<Container>, Address)>,
     pub containers: Vec<Weak<Container>>,
     /// The network of the test's own client.
     pub client_network: Option<Arc<dyn PodNetwork>>,
-    /// The marker files in data directories, which show whether data survives. Each has the version of the program that
-    /// wrote it.
+    /// The marker files that pods leave in data directories to test whether data survives. Each file name maps to the
+    /// version of the writing program.
     pub markers: BTreeMap<String, Option<String>>,
     /// The node on which each marker of a `hostPath` volume was last written.
     pub marker_nodes: BTreeMap<String, String>,
@@ -73,7 +73,7 @@ pub struct Status {
     /// When the container was first asked to stop.
     pub stopping_since: Option<Instant>,
     pub has_exited: bool,
-    /// What keeps it from starting or finishing.
+    /// Why the container cannot start or finish.
     pub obstacle: Option<Obstacle>,
 }
 
@@ -125,8 +125,8 @@ impl World {
         self.event().is_none()
     }
 
-    /// Returns whether the old version also has the problem `key`. While that version is being installed, this records
-    /// the problem and returns true.
+    /// Returns whether the old version also has the problem `key`. While that version is being installed, this method
+    /// records the problem and returns true.
     pub fn tolerates(&self, key: &str) -> bool {
         let mut state = self.state.lock();
         if state.event.is_none() {
@@ -139,7 +139,7 @@ impl World {
         self.tolerates(&format!("{} {}", failure.subject.name, failure.key))
     }
 
-    /// Records a failure, unless the old version or an earlier event has shown it.
+    /// Records a failure. Does nothing if the failure already occurred in the old version or in an earlier event.
     pub fn report(&self, failure: Failure) {
         if !self.tolerates_failure(&failure)
             && let Some(event) = self.event()
@@ -160,7 +160,7 @@ impl World {
             .collect()
     }
 
-    /// Returns the main containers of a workload that have run long enough to count for the quorum.
+    /// Returns a workload's quorum members. A main container becomes a member after serving for `JOIN_TIME`.
     pub fn members(&self, id: &ObjectId) -> Vec<Arc<Container>> {
         let mut all = self.containers(id);
         all.retain(|it| {
@@ -175,8 +175,9 @@ impl Container {
         self.status.lock().serving_since.is_some()
     }
 
-    /// Ignores a failure in two cases: the container has it in the old version too, or the container calls a program
-    /// that its own script has started.
+    /// Turns a failure into a success in two cases:
+    /// - The container has the same failure in the old version.
+    /// - The container calls a background program that its own script has started.
     pub fn unless_tolerated(&self, result: Result<(), Obstacle>) -> Result<(), Obstacle> {
         let Err(obstacle) = result else { return Ok(()) };
         let is_own_daemon =
@@ -207,7 +208,7 @@ impl Obstacle {
         Self { key: key.into(), text, hint, weight: Weight::IfNew, depends_on: Vec::new(), unreachable: None }
     }
 
-    /// Returns the failure whose message is `subject` followed by the obstacle.
+    /// Converts the obstacle to a failure. The message is `subject` followed by the obstacle's text.
     pub fn into_failure(self, outcome: Outcome, site: Site, subject: &str) -> Failure {
         let failure = Failure::new(outcome, site, self.key, format!("{subject} {}", self.text), self.hint);
         Failure {

@@ -1,4 +1,4 @@
-//! Compares the old and new texts of an object, and finds the changes that look like templating mistakes.
+//! Compares the old and new [`Texts`] (field values) of an object, and finds likely templating mistakes.
 
 use std::collections::HashSet;
 
@@ -116,7 +116,7 @@ fn changed_value(before: &Text, after: &Text) -> Option<&'static str> {
     })
 }
 
-/// Describes a section of a file that turns into a single value, usually because of wrong indentation.
+/// Describes a file section that turns into a single value, usually because of wrong indentation.
 fn lost_children(old: &Texts, path: &str, text: &Text) -> Option<&'static str> {
     let was_section =
         !text.pointer.is_empty() && (has_below(old, &format!("{path}.")) || has_below(old, &format!("{path}[")));
@@ -125,7 +125,7 @@ fn lost_children(old: &Texts, path: &str, text: &Text) -> Option<&'static str> {
     )
 }
 
-/// Whether a setting of a file has moved one level up or down with the same value, as after wrong indentation.
+/// Whether a file's setting has kept its value, but moved one level up or down. Wrong indentation has this effect.
 fn is_shifted(old: &Texts, new: &Texts, path: &str) -> bool {
     let Some(text) = new.get(path).filter(|text| !text.pointer.is_empty() && !old.contains_key(path)) else {
         return false;
@@ -166,7 +166,7 @@ fn new_flaw(path: &str, old: Option<&str>, new: &str, depth: usize) -> Option<&'
     let (old_code, new_code) = (code(old.unwrap_or_default()), code(new));
     let of_template = TEMPLATE_FLAWS.iter().find(|flaw| (flaw.is_in)(&new_code) && !(flaw.is_in)(&old_code));
     // Skip the general flaws for a single word, which may be a password with any characters. Also skip them for a
-    // single line of a file, which may continue on the next line.
+    // single line of a file, because its statement may continue on the next line.
     let old = old.filter(|old| old.contains([' ', '\n']) && depth < MAX_DEPTH);
     let general = || GENERAL_FLAWS.iter().find(|flaw| old.is_some_and(|old| (flaw.is_in)(new) && !(flaw.is_in)(old)));
     of_template.or_else(general).map(|flaw| flaw.problem)

@@ -8,7 +8,7 @@ use super::texts::{self, code_lines, is_name, unquoted};
 /// The longest text that is examined.
 const MAX_TEXT_LEN: usize = 256 << 10;
 
-/// Returns the values in a text by their names. If the whole text is a single value, its name is the empty string.
+/// Returns the values in a text, keyed by name. If the whole text is a single value, its name is the empty string.
 #[must_use]
 pub fn settings(text: &str) -> BTreeMap<String, String> {
     let values = |texts: texts::Texts| texts.into_iter().map(|(name, text)| (name, text.value));

@@ -8,13 +8,13 @@ use squall_api::manifest;
 
 use super::texts::{code_lines, is_comment, is_name};
 
-/// A pattern that rarely occurs in well-formed text, and the words that describe it in a message.
+/// A pattern that rarely occurs in well-formed text, with a description for messages.
 pub struct Flaw {
     pub problem: &'static str,
     pub is_in: fn(&str) -> bool,
 }
 
-/// What Go's templates print for a missing value, or for a value of another type than the template expects.
+/// The flaws that Go's templates produce when a value is missing or has the wrong type.
 pub const TEMPLATE_FLAWS: &[Flaw] = &[
     Flaw {
         problem: "has a template action that was not rendered",
@@ -42,12 +42,12 @@ pub const TEMPLATE_FLAWS: &[Flaw] = &[
     Flaw { problem: "has a URL whose password is not escaped", is_in: has_unescaped_password },
 ];
 
-/// Flaws in any format.
+/// The flaws that are checked in every file format.
 pub const GENERAL_FLAWS: &[Flaw] = &[
     Flaw {
         problem: "has unbalanced brackets",
         is_in: |text| {
-            // Ignore parentheses in a script with `case`, whose patterns have no opening parenthesis.
+            // Ignore parentheses if the script uses `case`. A `case` pattern has no opening parenthesis.
             let mut pairs = [('(', ')'), ('{', '}'), ('[', ']')].into_iter().skip(text.contains("esac").into());
             pairs.any(|(open, close)| count(text, open) != count(text, close))
         },
@@ -128,7 +128,7 @@ pub fn tree(text: &str) -> Option<Value> {
 
 /// Finds two lines that were joined by accident, for example by `{{-` or `-}}`. Returns the line number in `new`.
 pub fn joined_line(old: &str, new: &str) -> Option<usize> {
-    /// A shorter line may match the start or the end of another line by chance.
+    /// The line lengths to consider. A shorter line may match the start or the end of another line by chance.
     const LENGTHS: std::ops::Range<usize> = 6..256;
     let [before, after] = [old, new].map(|text| text.lines().map(str::trim).collect::<HashSet<_>>());
     let is_joined = |line: &str| {
@@ -201,7 +201,7 @@ fn has_repetition(text: &str) -> bool {
         })
 }
 
-/// Whether a line of TOML assigns nothing, or a string without quotes.
+/// Whether a TOML assignment has an empty value or an unquoted string.
 fn has_bare_value(line: &str) -> bool {
     let Some((_, value)) = line.split_once('=').filter(|(key, _)| is_name(key.trim())) else { return false };
     let value = value.split('#').next().unwrap_or_default().trim();

@@ -1,4 +1,4 @@
-//! Tests which changes of a text count as damage.
+//! Checks which changes to a text are reported as templating mistakes (*damage*).
 
 use serde_json::{Value, json};
 

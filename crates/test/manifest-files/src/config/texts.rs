@@ -1,4 +1,4 @@
-//! Flattens an object, or a file inside one, into named texts.
+//! Flattens an object or an embedded file into *texts*: field values, each named by its path.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +11,10 @@ use crate::target::Document;
 /// Fields with a longer path are left out, because each of their children would store a copy of that path.
 const MAX_PATH_LEN: usize = 512;
 
-/// Texts by their path, such as `spec.containers[web].env[HOST].value`.
+/// The texts of an object, keyed by a path such as `spec.containers[web].env[HOST].value`.
 ///
-/// An item of a list is identified by its name, so that it keeps its path if it moves. In a ConfigMap or a Secret, an
-/// entry's path is just its key.
+/// A list item is identified by its name, so reordering the list does not change the item's path. In a ConfigMap or a
+/// Secret, an entry's path is just its key.
 pub type Texts = BTreeMap<String, Text>;
 
 /// A scalar, or a list of strings with one item on each line.
@@ -22,7 +22,7 @@ pub type Texts = BTreeMap<String, Text>;
 pub struct Text {
     /// The JSON pointer of the field.
     pub pointer: String,
-    /// The text as a program gets it. A null is empty.
+    /// The text that a program receives. A null becomes the empty string.
     pub value: String,
     /// The type of the field.
     pub(super) shape: Shape,
@@ -105,7 +105,7 @@ pub(super) fn is_name(text: &str) -> bool {
     (1..MAX_PATH_LEN).contains(&text.len()) && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
 }
 
-/// Returns a text without the quotes around it, if it has any.
+/// Removes the quotes around a text. Returns `None` if the text is not quoted.
 pub(super) fn unquoted(text: &str) -> Option<&str> {
     ['"', '\''].into_iter().find_map(|quote| text.strip_prefix(quote)?.strip_suffix(quote))
 }
