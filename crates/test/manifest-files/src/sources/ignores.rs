@@ -1,5 +1,5 @@
-//! The paths that the search for manifests skips: those that match a `.gitignore` file or one of the user's exclude
-//! patterns.
+//! Decides which paths the search for manifests skips. The rules come from `.gitignore` files and from the user's
+//! exclude patterns.
 
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -22,10 +22,11 @@ pub fn gitignore_in(directory: &Path) -> Option<Rc<Gitignore>> {
     (file.is_file() && !file.is_symlink()).then(|| Rc::new(Gitignore::new(file).0))
 }
 
-/// Returns the `.gitignore` files between the root of the repository and a directory that the user named, outermost
-/// first. Without a repository, the working directory counts as the root.
+/// Returns the `.gitignore` files above a directory that the user named, outermost first. The search ends at the root
+/// of the repository. Without a repository, it ends at the working directory.
 ///
-/// If these files ignore the directory itself, the result is empty, so that the directory is still searched.
+/// These files may ignore the named directory itself. The result is then empty, so that the directory is still searched
+/// for manifests.
 pub fn ignores_above(directory: &Path) -> Vec<Rc<Gitignore>> {
     let repository = directory.ancestors().find(|ancestor| ancestor.join(".git").exists()).map(Path::to_owned);
     let Some(root) = repository.or_else(|| std::env::current_dir().ok()) else { return Vec::new() };
@@ -38,8 +39,8 @@ pub fn ignores_above(directory: &Path) -> Vec<Rc<Gitignore>> {
     ignores
 }
 
-/// The user's exclude patterns. A pattern with a slash is relative to the working directory or to the directory that
-/// the user named.
+/// The user's exclude patterns. A pattern with a slash is tried relative to two directories: the working directory, and
+/// the directory that the user named.
 pub struct Exclusions(Vec<Gitignore>);
 
 impl Exclusions {

@@ -1,4 +1,5 @@
-//! Lists and names the [targets](crate::target) that a search for manifests finds, before Helm or kustomize runs.
+//! Searches for manifests, and lists the resulting [targets](crate::target) by name. This step comes before Helm or
+//! kustomize runs.
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
@@ -105,8 +106,8 @@ impl Inventory {
         }
     }
 
-    /// Renames targets that have the same name because they share a directory. An example is a kustomization and the
-    /// other files in its directory. Charts and kustomizations keep their names.
+    /// Gives each target a unique name. Names collide when targets share a directory. An example is a kustomization and
+    /// the plain manifests next to it. Charts and kustomizations keep their names.
     fn make_names_unique(&mut self) {
         let mut taken = HashSet::new();
         for job in &mut self.jobs {
@@ -128,7 +129,7 @@ impl Inventory {
     }
 }
 
-/// Returns the first name that is not in `taken`, and adds it. Tries `name`, `alternative`, `name (2)` and so on.
+/// Returns the first unused name, and adds that name to `taken`. Tries `name`, `alternative`, `name (2)` and so on.
 pub fn claim_name(name: &str, alternative: Option<String>, taken: &mut HashSet<String>) -> String {
     let numbered = (2..).map(|number| format!("{name} ({number})"));
     let mut candidates = [name.to_owned()].into_iter().chain(alternative).chain(numbered);

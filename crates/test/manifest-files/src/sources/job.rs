@@ -19,8 +19,8 @@ pub struct Job {
     pub source: Source,
     /// The options.
     pub request: Arc<Request>,
-    /// Objects to add to the result. For example, in `squall test chart secret.yaml`, the file supplies a Secret that
-    /// the chart expects to exist.
+    /// Extra objects for the resulting target. For example, in `squall test chart secret.yaml`, the file supplies a
+    /// Secret that the chart expects to exist.
     pub supplement: Option<Arc<Target>>,
     /// Whether the user named only this source. It is then a usage error if Helm or kustomize is not installed.
     pub is_alone: bool,
@@ -57,8 +57,8 @@ impl Job {
 
     /// Returns whether the job can be postponed until the Flux settings are known.
     ///
-    /// Only an overlay with a `HelmRelease` can wait. It cannot wait if the user named the overlay. It also cannot wait
-    /// if one of its objects, such as a ConfigMap, could supply settings.
+    /// Only an overlay with a `HelmRelease` can wait. An overlay that the user named never waits. Neither does an
+    /// overlay with a possible source of settings, such as a ConfigMap.
     pub fn can_wait(&self) -> bool {
         let Source::Overlay(overlay) = &self.source else { return false };
         let has_settings =
@@ -66,7 +66,7 @@ impl Job {
         !overlay.is_named && overlay.kinds().any(|kind| kind == "HelmRelease") && !overlay.kinds().any(has_settings)
     }
 
-    /// Returns the chart that the job renders, if it is in this repository.
+    /// Returns the path of the job's chart; `None` if the job has no chart in this repository.
     pub fn local_chart(&self) -> Option<&Path> {
         match &self.source {
             Source::Chart(chart) => Some(&chart.path),

@@ -1,4 +1,4 @@
-//! Paths as reports show them: without `a/../b` and without a leading `./`.
+//! Formats paths for reports, without `a/../b` and without a leading `./`.
 
 use std::path::{Component, Path, PathBuf};
 
@@ -25,8 +25,8 @@ pub fn normalize(path: &Path) -> PathBuf {
     if normal.as_os_str().is_empty() { PathBuf::from(".") } else { normal }
 }
 
-/// Resolves the symbolic links in a path. The result is relative if `path` is relative and resolves to below the
-/// working directory. Otherwise it is absolute.
+/// Resolves the symbolic links in a path. A relative path stays relative as long as it ends up below the working
+/// directory. Any other result is absolute.
 fn relative_to_working_directory(path: &Path) -> Option<PathBuf> {
     let real = path.canonicalize().ok()?;
     let working_directory = std::env::current_dir().ok().filter(|_| path.is_relative());
@@ -39,7 +39,8 @@ pub fn absolute(path: &Path) -> PathBuf {
     normalize(&std::env::current_dir().unwrap_or_default().join(path))
 }
 
-/// Spells an absolute path relative to the working directory, if the path is below it or in the same repository.
+/// Makes an absolute path relative to the working directory. A path outside both that directory and its repository
+/// stays absolute.
 pub fn shorten(path: &Path) -> PathBuf {
     let working_directory = absolute(Path::new("."));
     let depth = working_directory.ancestors().position(|directory| directory.join(".git").exists()).unwrap_or(0);
@@ -69,7 +70,7 @@ pub fn as_argument(path: &Path) -> PathBuf {
     Path::new(".").join(path)
 }
 
-/// Returns a path for a command that the user runs, spelled so that it cannot be mistaken for an option.
+/// Formats a path for a shell command that the user runs. The result cannot be mistaken for an option.
 pub fn as_shell_argument(path: &str) -> String {
     shell_word(&if path.starts_with('-') { format!("./{path}") } else { path.to_owned() })
 }

@@ -1,4 +1,4 @@
-//! Lists the files of the repository that match a glob pattern.
+//! Lists the repository's files that match a glob pattern.
 
 use std::path::{Path, PathBuf};
 

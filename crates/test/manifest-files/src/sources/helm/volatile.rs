@@ -1,7 +1,7 @@
 //! Keeps random and time-dependent values from looking like a change.
 //!
-//! A value is *volatile* if it differs between two renderings of one chart, such as a generated password. Two
-//! versions that differ only in such values are the same version.
+//! A *volatile* value, such as a generated password, differs between two renderings of one chart. Two versions that
+//! differ only in such values count as the same version.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -20,21 +20,21 @@ use crate::target::{Document, Input, Target};
 /// The template functions whose result differs from call to call.
 const GENERATORS: &str = "bcrypt encryptAES genCA genPrivateKey genSelfSignedCert genSignedCert htpasswd now randAlpha \
                           randAlphaNum randAscii randBytes randInt randNumeric shuffle uuidv4";
-/// Substrings that suggest that a template reads the clock. `tpl` is listed because it can render a value that calls
-/// such a function. A chance match only costs another rendering.
+/// A template with one of these substrings may read the clock. `tpl` is listed because it can render a value with a
+/// call of `now`. A chance match only costs another rendering.
 const CLOCK_FUNCTIONS: [&str; 6] = ["now", " ago", "date ", "Date", "dateIn", "tpl "];
 /// The labels and annotations of a workload's pods.
 const POD_METADATA: &str = "/spec/template/metadata";
 
-/// Returns whether two renderings prove that a chart has no volatile value. They prove nothing for a chart that reads
-/// the clock, because both may be from the same second.
+/// Returns whether two renderings prove that a chart has no volatile value. Both renderings may be from the same
+/// second, so they prove nothing for a chart that reads the clock.
 pub fn has_none(contents: &Contents, first: &str, second: &str) -> bool {
     first == second && !CLOCK_FUNCTIONS.iter().any(|function| contents.mentions(function))
 }
 
-/// Gives `other` the volatile values of `target`, if `target` is a chart.
+/// Copies the volatile values of `target` to `other`. Does nothing unless `target` is a chart.
 ///
-/// This function finds the volatile values by rendering `target` again. `other` must have been rendered after `target`.
+/// This function finds the volatile values by rendering `target` again. The caller must render `other` after `target`.
 /// Then any timestamp that differs between `target` and `other` also differs in the new rendering.
 pub async fn stabilize(target: &Target, other: &mut Target) -> anyhow::Result<()> {
     let Input::Chart(chart) = &target.input else { return Ok(()) };
@@ -47,7 +47,7 @@ pub async fn stabilize(target: &Target, other: &mut Target) -> anyhow::Result<()
     Ok(())
 }
 
-/// Whether a chart calls a function that generates a value.
+/// Whether a chart calls a function with a volatile result, such as `randAlpha` or `now`.
 pub fn is_generating(contents: &Contents) -> bool {
     circumstances::calls(contents, &Vec::from_iter(GENERATORS.split(' ')))
 }
@@ -67,7 +67,8 @@ pub fn freeze(chart: &mut Contents) {
     }
 }
 
-/// Copies the volatile values of `target` to `other`. They are found by comparing `target` with a second rendering.
+/// Copies the volatile values of `target` to `other`. `repeated` is a second rendering of `target`, and shows which
+/// values are volatile.
 pub fn copy_volatile(target: &Target, repeated: &Target, other: &mut Target) {
     let original = other.documents.clone();
     let in_other = counterparts(target, other);
@@ -84,8 +85,8 @@ pub fn copy_volatile(target: &Target, repeated: &Target, other: &mut Target) {
     }
     for (document, original) in other.documents.iter_mut().zip(original) {
         if document.name() != original.name() {
-            // Give an object with a random name its own name back. Each upgrade creates a new object, so it must not
-            // look like an update of immutable fields.
+            // Undo the copy for an object with a random name. Each upgrade creates a new object. With the copied name,
+            // that object would look like an update of immutable fields.
             *document = original;
         } else if has_new_configuration
             && let Some(metadata) = document.json.pointer_mut(POD_METADATA)
@@ -116,8 +117,8 @@ pub fn counterparts(target: &Target, other: &Target) -> Vec<Option<usize>> {
     namesakes.into_iter().zip(&target.documents).map(|(index, it)| index.or_else(|| next_of_kind(it))).collect()
 }
 
-/// Copies the volatile fields, which differ between `first` and `again`, from `first` to `other`. Fields that `other`
-/// lacks are not added.
+/// Copies the volatile fields from `first` to `other`. A volatile field differs between `first` and `again`. Fields
+/// that `other` lacks are not added.
 fn copy_fields(first: &Value, again: &Value, other: &mut Value) {
     match (first, other) {
         _ if first == again => {}

@@ -26,7 +26,7 @@ pub struct OverlayFiles {
     directory: PathBuf,
     boundary: Boundary,
     customization: Option<Arc<Customization>>,
-    /// The kustomization and all that it includes.
+    /// This kustomization and all kustomizations that it includes.
     graph: OnceCell<Graph>,
 }
 

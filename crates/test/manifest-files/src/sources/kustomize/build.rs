@@ -15,7 +15,7 @@ use crate::target::{Document, Input, Location, ReadError, Skipped, Target, Targe
 
 /// The label or annotation that exempts an object from Flux's variable substitution.
 const FLUX_SUBSTITUTE: &str = "kustomize.toolkit.fluxcd.io/substitute";
-/// The maximum size of the objects in which variables were substituted.
+/// The maximum total size of the objects after variable substitution.
 const MAX_SUBSTITUTED_BYTES: usize = 64 << 20;
 
 /// Builds a kustomization.
@@ -34,7 +34,7 @@ pub async fn build(overlay: Overlay, request: &Request) -> anyhow::Result<Render
         ..Target::default()
     };
     let included = overlay.included();
-    // Do not run kustomize on a kustomization that Squall cannot parse, because its paths cannot be checked.
+    // Squall cannot check the paths in an unparsable kustomization, so do not run kustomize on it.
     let unreadable = included.iter().find_map(|it| it.errors.first().filter(|_| it.json.is_null()));
     let outcome = match unreadable {
         Some(error) => Outcome::Failed(error.message.clone()),
@@ -118,8 +118,8 @@ fn reason_to_skip(output: &str, name: &str, included: &[&Kustomization]) -> Opti
             "the remote resource {remote} cannot be fetched; check that `kustomize build {name}` works on this machine"
         ));
     }
-    // Squall does not pass the following options to kustomize, because they run programs, download charts into the
-    // user's directory, or read files outside that directory.
+    // Squall does not pass the following options to kustomize. They would let kustomize run programs, download charts
+    // into the user's directory, or read files outside that directory.
     let options = if output.contains("--enable-helm") {
         "--enable-helm"
     } else if output.contains("external plugins disabled") {

@@ -1,8 +1,8 @@
-//! Builds a kustomization in a temporary copy that has only what the [`Boundary`] permits.
+//! Builds a kustomization in a temporary copy. The copy has only the files that the [`Boundary`] permits.
 //!
-//! kustomize reads files only below a kustomization's directory, and other directories only if a kustomization lists
-//! them. Each kustomization in the copy is written from what Squall parsed, so kustomize sees no entry that Squall has
-//! not checked.
+//! kustomize reads only the files below a kustomization's directory, and the directories that a kustomization lists.
+//! Squall writes each kustomization file in the copy from its parsed form. So kustomize sees only the entries that
+//! Squall has checked.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -19,13 +19,13 @@ use crate::sources::tool::{Invocation, Network, Outcome, Tool};
 use crate::sources::workspace::Workspace;
 use crate::sources::{background, paths};
 
-/// The commands that build a kustomization, in the order in which they are tried.
+/// The commands that build a kustomization. They are tried in order.
 const BUILDERS: [(Tool, &str); 2] = [(Tool::Kustomize, "build"), (Tool::Kubectl, "kustomize")];
 /// Plugins may read files that no kustomization lists. Such files are copied up to this size.
 const MAX_UNLISTED_BYTES: u64 = 4 << 20;
 /// The maximum number of files and directories that are searched for the inputs of plugins.
 const MAX_UNLISTED_ENTRIES: usize = 20_000;
-/// A git setting that makes every `file://` URL fail, even one that a remote base names.
+/// A git setting that makes every `file://` URL fail. It also covers the URLs inside a remote base.
 const NO_LOCAL_REPOSITORIES: &str = "'url.refused://.insteadOf=file://'";
 
 /// Everything that a kustomization is built from. All paths are canonical.
@@ -80,14 +80,14 @@ impl Inputs {
         }
     }
 
-    /// Returns why kustomize must not run.
+    /// Returns the reason not to run kustomize; `None` if running it is safe.
     fn obstacle(&self) -> Option<String> {
         let outside = |path: &Path| Outside { path: paths::shorten(path) }.to_string();
         let of_remote = |remote: &String| match local_repository(remote) {
             _ if self.boundary.is_offline => {
                 Some(format!("the remote resource {remote} is not fetched, because --offline is set"))
             }
-            // kustomize passes the revision to git, which would read a revision with a leading dash as an option.
+            // kustomize passes the revision to git. With a leading dash, the revision would act as a git option.
             _ if remote.contains("=-") || remote.to_lowercase().contains("=%2d") => {
                 Some(format!("the revision of the remote resource {} starts with a dash", shell_word(remote)))
             }
@@ -112,8 +112,7 @@ impl Inputs {
             let mut command = Invocation::new(tool, Network::unless_offline(self.boundary.is_offline))
                 .arg(subcommand)
                 .arg(below(&root, &self.directory))
-                // If kustomize is killed, it leaves its clones behind. Clones in the workspace are removed with the
-                // workspace.
+                // If kustomize is killed, it leaves its clones behind. Put them in the workspace, which Squall removes.
                 .env("TMPDIR", workspace.directory()?);
             if !self.remotes.iter().any(|remote| local_repository(remote).is_some()) {
                 command = command.env("GIT_CONFIG_PARAMETERS", NO_LOCAL_REPOSITORIES);

@@ -1,4 +1,4 @@
-//! Reads what a kustomization file refers to, as far as the [`Boundary`] permits.
+//! Reads a kustomization file and finds its inputs. Only the paths that the [`Boundary`] permits are read.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -31,9 +31,9 @@ pub struct Kustomization {
     pub file: PathBuf,
     /// The content of the file.
     pub json: Value,
-    /// The settings of Flux or Argo CD that were added to the content.
+    /// The Flux or Argo CD settings that were merged into `json`.
     pub customization: Option<Arc<Customization>>,
-    /// Whether it is a component, which only changes the kustomizations that include it.
+    /// Whether it has `kind: Component`. A component takes effect only when another kustomization includes it.
     pub is_component: bool,
     /// Whether the file is itself a template.
     pub is_template: bool,
@@ -51,17 +51,17 @@ pub struct Kustomization {
     pub inputs: Vec<PathBuf>,
     /// The absolute paths of the entries that are commented out, such as `# - web.yaml`.
     pub disabled: Vec<PathBuf>,
-    /// Maps each listed path that passes through a symbolic link to its canonical path.
+    /// The listed paths that contain a symbolic link, each with its canonical path.
     pub links: BTreeMap<PathBuf, PathBuf>,
     /// The resources that are fetched from the network.
     pub remotes: Vec<String>,
     /// The listed paths that were not read because they are outside the boundary.
     pub refused: Vec<Outside>,
-    /// The objects that its resource files and generators define. Only their kind, name and namespace are kept.
+    /// The objects from the resource files and the generators. Only their kind, name and namespace are kept.
     pub objects: Vec<Document>,
     /// The syntax errors in the file and in its resource files.
     pub errors: Vec<ReadError>,
-    /// An error for each missing `---` in a resource file, which makes one object overwrite another.
+    /// An error for each missing `---` in a resource file. Without the separator, one object overwrites another.
     pub merged_objects: Vec<ReadError>,
 }
 
@@ -77,8 +77,8 @@ pub struct Directory {
 /// Returns the kustomization file of a directory.
 pub fn file_in(directory: &Path) -> Option<PathBuf> {
     let file = FILE_NAMES.iter().map(|name| directory.join(name)).find(|file| file.is_file())?;
-    // Flux has a custom resource called Kustomization, which is often in a file of the same name. A link may lead
-    // anywhere, so it is not read here.
+    // The file may hold a Flux `Kustomization` instead, so check its `apiVersion`. Do not read through a symbolic link,
+    // which may lead anywhere.
     let text = if file.is_symlink() { String::new() } else { files::text(&file).unwrap_or_default() };
     let version = text.lines().find_map(|line| template::top_level_value(line, "apiVersion"));
     let is_flux = version.is_some_and(|version| version.starts_with("kustomize.toolkit.fluxcd.io/"));
@@ -90,8 +90,8 @@ pub fn inputs_of(directory: &Path, boundary: &Boundary) -> Vec<PathBuf> {
     Kustomization::read(directory, boundary).map(|kustomization| kustomization.inputs).unwrap_or_default()
 }
 
-/// Returns the canonical `directory` and the directories of all kustomizations that it includes, directly or
-/// indirectly. Symbolic links are not followed.
+/// Returns `directory` and the directories of its direct and indirect bases. `directory` is a canonical path. Symbolic
+/// links are not followed.
 pub fn bases_of(directory: &Path) -> Vec<PathBuf> {
     let mut found = vec![directory.to_owned()];
     let mut next = 0;
@@ -253,13 +253,13 @@ fn identity_only(document: Document) -> Document {
     Document { json: json!({"kind": document.kind(), "metadata": metadata}), ..document }
 }
 
-/// Returns whether kustomize would fetch an entry. `local` is the path that the entry would otherwise mean.
+/// Returns whether kustomize would fetch an entry from a remote location. `local` is the entry read as a local path.
 fn is_remote(entry: &str, local: &Path) -> bool {
     let is_word = |text: &str| !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "+-:".contains(c));
     let starts_with_word_and = |sign: &str| entry.split_once(sign).is_some_and(|(start, _)| is_word(start));
     let lowercase = entry.to_lowercase();
-    // If an entry looks like a repository, kustomize fetches it even if a local directory has that name. Only a local
-    // file takes precedence.
+    // An entry may look like a repository and also name a local path. kustomize then prefers a local file to the
+    // repository, but prefers the repository to a local directory.
     let is_repository = starts_with_word_and("@") || lowercase.trim_start_matches("git::").starts_with("github.com");
     let is_host = |first: &str| first.contains('.') && !first.starts_with('.') && !first.contains(char::is_whitespace);
     starts_with_word_and("://")

@@ -20,7 +20,8 @@ struct Key<'a> {
     name: String,
 }
 
-/// A kustomization, with the prefix, suffix and namespace accumulated from the kustomizations that include it.
+/// A kustomization with its effective prefix, suffix and namespace. Each including kustomization contributes to these
+/// values.
 struct Inclusion<'a> {
     kustomization: &'a Kustomization,
     prefix: String,
@@ -28,8 +29,8 @@ struct Inclusion<'a> {
     namespace: &'a str,
 }
 
-/// Sets the file and position of each built object to where the object is defined. If the definition is not found, the
-/// kustomization file is used.
+/// Points the `file` and `position` of each built object at the object's definition. If the definition is not found,
+/// the kustomization file is used.
 pub fn assign(overlay: &Overlay, documents: &mut [Document]) {
     let Some(root) = overlay.graph.get(&overlay.real) else { return };
     let mut by_built_name = HashMap::new();
@@ -49,8 +50,8 @@ pub fn assign(overlay: &Overlay, documents: &mut [Document]) {
         let key = |namespace, name: &str| Key { kind: document.kind(), namespace, name: name.to_owned() };
         let exact =
             [document.namespace_or(""), ""].into_iter().find_map(|it| by_built_name.get(&key(it, document.name())));
-        // Fall back to a part of the name. Generators append a hash to names, and components and transformers may
-        // extend names too.
+        // Fall back to a part of the name. Generators append a hash to names. Components and transformers may extend
+        // names too.
         let partial = || parts(document.name()).into_iter().find_map(|part| by_own_name.get(&key("", part)));
         let source = exact.or_else(partial).copied().unwrap_or(&fallback);
         let file = source.file.clone();

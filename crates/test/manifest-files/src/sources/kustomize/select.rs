@@ -1,4 +1,4 @@
-//! Chooses the kustomizations that are deployed: those that no other one includes.
+//! Chooses the kustomizations to test. A kustomization counts as deployed when no other kustomization includes it.
 
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -78,19 +78,19 @@ impl Overlay {
 }
 
 impl Selection {
-    /// Returns whether a file is the input of a kustomization, and so is not a plain manifest. If the user named the
-    /// file, only kustomizations that the user also named are considered.
+    /// Returns whether a file is the input of a kustomization. Such a file is not a plain manifest. For a file that the
+    /// user named, only the kustomizations named by the user count.
     pub fn uses(&self, file: &Entry) -> bool {
         if file.is_named { &self.inputs_of_named } else { &self.inputs }.contains(&file.real)
     }
 
-    /// Returns whether a kustomization has commented out a file, and the user did not name it.
+    /// Returns whether a file's entry is commented out in a kustomization. Always false for a file that the user named.
     pub fn disables(&self, file: &Entry) -> bool {
         !file.is_named && self.disabled.contains(&file.real)
     }
 }
 
-/// Chooses the kustomizations to test among the directories that have a kustomization file.
+/// Chooses the kustomizations to test. `found` lists the directories with a kustomization file.
 pub fn select(found: &[Entry], boundary: &Boundary) -> Selection {
     let directory = |entry: &Entry| Directory { path: entry.path.clone(), real: entry.real.clone() };
     let graph = Arc::new(Graph::read(found.iter().rev().map(directory).collect(), boundary));
@@ -160,7 +160,7 @@ fn skipped(entry: &Entry, kustomization: &Kustomization) -> Option<Skipped> {
 }
 
 impl Graph {
-    /// Reads the kustomizations in `pending`, starting with the last, and all kustomizations that they include.
+    /// Reads the kustomizations in `pending`, and all kustomizations that they include. The last entry is read first.
     pub fn read(mut pending: Vec<Directory>, boundary: &Boundary) -> Self {
         let mut graph = Self::default();
         while let Some(Directory { path, real }) = pending.pop() {
@@ -192,8 +192,8 @@ impl Graph {
         self.0.get(real)
     }
 
-    /// Returns the kustomizations in `starts` and all kustomizations that they include. Those already in `visited` are
-    /// left out.
+    /// Returns the kustomizations in `starts` and all kustomizations that they include. Skips the directories that are
+    /// already in `visited`.
     pub fn visit<'a>(
         &'a self,
         starts: impl IntoIterator<Item = &'a Path>,

@@ -1,5 +1,5 @@
-//! Decides how the test covers each changed file: a [target](crate::target) reads it, it has no effect, or it stays
-//! untested.
+//! Decides how the test covers each changed file: the file is read by a [target](crate::target), has no effect, or
+//! stays untested.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -17,7 +17,7 @@ pub struct Uses<'a> {
     pub tree: &'a OldTree,
     pub new: &'a FileUses,
     pub old: &'a FileUses,
-    /// The paths and options with which the new version is searched.
+    /// The paths and options for the search of the new version.
     pub requests: &'a [Request],
     /// The requests from the old `squall.yaml`, translated to the paths of the new version.
     pub earlier_requests: &'a [Request],
@@ -39,7 +39,7 @@ pub struct ChangedFiles {
 }
 
 impl Uses<'_> {
-    /// Returns the use of each changed file.
+    /// Returns how the test covers each changed file.
     pub fn of_changed_files(&self) -> ChangedFiles {
         let mut changed = ChangedFiles::default();
         let files = self.changed_paths();
@@ -83,7 +83,7 @@ impl Uses<'_> {
         changed
     }
 
-    /// Reports each chart that would be rendered with an outdated copy of a changed `file://` dependency.
+    /// Reports each chart whose `charts/` directory lacks the changes to a `file://` dependency.
     fn add_outdated_subcharts(&self, files: &[PathBuf], changed: &mut ChangedFiles) {
         for chart in self.charts {
             for dependency in dependencies::local(chart, &self.tree.boundary) {
@@ -108,7 +108,8 @@ impl Uses<'_> {
         }
     }
 
-    /// Returns whether `file` is an extra values file in a chart, and no target in `readers` passes the file to Helm.
+    /// Returns whether `file` is a chart's extra values file, such as `values-prod.yaml`, and is unused. Unused means
+    /// that no target in `readers` passes the file to Helm.
     fn has_unused_values(&self, file: &Path, readers: &BTreeSet<String>) -> bool {
         readers.iter().all(|name| {
             let input = self.targets.iter().find(|target| target.name == *name).map(|target| &target.input);
@@ -119,7 +120,7 @@ impl Uses<'_> {
         })
     }
 
-    /// Returns whether an unread file could be the input of a target that was not discovered.
+    /// Returns whether an unread file could be the input of an undiscovered target.
     fn may_be_input(&self, file: &Path) -> bool {
         let is_values = |request: &Request| request.helm.values.iter().any(|it| paths::absolute(it) == file);
         let mut directories = file.ancestors().skip(1).take_while(|it| self.tree.boundary.permits(it));
@@ -136,7 +137,7 @@ impl Uses<'_> {
             || (self.tree.boundary.permits(file) && appearance::describes_objects(file, &appearance::sample(file)))
     }
 
-    /// Returns the use of a file that may be an input, and that no target reads.
+    /// Classifies a possible input file that no target reads.
     fn unread(&self, file: &Path, untested: &mut Vec<Skipped>) -> FileUse {
         let is_covered = |requests: &[Request]| requests.iter().any(|request| request.covers(file));
         let reason = match (is_covered(self.requests), is_covered(self.earlier_requests)) {
@@ -160,8 +161,8 @@ impl Uses<'_> {
     }
 }
 
-/// Returns the use of a file that is not a manifest, and that no target reads. A pipeline may still pass it to a tool:
-/// as the values of a chart from elsewhere, as an encrypted manifest, or as the settings of a template next to it.
+/// Classifies an unread file that is not a manifest. A pipeline may still pass the file to a tool. It could hold the
+/// values of an external chart, an encrypted manifest, or the settings of a nearby template.
 fn unknown_file(file: &Path, skipped_directories: &HashSet<&Path>) -> FileUse {
     let is_yaml = file.extension().is_some_and(|extension| extension == "yaml" || extension == "yml");
     // Hidden files and directories configure the repository's own tools.

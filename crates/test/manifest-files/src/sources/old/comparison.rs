@@ -19,27 +19,27 @@ use crate::sources::version::Version;
 use crate::sources::{helm, kustomize, paths, workload};
 use crate::target::{OtherVersion, Skipped, Target};
 
-/// The version that a change replaces.
+/// The version of the manifests before a change.
 pub struct OldVersion {
     /// Where its files are.
     pub tree: OldTree,
     /// The requests that find its targets, with the paths of the old files.
     pub requests: Vec<Request>,
-    /// The requests from the old `squall.yaml`, translated to the paths of the new version. They reveal a change that
-    /// edits a file and also excludes that file from the test.
+    /// The requests from the old `squall.yaml`, translated to the paths of the new version. A change may edit a file
+    /// and also exclude that file from the test. These requests reveal such a change.
     pub earlier_requests: Vec<Request>,
 }
 
 /// Finds the targets that differ between two versions, and gives each its old version.
 ///
 /// # Errors
-/// Fails in the same cases as [`discover`](crate::sources::discover). Also fails if the user named an old version and
-/// none of it can be read.
+/// Fails in the same cases as [`discover`](crate::sources::discover). Also fails if nothing can be read from the old
+/// version that the user named.
 pub async fn compare(mut requests: Vec<Request>, old: OldVersion) -> anyhow::Result<Discovery> {
     let OldVersion { tree, requests: mut old, earlier_requests } = old;
     tree.separate(&mut requests, &mut old);
-    // If the user names a single chart and its old version, test the upgrade even if both are identical. Some charts
-    // cannot even be upgraded to themselves.
+    // The user may name a single chart and its old version. Then test the upgrade even between identical charts,
+    // because some charts cannot be upgraded to themselves.
     for request in requests.iter_mut().filter(|_| !tree.is_revision()) {
         request.is_new |= matches!(&request.paths[..], [path] if helm::is_chart(path) || helm::is_archive(path));
     }
@@ -71,7 +71,7 @@ impl Comparison {
         };
         let changed = uses.of_changed_files();
         let is_changed = |skipped: &Skipped| {
-            // The location of a skipped kustomization is its own file, but any file that it lists may have changed.
+            // A skipped kustomization also counts as changed when one of its listed files has changed.
             let file = Path::new(&skipped.location.file);
             let directory = file.with_file_name(".");
             let is_kustomization = kustomize::file_in(&directory).is_some_and(|it| it.file_name() == file.file_name());

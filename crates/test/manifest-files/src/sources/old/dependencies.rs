@@ -29,7 +29,7 @@ pub struct LocalDependency {
 }
 
 impl LocalDependency {
-    /// Returns whether the chart's `charts` directory lacks an up-to-date copy of `source`.
+    /// Returns whether the `charts/` directory of `user` lacks an up-to-date copy of `source`.
     pub fn is_outdated(&self, boundary: &Boundary) -> bool {
         subcharts(&self.user, &self.name, boundary).iter().all(|copy| is_stale(copy, &self.source, boundary))
     }
@@ -100,7 +100,7 @@ async fn restore_once(
     Ok(())
 }
 
-/// Whether the copy of a subchart differs from its source in a template or in the values.
+/// Whether the copy of a subchart has different templates or values than its source.
 fn is_stale(copy: &Path, source: &Path, boundary: &Boundary) -> bool {
     let [Ok(copy), Ok(source)] = [copy, source].map(|chart| Contents::read_chart(chart, boundary)) else {
         return false;
@@ -110,8 +110,7 @@ fn is_stale(copy: &Path, source: &Path, boundary: &Boundary) -> bool {
         match (copy.files.get(path), source.files.get(path)) {
             (Some(copied), Some(original)) => copied != original,
             // Packaging renames the directories of subcharts, and leaves out hidden files and what `.helmignore` lists.
-            // So ignore a file that is missing from the copy or from the source, unless it is one of the chart's own
-            // templates.
+            // So a file may exist on only one side. Among such files, only the chart's own templates count.
             (None, _)
                 if !path.extension().is_some_and(|it| ["yaml", "yml", "tpl"].iter().any(|known| it == *known)) =>
             {

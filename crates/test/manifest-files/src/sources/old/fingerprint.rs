@@ -23,7 +23,7 @@ pub struct Fingerprint {
     pub files: Vec<PathBuf>,
     /// Whether the input may define Flux or Argo CD objects, which affect other [targets](crate::target).
     pub affects_others: bool,
-    /// Whether the input may define objects that apply to the workloads of other targets.
+    /// Whether the input may define an object, such as a NetworkPolicy, that affects the workloads of other targets.
     pub may_offer: bool,
 }
 
@@ -85,7 +85,7 @@ impl Fingerprint {
         Some(print)
     }
 
-    /// Adds the layout of the files that a kustomization reads, and returns their paths.
+    /// Hashes the relative paths of a kustomization's input files. Returns the files' full paths.
     fn add_overlay(&mut self, overlay: &kustomize::Overlay, boundary: &Boundary) -> Vec<PathBuf> {
         let inputs = overlay.inputs(boundary);
         let paths = || inputs.files.iter().chain(inputs.links.iter().flat_map(|(link, real)| [link, real]));
@@ -97,7 +97,7 @@ impl Fingerprint {
         inputs.files.into_iter().collect()
     }
 
-    /// Adds the settings of a release, and returns the paths that the release reads.
+    /// Hashes the settings of a release, and returns the paths that the release reads.
     fn add_release<'a>(&mut self, release: &'a Release) -> Vec<&'a Path> {
         self.add_documents(&release.neighbors);
         self.add_setting(&release.object.json["spec"]);

@@ -1,5 +1,5 @@
-//! Handles the read errors that the old and the new manifests share. The change did not cause them, so they must not
-//! fail the test.
+//! Handles the read errors that occur in both the old and the new manifests. The change did not cause them, so they
+//! must not fail the test.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -42,8 +42,8 @@ fn is_same_failure(new: &ReadError, old: &ReadError, tree: &OldTree) -> bool {
     paths::absolute(Path::new(&new.location.file)) == paths::absolute(&old_file) && cause(new).eq(cause(old))
 }
 
-/// Returns the words of a tool's error, without those that differ between versions: paths, line numbers, and a heading
-/// that names the target.
+/// Returns the words of a tool's error. Omits paths, line numbers and the heading with the target's name, because these
+/// differ between versions.
 fn cause(error: &ReadError) -> impl Iterator<Item = &str> {
     let output = error.message.split_once(":\n").map_or(error.message.as_str(), |(_heading, output)| output);
     output.split_whitespace().filter(|word| !word.contains(|c: char| c == '/' || c.is_ascii_digit()))

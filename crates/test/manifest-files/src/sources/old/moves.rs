@@ -1,4 +1,4 @@
-//! Finds where a tested path was before the change moved it, as in `git mv k8s deploy`.
+//! Finds the former location of a tested path after a move such as `git mv k8s deploy`.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -7,8 +7,8 @@ use crate::sources::git::Rename;
 
 /// Returns the files and directories that were moved to the absolute path `path`, or into it.
 ///
-/// A directory that no longer exists is returned as a whole. That includes its deleted files, and the files that changed
-/// too much for git to recognize them.
+/// A directory that no longer exists is returned as a whole. So the result also covers that directory's deleted files,
+/// and any heavily edited files that git does not detect as renamed.
 pub fn former_paths(path: &Path, renames: &[Rename]) -> BTreeSet<PathBuf> {
     let former = |rename: &Rename| {
         // Go up only to the level of `path`. If `envs` became `clusters`, the former path of `clusters/prod` is

@@ -1,8 +1,8 @@
-//! Finds what Flux and Argo CD delete because a change removes, renames or empties the owner of an object. An *owner*
-//! deploys other objects, as a Flux `Kustomization` or an Argo CD `Application` does.
+//! Finds the objects that Flux and Argo CD delete when their owner is removed, renamed or emptied. An *owner* deploys
+//! other objects, as a Flux `Kustomization` or an Argo CD `Application` does.
 //!
-//! An object can be deleted even if its manifest stays the same and a new owner deploys it. Owners are reconciled
-//! independently, so the old owner may delete the object before the new one has taken it over.
+//! Even an unchanged object can be deleted when it moves to a new owner. Owners are reconciled independently, so the
+//! old owner may delete the object before the new one has taken it over.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ const DATA_KINDS: [&str; 3] = ["CustomResourceDefinition", "Namespace", "Persist
 /// The name of a [target](crate::target), and an object in that target.
 type Place = (String, ObjectId);
 
-/// The objects of the old version that are deleted or orphaned because their owners change.
+/// The old objects that are deleted or orphaned because their owners change.
 #[derive(Default)]
 pub struct Consequences {
     disposals: HashMap<Place, Disposal>,
@@ -62,8 +62,8 @@ impl Consequences {
         let mut pending = Vec::new();
         let places: HashSet<Place> = after.iter().map(|owner| owner.object.place()).collect();
         for (owner, _) in before.iter().zip(&successors).filter(|(_, successor)| successor.is_none()) {
-            // If the owner still exists but was not matched, it is a `HelmRelease` whose release name or namespace
-            // changed. Flux then uninstalls the old release even without pruning.
+            // An owner without a successor may still exist. That happens when a `HelmRelease` changes its release name
+            // or namespace. Flux then uninstalls the old release even without pruning.
             let is_automatic = owner.object.target.tool.prunes() || places.contains(&owner.object.place());
             pending.push((owner.object, owner.removal(is_automatic, tree)));
             result.disposals.extend(owner.members.values().map(|member| (member.place(), Disposal::Orphaned)));
@@ -86,8 +86,8 @@ impl Consequences {
                 let has_left = successor.is_complete || arrivals.contains(id);
                 match nested.filter(is_removed).filter(|_| owner.kind != OwnerKind::ApplicationSet) {
                     Some(index) => pending.push((*member, before[index].removal(true, tree))),
-                    // Skip an object that left the manifests, unless it is an owner. The comparison of its target
-                    // reports that deletion.
+                    // Record only owners, and objects that are still in the manifests. The comparison of the two
+                    // versions of a target reports the other deletions.
                     None if has_left && (nested.is_some() || remaining.contains(id)) => {
                         pending.push((*member, successor.pruning()));
                     }
@@ -161,7 +161,7 @@ impl<'a> Member<'a> {
     }
 }
 
-/// Returns the owners in a version. Each owner lists the objects that it deploys, as far as they were rendered.
+/// Returns the owners in a version, each with the objects that it deploys. Only rendered objects are listed.
 fn owners<'a>(version: &'a Version, tree: &OldTree) -> Vec<Owner<'a>> {
     let owner = |object: Member<'a>| {
         let (members, targets, directories) = Default::default();
@@ -207,8 +207,8 @@ fn owners<'a>(version: &'a Version, tree: &OldTree) -> Vec<Owner<'a>> {
 
 /// Returns, for each owner in `before`, the index of the same owner in `after`.
 ///
-/// Several clusters may have owners of the same name. Among those, the owner in the same target is preferred, and then
-/// the owner with the same directories.
+/// Several clusters may have owners of the same name. The first choice is then the owner in the same target. The second
+/// choice is the owner with the same directories.
 fn successors(before: &[Owner<'_>], after: &[Owner<'_>]) -> Vec<Option<usize>> {
     let mut free: HashMap<ObjectId, Vec<usize>> = HashMap::new();
     after.iter().enumerate().for_each(|(index, owner)| free.entry(owner.object.id()).or_default().push(index));
@@ -229,7 +229,7 @@ fn successors(before: &[Owner<'_>], after: &[Owner<'_>]) -> Vec<Option<usize>> {
     successors
 }
 
-/// Returns the objects that an owner deploys in the new version, and that the same owner did not deploy before.
+/// Returns the objects that have gained an owner in the new version.
 fn arrivals<'a>(before: &[Owner<'_>], successors: &[Option<usize>], after: &'a [Owner<'_>]) -> HashSet<&'a ObjectId> {
     let predecessors: HashMap<_, _> = successors.iter().copied().zip(before).collect();
     let mut arrivals = HashSet::new();

@@ -1,7 +1,7 @@
 //! Decides which old [target](crate::target) each new target replaces.
 //!
-//! Targets are paired first by path, and then by the objects that they share. If an object moves from one target to
-//! another, its old version is moved too, so that the object does not count as deleted.
+//! Targets are paired first by path, and then by the objects that they share. An object may move from one target to
+//! another. The object's old version is then moved too, so that the object does not count as deleted.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -46,8 +46,8 @@ pub enum Previous {
     Known(Box<Target>),
     /// The old version cannot be read, for this reason.
     Unreadable(String),
-    /// The new version has errors. Its missing objects would look deleted in a comparison, so the old version is used
-    /// only to find the cause of the errors.
+    /// The new version has errors, so some of its objects may be missing. A comparison would report them as deleted.
+    /// The old version is therefore used only to find the cause of the errors.
     NotCompared(Option<Box<Target>>),
 }
 
@@ -115,8 +115,8 @@ pub fn pair(new: Side, old: Side, to_new: impl Fn(&str) -> PathBuf) -> Vec<Pair>
     pairs
 }
 
-/// Returns why `target` could not be read in the version that `gaps` describes. For `apps (HelmRelease web)`, a failure
-/// to read its parent `apps` counts too.
+/// Looks up `target` in `gaps`, and returns why it could not be read. For `apps (HelmRelease web)`, a failure to read
+/// its parent `apps` counts too.
 pub fn gap_around<'a>(target: &Target, gaps: &'a Gaps) -> Option<&'a String> {
     let mut key = TargetKey::of(&target.name);
     while !gaps.contains_key(&key) {
@@ -130,10 +130,10 @@ fn without_documents(target: &Target) -> Target {
     Target { name: name.clone(), kind: kind.clone(), namespace: namespace.clone(), tool: *tool, ..Target::default() }
 }
 
-/// Merges targets of plain manifests if their files were one target in the old version.
+/// Merges the targets of plain manifests that formed one target in the old version.
 ///
-/// Directories form a target if their objects refer to each other. A change that breaks such a reference, such as a
-/// wrong selector, splits the target. The parts have to be tested together to show the damage.
+/// Directories form one target when their objects refer to each other. A change can break such a reference, for example
+/// with a wrong selector. The target then splits. The parts have to be tested together to show the damage.
 fn rejoin(new: Vec<Target>, old: &[Target], to_new: impl Fn(&str) -> PathBuf) -> Vec<Target> {
     let mut owners: HashMap<PathBuf, HashSet<usize>> = HashMap::new();
     for (index, target) in old.iter().enumerate().filter(|(_, target)| target.is_plain()) {
@@ -186,8 +186,8 @@ fn find_partners(new: &[Target], old: &[Target]) -> Vec<Option<usize>> {
             *shared.entry((index, *holder)).or_default() += 1;
         }
     }
-    // Different environments often have the same objects, so rank by the end of the path first: `deploy/prod` replaces
-    // `k8s/prod` rather than `k8s/staging`.
+    // Different environments often have the same objects, so a matching path suffix outranks the number of shared
+    // objects. For example, `deploy/prod` replaces `k8s/prod` rather than `k8s/staging`.
     let mut candidates: Vec<_> = shared.into_iter().collect();
     candidates.sort_by_cached_key(|&((index, holder), count)| {
         let parts = new[index].name.rsplit('/').zip(old[holder].name.rsplit('/'));

@@ -1,5 +1,7 @@
-//! Prepares the old and the new version of each [target](crate::target) for the test. Renders each chart as an upgrade,
-//! and adds the objects that the target borrows from other targets.
+//! Prepares the old and the new version of each [target](crate::target) for the test.
+//!
+//! Each chart is rendered as an upgrade. Each target also *borrows* objects: it gets copies of the objects that it
+//! needs from other targets. An example is its Namespace.
 
 use std::collections::HashMap;
 
@@ -47,16 +49,18 @@ async fn render_upgrade(pair: &mut Pair, redeploy: Redeploy, tree: &OldTree) {
     if !is_edited && let Err(error) = helm::examine_new_chart(&mut pair.new, old, workspace).await {
         pair.new.assumptions.push(format!("the new chart keeps your settings: {error:#}"));
     }
-    // Rendering may have replaced the old documents, so mark again which of them Flux or Argo CD deletes or orphans.
+    // The calls above may have replaced the old documents. Restore `disposal`, which says whether Flux or Argo CD
+    // deletes or orphans an object.
     for document in &mut old.documents {
         document.disposal = disposals.get(&document.id(&old.namespace)).cloned().flatten();
     }
 }
 
-/// Adds objects from other targets to both versions of each target, if the objects apply to either version.
+/// Adds the borrowed objects to each target. An object that one version needs is added to the other version too, where
+/// available.
 fn share(pairs: &mut [Pair]) {
-    // Objects are borrowed from the targets with the most similar names. Give the old version of a moved target the new
-    // name, so that both versions borrow from the same targets.
+    // Objects are borrowed from the targets with the most similar names. A target's name changes when its directory
+    // moves. Use the new name for both versions, so that they borrow from the same targets.
     for Pair { new, previous } in pairs.iter_mut() {
         if let Previous::Known(old) = previous {
             old.name.clone_from(&new.name);

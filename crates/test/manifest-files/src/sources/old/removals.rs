@@ -1,5 +1,5 @@
-//! Finds the changes that the tests of the remaining [targets](crate::target) would miss. These are removed inputs, and
-//! changes to the objects that make Flux or Argo CD apply a directory.
+//! Finds the changes that the tests of the remaining [targets](crate::target) would miss. One kind is a removed input.
+//! The other is a change to a *sync object*: an `Application` or a Flux `Kustomization` that applies a directory.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::Path;
@@ -30,8 +30,7 @@ pub fn reject_empty_chart(Pair { new, previous }: &mut Pair) {
     });
 }
 
-/// Returns two kinds of untested changes: removals of manifests whose old version cannot be read, and changes to the
-/// Flux and Argo CD objects that apply a directory.
+/// Returns two kinds of untested changes: the removal of an unreadable manifest, and any change to a sync object.
 pub fn untested(new: &Version, old: &Version, tree: &OldTree) -> Vec<Skipped> {
     let removal = |it: &Skipped| {
         let mut location = it.location.clone();
@@ -64,7 +63,7 @@ pub fn untested(new: &Version, old: &Version, tree: &OldTree) -> Vec<Skipped> {
     all
 }
 
-/// Returns the objects that make Flux or Argo CD apply a directory, keyed by their target and their identity.
+/// Returns the sync objects of a version, by target and object ID.
 fn syncs(version: &Version) -> HashMap<(TargetKey, ObjectId), &Document> {
     let all = version.targets.iter().flat_map(|target| target.delegated.iter().map(move |it| (target, it)));
     let is_release =

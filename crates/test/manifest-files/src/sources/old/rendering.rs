@@ -1,5 +1,5 @@
-//! Renders the old and the new version of the manifests. A chart or overlay with the same input in both is rendered
-//! only if it interacts with the change.
+//! Renders the old and the new version of the manifests. An unchanged chart or overlay is rendered only if it interacts
+//! with the change.
 
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -124,7 +124,8 @@ impl Comparison {
         self.old.jobs.retain(|job| !identical.contains(&job.name));
     }
 
-    /// Leaves out each unchanged `ApplicationSet` that cannot be expanded. Its input files must be unchanged too.
+    /// Drops the expansion failure of each unchanged `ApplicationSet`. A set with a changed input file counts as
+    /// changed.
     fn set_unchanged_sets_aside(&mut self) {
         let old: HashMap<TargetKey, _> = self.old.sets.iter().map(|it| (TargetKey::of(it.0), it)).collect();
         for (name, set) in &self.new.sets {
@@ -152,16 +153,16 @@ impl Comparison {
         self.render_identical(is_affected).await
     }
 
-    /// Renders the unchanged jobs that interact with the change: a changed object may apply to them, or their objects
-    /// may apply to a changed target.
+    /// Renders the unchanged jobs that interact with the change. For example, a changed NetworkPolicy may select the
+    /// pods of an unchanged chart. Or a changed target may need a ConfigMap from an unchanged overlay.
     async fn render_surroundings(&mut self) -> anyhow::Result<()> {
         let [new, old] = [&self.new, &self.old].map(|version| {
             let offered = version.targets.iter().flat_map(surroundings::offered);
             offered.map(|document| &document.json).collect::<HashSet<_>>()
         });
         let changed: Vec<String> = new.symmetric_difference(&old).map(|object| scope_of(object).to_owned()).collect();
-        // The namespace of a release is known without rendering it. Skip the release if no changed object applies to
-        // that namespace. That avoids most downloads of charts.
+        // The namespace of a release is known without rendering it. Skip the release if no changed object affects that
+        // namespace. This check avoids most downloads of charts.
         let may_be_affected = |job: &Job| match &job.source {
             Source::Release(release) => {
                 let installation = release.installation.as_ref();
@@ -176,8 +177,8 @@ impl Comparison {
         self.render_identical(|it| may_be_affected(&it.job) || (has_changes && it.print.may_offer)).await
     }
 
-    /// Renders the jobs in `identical` that `is_needed` selects. Each is rendered once, and both versions share the
-    /// result.
+    /// Renders the jobs that `is_needed` selects from `identical`. Each job is rendered once, and both versions share
+    /// the result.
     async fn render_identical(&mut self, is_needed: impl Fn(&IdenticalJob) -> bool) -> anyhow::Result<()> {
         let mut old_names = HashMap::new();
         let mut shared = Version::default();
@@ -221,7 +222,7 @@ impl Comparison {
     }
 }
 
-/// Returns the namespace to which an object applies; empty if it may apply to any namespace.
+/// Returns the namespace that an object affects; empty if the object may affect any namespace.
 fn scope_of(object: &Value) -> &str {
     manifest::meta(object, if object["kind"] == "Namespace" { "name" } else { "namespace" })
 }

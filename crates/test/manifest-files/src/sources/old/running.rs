@@ -17,7 +17,8 @@ use crate::sources::request::Discovery;
 use crate::sources::workload::items;
 use crate::target::{Document, Input, OtherVersion, Target, TargetKind};
 
-/// The kinds, grouped by API version, that are read from the cluster even if the new version has no such objects.
+/// The kinds that are always read from the cluster, by API version. The new version need not have objects of these
+/// kinds.
 const USUAL_KINDS: [(&str, &[&str]); 8] = [
     ("v1", &["ConfigMap", "PersistentVolumeClaim", "Service", "ServiceAccount"]),
     ("apps/v1", &["DaemonSet", "Deployment", "StatefulSet"]),
@@ -41,7 +42,7 @@ pub struct Collection {
     pub namespace: String,
 }
 
-/// The objects of each collection that could be read.
+/// The objects of each readable collection.
 pub type Listings = BTreeMap<Collection, Vec<Value>>;
 
 /// What deployed an object.
@@ -69,7 +70,7 @@ impl Collection {
     }
 }
 
-/// Returns what to read from the cluster. It never includes Secrets.
+/// Returns the collections to read from the cluster. Secrets are never included.
 #[must_use]
 pub fn collections(targets: &[Target]) -> BTreeSet<Collection> {
     let mut all = BTreeSet::new();
@@ -84,7 +85,7 @@ pub fn collections(targets: &[Target]) -> BTreeSet<Collection> {
             all.extend(kinds.iter().map(|kind| Collection::new(api_version, kind, namespace)));
         }
     }
-    // The namespace becomes a part of a URL, where other characters could select another resource.
+    // The namespace becomes a part of a URL, where a character such as `/` could select another resource.
     let is_name = |name: &str| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
     all.retain(|it| is_name(&it.namespace) && !["Secret", "CustomResourceDefinition"].contains(&it.kind.as_str()));
     all
@@ -93,7 +94,7 @@ pub fn collections(targets: &[Target]) -> BTreeSet<Collection> {
 /// Gives each target its running version, and leaves out the targets that are known to be unchanged.
 ///
 /// # Errors
-/// If the cluster has no object of any target. The namespace or the release name is then probably wrong.
+/// Fails if the cluster has none of the targets' objects. The namespace or the release name is then probably wrong.
 pub async fn attach(found: &mut Discovery, listings: &Listings) -> anyhow::Result<()> {
     let mut live = BTreeMap::new();
     for (collection, objects) in listings {
@@ -143,8 +144,8 @@ fn is_applied(target: &Target) -> bool {
     objects(target) == objects(running)
 }
 
-/// Returns the live objects that `target` defines. Also returns the other live objects of the same [`Owner`], unless
-/// they are already in `claimed`.
+/// Returns the live objects that `target` defines. Also returns the unclaimed live objects of the same [`Owner`], and
+/// adds them to `claimed`.
 fn select<'a>(
     target: &Target,
     live: &'a BTreeMap<ObjectId, Document>,
@@ -211,8 +212,8 @@ fn owner(object: &Document, tool: DeployTool) -> Option<Owner> {
 fn as_applied(object: &Document) -> Document {
     let recorded = object.json["metadata"]["annotations"][LAST_APPLIED].as_str();
     let applied = recorded.and_then(|text| serde_json::from_str::<Value>(text).ok()).filter(|applied| {
-        // Ignore the annotation if Helm owns the object. Helm does not update it after adopting an object, so it may be
-        // stale.
+        // Ignore the annotation if Helm owns the object. The annotation may be stale, because Helm does not update it
+        // after adopting an object.
         owner(object, DeployTool::HELM).is_none()
             && ["/apiVersion", "/kind", "/metadata/name"]
                 .iter()

@@ -23,12 +23,12 @@ pub struct OldTree {
     /// The name by which the user knows the old version.
     pub(super) name: String,
     pub(super) workspace: Workspace,
-    /// The temporary directory to which the old version was exported, if it is a git revision.
+    /// The temporary directory with the exported git revision; `None` if the old version is not a revision.
     pub(super) export: Option<PathBuf>,
     counterparts: Vec<Counterpart>,
-    /// The old paths, if they do not correspond to the new paths one by one.
+    /// The old paths that cannot be paired with the new paths, because the two lists differ in length.
     unmatched: Vec<PathBuf>,
-    /// The former paths of each tested path that is missing from the old version. All paths are absolute.
+    /// For each tested path that the old version lacks, the paths from which it was moved. All paths are absolute.
     moved: HashMap<PathBuf, BTreeSet<PathBuf>>,
     /// The absolute paths that git ignores in the work tree.
     ignored: HashSet<PathBuf>,
@@ -47,7 +47,7 @@ struct Counterpart {
 }
 
 impl OldTree {
-    /// Returns the tree for a change of values, in which both versions have the same files.
+    /// Returns the tree for a change of Helm values. Both versions have the same files.
     #[must_use]
     pub fn same_files(boundary: &Boundary) -> Self {
         Self { name: "the old values".to_owned(), boundary: boundary.clone(), ..Self::default() }
@@ -63,7 +63,8 @@ impl OldTree {
         self.counterparts.is_empty() && self.unmatched.is_empty()
     }
 
-    /// Returns the tree for `--from`, in which the paths `old` are the old version of the paths `new`.
+    /// Returns the tree for `--from`. The paths in `old` hold the old version, and the paths in `new` hold the new
+    /// version.
     ///
     /// # Errors
     /// If an old path does not exist.
@@ -112,8 +113,8 @@ impl OldTree {
         tree.touched = Some(touched);
         // Permit the export's parent directory, because the subcharts of old charts are downloaded there too.
         tree.boundary = boundary.with(export.parent());
-        // An empty `.git` marks the export as a repository root. Searches for `.gitignore` files, for the project file
-        // and for charts stop there.
+        // An empty `.git` marks the export as a repository root. Squall then does not look above the export for
+        // `.gitignore` files, the project file or charts.
         fs::create_dir(export.join(".git")).context("writing to the temporary directory")?;
         tree.counterparts.push(Counterpart { new: git.root.clone(), old: export.clone() });
         tree.export = Some(export);
@@ -144,7 +145,7 @@ impl OldTree {
         Ok(())
     }
 
-    /// Copies the files that an old overlay needs but git ignores, such as the `.env` of a `secretGenerator`.
+    /// Copies the git-ignored inputs of overlays into the export. An example is the `.env` of a `secretGenerator`.
     fn share_ignored_inputs(&self) -> std::io::Result<()> {
         let ancestors: HashSet<&Path> = self.ignored.iter().flat_map(|path| path.ancestors().skip(1)).collect();
         let inputs = ancestors.into_iter().flat_map(|directory| kustomize::inputs_of(directory, &self.boundary));
@@ -159,7 +160,7 @@ impl OldTree {
         Ok(())
     }
 
-    /// Returns whether a new file can be created at `path` without a symbolic link leading out of the export.
+    /// Returns whether `path` is unused, and stays inside the export after its symbolic links are resolved.
     pub(super) fn is_free_in_export(&self, path: &Path) -> bool {
         let existing = path.ancestors().find(|ancestor| ancestor.symlink_metadata().is_ok());
         let real = existing.filter(|existing| *existing != path).and_then(|existing| existing.canonicalize().ok());
@@ -180,7 +181,7 @@ impl OldTree {
         paths::shorten(&self.counterparts.iter().find_map(in_new).unwrap_or(path))
     }
 
-    /// Turns requests for paths of the new version into requests for the old version.
+    /// Converts the new version's requests into requests for the old version.
     #[must_use]
     pub fn relocate(&self, mut requests: Vec<Request>) -> Vec<Request> {
         if !self.unmatched.is_empty() {
@@ -208,8 +209,8 @@ impl OldTree {
         requests
     }
 
-    /// Excludes each version's files from the search for the other version's manifests. `squall test . --from old`
-    /// needs this.
+    /// Keeps the search of one version out of the other version's files. In `squall test . --from old`, for example,
+    /// the old version is inside the new one.
     pub(super) fn separate(&self, new: &mut [Request], old: &mut [Request]) {
         for pair in &self.counterparts {
             let old_path = paths::absolute(&pair.old);
@@ -237,7 +238,7 @@ impl OldTree {
         text.replace(&format!("{export}/"), &format!("{}:", self.name)).replace(&*export, &self.name)
     }
 
-    /// Returns whether a file of the new version differs from its old version, or exists in only one of them.
+    /// Returns whether a file was added, changed or deleted. `file` is a path in the new version.
     pub(super) fn has_changed(&self, file: &Path) -> bool {
         let Some(old) = self.to_old(file) else { return true };
         let is_touched = |touched: &HashSet<PathBuf>| {
@@ -260,7 +261,7 @@ impl OldTree {
     }
 }
 
-/// Joins two paths, without the trailing slash that an empty `rest` would add to a file.
+/// Joins two paths. Unlike `Path::join`, adds no trailing slash for an empty `rest`.
 fn join(start: &Path, rest: &Path) -> PathBuf {
     if rest.as_os_str().is_empty() { start.to_owned() } else { start.join(rest) }
 }

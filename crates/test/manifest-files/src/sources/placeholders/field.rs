@@ -1,10 +1,10 @@
-//! Finds the fields of an object in which a literal `${VAR}` would be invalid, and the type that each field expects.
+//! Finds the fields in which a literal `${VAR}` would be invalid. Also determines the type that each field expects.
 
 use serde_json::Value;
 
 use crate::target::Document;
 
-/// Fields whose content is free text or a script, where `${VAR}` is valid and often meant for a shell.
+/// The fields that hold free text or a script. In these fields, `${VAR}` is valid and often meant for a shell.
 const FREE_TEXT: [&str; 12] = [
     "annotations",
     "command",
@@ -95,7 +95,7 @@ pub struct Field<'a> {
 
 /// Returns whether an object has a Go or Jinja directive in a field that expects a name, an image or a number.
 pub fn has_template_directive(document: &Document) -> bool {
-    // In a custom resource, only check the metadata. Resources such as workflows use the same syntax for their own
+    // In a custom resource, only check the metadata. Some custom resources, such as workflows, use `{{` for their own
     // templates.
     let counts = |field: &Field<'_>| is_built_in(document) || field.pointer.starts_with("/metadata/");
     containing(document, "{{").iter().any(|field| field.expected != Expected::Text && counts(field))

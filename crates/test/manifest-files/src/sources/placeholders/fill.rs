@@ -13,7 +13,7 @@ use crate::target::Document;
 /// The maximum number of variables that [`Assumed::describe`] lists.
 const MAX_LISTED: usize = 12;
 
-/// The values that were assumed for variables that the user did not set.
+/// The values that were assumed for unset variables.
 #[derive(Debug, Clone, Default)]
 pub struct Assumed {
     variables: BTreeMap<String, String>,
@@ -45,7 +45,8 @@ impl Assumed {
     }
 }
 
-/// Replaces each placeholder by the user's value, or else its default, or else a made-up value.
+/// Replaces each placeholder by the first available value: the user's value, the placeholder's default, or a made-up
+/// value.
 pub fn fill(documents: &mut [Document], request: &Request) -> Assumed {
     let mut assumed = Assumed::default();
     for document in documents {

@@ -1,7 +1,7 @@
 //! Makes up a valid value for a `${VAR}` placeholder that the user did not set.
 //!
-//! A value depends only on the variable's name and on the field, so different files get matching values. Numbers are
-//! typical for their field, so that a made-up value does not cause a finding.
+//! A value depends only on the variable's name and on the field, so different files get matching values. Each made-up
+//! number is typical for its field, so that Squall reports no problem because of it.
 
 use serde_json::Value;
 

@@ -8,7 +8,7 @@ use squall_api::manifest::{self, SyntaxError};
 
 /// The maximum length of a placeholder. Without a limit, searching for the closing braces could take quadratic time.
 const MAX_BYTES: usize = 512;
-/// Private-use characters that stand for the braces of a placeholder while a file is parsed.
+/// Private-use Unicode characters. They replace the braces of a placeholder while a file is parsed.
 const OPEN: &str = "\u{e000}";
 const CLOSE: &str = "\u{e001}";
 

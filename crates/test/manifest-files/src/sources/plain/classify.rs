@@ -83,8 +83,8 @@ fn is_object(document: &Document) -> bool {
     is_meant && !is_tool_configuration(document)
 }
 
-/// Returns whether a file is an unrendered template. Directives in ConfigMap data or annotations do not count, because
-/// they are meant for the program that reads them.
+/// Returns whether a file is an unrendered template. Template syntax in annotations or in ConfigMap data does not
+/// count, because it is meant for a program in the cluster.
 fn is_template(text: &str, objects: &[&Document], errors: &[SyntaxError]) -> bool {
     let has_directive = |line: &str| ["{{", "{%", "<%"].iter().any(|marker| line.contains(marker));
     let lines: Vec<&str> = text.lines().collect();
@@ -104,8 +104,8 @@ fn is_template(text: &str, objects: &[&Document], errors: &[SyntaxError]) -> boo
         || !errors.is_empty() && manifest::located_documents_lenient(&template::without_directives(text)).1.is_empty()
 }
 
-/// Returns whether objects are strategic merge patches. A workload that lacks only its selector counts as a broken
-/// manifest, unless the file's name or directory indicates a patch.
+/// Returns whether objects are strategic merge patches. A workload that lacks only its selector is ambiguous. It counts
+/// as a patch when the file's name or directory suggests one, and as a broken manifest otherwise.
 fn is_patch(path: &Path, objects: &[&Document]) -> bool {
     let workloads: Vec<&Document> = objects.iter().copied().filter(|object| workload::is_workload(object)).collect();
     if objects.iter().any(|object| has_patch_directive(&object.json)) {
@@ -148,7 +148,7 @@ fn has_images(workload: &Document) -> bool {
     containers.unwrap_or_default().iter().any(|container| container.get("image").is_some())
 }
 
-/// Returns whether a workload has a selector or pod labels, or is of a kind that needs neither.
+/// Returns whether a workload has a selector or pod labels. Always true for the kinds that need neither.
 fn has_selector(workload: &Document) -> bool {
     let has = |pointer: &str| workload.json.pointer(pointer).is_some();
     ["Pod", "Job", "CronJob"].contains(&workload.kind())

@@ -43,7 +43,7 @@ pub enum Content {
     Other,
 }
 
-/// Reads a file. Everything in a file that the user named counts as a manifest.
+/// Reads a file. If the user named the file, all of its content counts as manifests.
 pub fn read(entry: &Entry, request: &Request) -> Content {
     let file = if entry.path == Path::new(STDIN) { STDIN_NAME.to_owned() } else { entry.path.display().to_string() };
     if (entry.is_named || generator::is_helmfile(&entry.path))
@@ -69,8 +69,8 @@ pub fn read(entry: &Entry, request: &Request) -> Content {
         match classify::classify(&entry.path, &text, &documents, &errors) {
             Class::Manifest => documents.retain(|document| !classify::is_tool_configuration(document)),
             Class::Template | Class::Generator => return unrendered(file, &text),
-            // If a `---` is missing, an object without effect may have overwritten a real manifest. Keep the file, so
-            // that the error is reported.
+            // If a `---` is missing, the inert object may have overwritten a real manifest. Keep the file, so that the
+            // error is reported.
             Class::Inert(_) if !separators::missing(&text).is_empty() => documents.clear(),
             Class::Inert(reason) => return Content::Inert(reason),
             Class::Other => return Content::Other,
@@ -115,7 +115,7 @@ fn unreadable(entry: &Entry, file: String, error: &io::Error) -> Content {
     }
 }
 
-/// Skips a file that only another tool can turn into objects.
+/// Skips a file that needs another tool to render it, or that lacks the extension of a manifest.
 fn unrendered(file: String, text: &str) -> Content {
     let is_workload = |line: &str| template::top_level_value(line, "kind").is_some_and(workload::is_workload_kind);
     let line = text.lines().position(is_workload).map_or(1, |index| index as u64 + 1);

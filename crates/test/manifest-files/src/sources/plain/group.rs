@@ -1,7 +1,7 @@
 //! Merges units (usually directories of manifests) into groups, each of which becomes a [target](crate::target).
 //!
 //! Two units are merged if an object in one refers to an object in the other. The closest directories are merged first.
-//! Two units that define the same object are never merged.
+//! A reference never merges two units that define the same object.
 
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
@@ -16,8 +16,8 @@ use super::unit::{Unit, identity};
 pub struct Group {
     /// The indexes of the units that belong to this group only.
     pub members: BTreeSet<usize>,
-    /// The indexes of units that have no workloads and that other groups may use too. An example is the configuration
-    /// that `dev` and `prod` share.
+    /// The indexes of the units that this group borrows. Such a unit has no workloads, and other groups may use it too.
+    /// An example is the shared configuration of `dev` and `prod`.
     pub borrowed: BTreeSet<usize>,
     identities: HashSet<ObjectId>,
 }
@@ -29,7 +29,8 @@ struct Groups {
     group_of: Vec<usize>,
 }
 
-/// Merges units into groups. Files that the user named join the groups of the directories in `named_directories`.
+/// Merges units into groups. The user may name both files and directories. The named files then join the group of each
+/// directory in `named_directories`.
 pub fn group<'a>(units: &'a [Unit], named_directories: &[PathBuf], namespace: &'a str) -> Vec<Group> {
     let identities = |unit: &'a Unit| unit.documents().filter_map(|document| identity(document, namespace));
     let single_unit_group =
@@ -64,8 +65,8 @@ pub fn group<'a>(units: &'a [Unit], named_directories: &[PathBuf], namespace: &'
             }
         }
     }
-    // If a group with workloads has borrowed a unit, the unit is tested with that group. It needs no target of its own,
-    // unless it has errors to report.
+    // If a group with workloads has borrowed a unit, the unit is tested with that group. Such a unit gets its own
+    // target only when the user named it, or when it has errors to report.
     let is_needed = |member: &usize| {
         let unit = &units[*member];
         !lent.contains(member) || unit.is_named || unit.files.iter().any(|file| !file.errors.is_empty())
@@ -94,10 +95,10 @@ impl Groups {
         }
     }
 
-    /// Returns the unit that represents a directory that the user named.
+    /// Returns the unit that represents `directory`.
     ///
     /// This is the unit with the directory's own files. A directory without files is represented by the first unit
-    /// below it, provided that all units below it form one group.
+    /// below it. If the units below such a directory form several groups, the result is `None`.
     fn main_unit(&self, units: &[Unit], directory: &Path) -> Option<usize> {
         let directory = directory.strip_prefix(".").unwrap_or(directory);
         let is_below = |index: &usize| !units[*index].is_named && units[*index].path.starts_with(directory);

@@ -1,5 +1,5 @@
-//! Finds the units (usually directories of manifests) that belong together, because an object in one unit refers to an
-//! object in the other.
+//! Finds the units (usually directories of manifests) that belong together. Two units belong together when an object in
+//! one refers to an object in the other.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap};
@@ -12,7 +12,7 @@ use super::unit::Unit;
 use crate::sources::references::{self, Reference};
 use crate::target::Document;
 
-/// How many definitions are examined before and after the referring unit, in the list of units.
+/// The search for a referenced object examines this many definitions before the referring unit, and as many after it.
 ///
 /// Units are sorted by path, so these definitions are in nearby directories. The limit keeps the search linear.
 const WINDOW: usize = 64;
@@ -119,8 +119,8 @@ impl<'a> Linker<'a> {
             } else if self.units[unit].has_workloads {
                 self.join(unit, nearest.first().copied());
             } else {
-                // A unit without workloads, such as one with an autoscaler or an Ingress, is linked to the nearest copy
-                // of the workload. If several copies are equally near, it is linked to all of them.
+                // This unit has no workloads. It holds an autoscaler or an Ingress, for example. Link it to the nearest
+                // definition of the referenced object, or to all equally near definitions.
                 self.serve(unit, &nearest);
             }
         }
@@ -176,8 +176,7 @@ impl<'a> Linker<'a> {
         }
     }
 
-    /// Links sibling directories that are named after the kind of object that they contain, such as `deployments` and
-    /// `services`.
+    /// Links sibling directories such as `deployments` and `services`, which are named after the kind of their objects.
     fn link_kind_directories(&mut self) {
         let mut first_sibling: HashMap<Option<&Path>, usize> = HashMap::new();
         for (unit, content) in self.units.iter().enumerate() {
@@ -205,7 +204,8 @@ impl<'a> Linker<'a> {
         units.dedup();
         let min_distance = units.iter().map(|other| self.distance(unit, *other)).min();
         units.retain(|other| Some(self.distance(unit, *other)) == min_distance);
-        // Among equally near units, prefer one without workloads. Its objects are more likely meant for other units.
+        // Among equally near units, prefer one without workloads. The objects of such a unit are more likely meant for
+        // other units.
         units.sort_by_key(|other| (self.units[*other].has_workloads, self.units[*other].path.iter().count()));
         units
     }

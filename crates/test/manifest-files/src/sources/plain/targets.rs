@@ -20,7 +20,8 @@ const MAX_TOTAL_BYTES: usize = 256 << 20;
 /// The plain manifests that a [`Request`] finds.
 #[derive(Debug, Default)]
 pub struct Manifests {
-    /// The target with the files that the user named, if no other files were grouped with them.
+    /// The target that consists only of the files named by the user. `None` if those files were grouped with other
+    /// files.
     pub named: Option<Target>,
     /// The other targets.
     pub targets: Vec<Target>,
@@ -88,8 +89,10 @@ fn target(group: &Group, units: &[Unit], request: &Request) -> Target {
     target
 }
 
-/// Returns the name of a group's target. The name is the directory that contains only this group. If there is no such
-/// directory, the name is the group's first directory with workloads.
+/// Returns the name of a group's target.
+///
+/// The name is usually the common parent of the group's directories. That parent may also contain another group. The
+/// name is then the group's first directory with workloads.
 fn name(group: &Group, units: &[Unit]) -> String {
     let members: Vec<&Unit> = group.members.iter().map(|member| &units[*member]).collect();
     if let [only] = members[..]
