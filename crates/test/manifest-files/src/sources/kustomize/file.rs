@@ -163,7 +163,7 @@ impl Kustomization {
 }
 
 impl Reader<'_> {
-    /// Records the entries of all fields. Any string in a top-level list counts as a path, whatever the field is called.
+    /// Records the entries of all fields. Any string in a top-level list counts as a path, whatever the field's name.
     fn add_entries(&mut self, config: &Value) {
         for (field, value) in config.as_object().into_iter().flatten() {
             for entry in items(value, "").iter().filter_map(Value::as_str) {
