@@ -14,14 +14,26 @@ use crate::simulated::mutants::{SCENARIOS, fails_with};
 /// The number of runs on processes within which a mutant must fail.
 const MUTANT_ATTEMPTS: usize = 3;
 
-/// The parts of a record that do not depend on timing.
-#[derive(Debug, PartialEq, Eq)]
+/// The parts of a record that both backends must agree on.
+#[derive(Debug)]
 struct Findings {
     outcome: String,
     violated_invariants: BTreeSet<String>,
     unmet_expectations: BTreeSet<String>,
     /// The most frequent cause of failed requests in each arm that has any.
     request_causes: BTreeMap<String, String>,
+}
+
+impl Findings {
+    /// Causes are compared only for arms with failed requests on both backends. Whether a request is in flight during
+    /// a fault depends on timing, and a scenario that requires or forbids failures says so in its expectations.
+    fn agree_with(&self, other: &Self) -> bool {
+        let has_same_cause = |(arm, cause)| other.request_causes.get(arm).is_none_or(|other| other == cause);
+        self.outcome == other.outcome
+            && self.violated_invariants == other.violated_invariants
+            && self.unmet_expectations == other.unmet_expectations
+            && self.request_causes.iter().all(has_same_cause)
+    }
 }
 
 fn items(list: &Value) -> impl Iterator<Item = &Value> {
@@ -59,7 +71,7 @@ async fn assert_backends_agree(scenarios: impl IntoIterator<Item = String>) {
         let real = workdir.run_on_processes(&command).await.records.remove(0);
         let simulated = workdir.simulate(&command).await.records.remove(0);
         assert_eq!([&real["backend"], &simulated["backend"]], ["processes", "simulation"]);
-        if findings(&real) != findings(&simulated) {
+        if !findings(&real).agree_with(&findings(&simulated)) {
             let [real, simulated] =
                 [real, simulated].map(|record| format!("{:?}\n{}", findings(&record), reasons(&record)));
             differences.push(format!("{scenario}\nprocesses: {real}\nsimulation: {simulated}"));
