@@ -150,7 +150,7 @@ fn affected_workloads(transition: &Transition<'_>) -> BTreeSet<usize> {
         transition.predecessor(*index).is_none_or(|before| !has_same_field(&before.object, &workload.object, ""))
             || related[*index].iter().any(|key| changed.contains(key))
             || transition.recreated.contains(&new.of(workload).key)
-|| namespaces.contains("")
+            || namespaces.contains("")
             || namespaces.contains(workload.object.namespace.as_str())
             || new.model.quota_namespaces.contains(&workload.object.namespace)
             || workload.services.iter().any(|service| new.model.services[*service].selects_untested)
