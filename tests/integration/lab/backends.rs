@@ -11,7 +11,7 @@ use crate::SERIAL;
 use crate::runs::{Workdir, incident, incidents, outcome, reasons};
 use crate::simulated::mutants::{SCENARIOS, fails_with};
 
-/// The number of runs on processes within which a mutant must fail.
+/// The number of conclusive runs on processes within which a mutant must fail.
 const MUTANT_ATTEMPTS: usize = 3;
 
 /// The parts of a record that both backends must agree on.
@@ -115,12 +115,15 @@ async fn every_scenario_fails_without_its_protection_on_processes() {
     let workdir = Workdir::new();
     let mut undetected = Vec::new();
     'scenarios: for (name, finding) in SCENARIOS {
+        let mut verdicts = Vec::new();
         for _ in 0..MUTANT_ATTEMPTS {
-            if fails_with(&workdir.run(&format!("chaos run {name} --mutant own")).await.records[0], finding) {
+            let record = workdir.run_on_processes(&format!("chaos run {name} --mutant own")).await.records.remove(0);
+            if fails_with(&record, finding) {
                 continue 'scenarios;
             }
+            verdicts.push(format!("{name}: {}: {}", outcome(&record), reasons(&record)));
         }
-        undetected.push(name);
+        undetected.extend(verdicts);
     }
-    assert!(undetected.is_empty(), "{undetected:?}");
+    assert!(undetected.is_empty(), "{}", undetected.join("\n\n"));
 }
