@@ -72,7 +72,7 @@ pub struct Facts {
 pub enum ReadyWhen {
     /// Only its own start.
     Started,
-    /// Most pods of its workload run.
+    /// The pod is ready only when a majority of the workload's pods are running.
     Quorum,
     /// It is the leader among the pods of its workload.
     Leader,

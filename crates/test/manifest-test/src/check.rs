@@ -101,7 +101,7 @@ checks! {
     Webhook { "webhook", "webhooks are down", Other, "while a webhook is down",
         "The admission webhooks do not respond during a rollout." }
     Quota { "quota", "the quota is full", Other, "while the quota is full",
-        "A new version is rolled out while the namespace may not have any more pods." }
+        "A new version is rolled out while the namespace's quota allows no additional pod." }
     Autoscaler { "autoscaler", "applied while autoscaled", Rollout, "in a deploy after a scale-up",
         "An autoscaler has added pods, and the same manifests are applied again." }
     Application { "application", "all workloads together", Rollout, "in a deploy",

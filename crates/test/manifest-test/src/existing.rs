@@ -31,7 +31,7 @@ pub fn needed_runs(transition: &Transition<'_>, findings: &[Finding]) -> (BTreeS
 }
 
 /// Marks the findings that the old version has too. Drops such a finding if it is only a note, or if the change does
-/// not affect its workload. `before` and `after` have the behavior of the old and the new workloads.
+/// not affect its workload. `before` and `after` hold what the checks observed for the old and the new workloads.
 pub fn mark(transition: &Transition<'_>, before: &[Behavior], after: &[Behavior], findings: &mut Vec<Finding>) {
     let known = old_findings(transition, before, after);
     for finding in findings.iter_mut().filter(|finding| finding.status == Status::New && !finding.is_recurring) {
@@ -67,8 +67,8 @@ fn old_findings(transition: &Transition<'_>, before: &[Behavior], after: &[Behav
     findings.extend(rules::of_transition(&Transition::new(old, old, transition.tool, same), before));
     // The placement of pods depends on their names, and every change alters those names. So by chance, pods may share a
     // node in one version but not in the other. Such a difference must not count as a new finding. So apply the rules
-    // again, to the old manifests combined with the new version's behavior. From that result, keep the notes and the
-    // placement findings.
+    // again, to the old manifests combined with the new version's behavior. Keep only the findings that can arise by
+    // chance: those that depend on placement, and those of severity `Note`.
     let mut borrowed = before.to_vec();
     for (new, old_workload, new_workload) in transition.pairs() {
         let [old_pod, new_pod] = [old_workload, new_workload].map(|workload| workload.pod());

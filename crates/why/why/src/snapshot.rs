@@ -159,7 +159,8 @@ impl Snapshot {
         Some(listing.objects.iter().find(|object| is_target(object.meta())))
     }
 
-    /// Looks for an object in all earlier responses. A built-in object is requested if no response has it.
+    /// Looks for an object in all earlier responses. If none has it and its kind is built in, falls back to
+    /// [`Self::find`], which queries the cluster.
     pub(crate) fn known(&self, target: &Target) -> Option<&Object> {
         let listings = self.responses.values().filter_map(Response::listing).map(|listing| &listing.objects);
         let mut all = listings.filter(|objects| objects.first().is_some_and(|it| it.kind() == target.kind)).flatten();

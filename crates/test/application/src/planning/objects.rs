@@ -56,7 +56,8 @@ pub fn adapt(release: &Release<'_>) -> Vec<Manifest> {
     adapted.chain(policies).collect()
 }
 
-/// Returns the manifest for `json`. The manifest gets the deploy steps of the user's document at index `document`.
+/// Returns the manifest for `json`. `document` is the index of the user's original object, which determines the phase
+/// and the wave in which `json` is applied.
 pub fn deployed(model: &Model, document: usize, id: ObjectId, json: Value) -> Manifest {
     let (document, tool) = (model.document(document), model.target.tool);
     // A chart may define an object twice: as a hook, and as an ordinary object.
@@ -66,7 +67,8 @@ pub fn deployed(model: &Model, document: usize, id: ObjectId, json: Value) -> Ma
     let removal = match document.lender.unwrap_or(tool).prunes() {
         _ if tool.is_hook(document) || tool.spares(document) => Removal::Kept,
         true => Removal::Pruned,
-        // Another tool often takes over a removed Secret, claim or ServiceAccount, but rarely a Service or a ConfigMap.
+        // When a Secret, claim or ServiceAccount leaves the manifests, another tool often takes it over, so it is
+        // `Kept`. That is rare for a Service or a ConfigMap, which is therefore `LeftBehind`.
         false if id.is("Service") || id.is("ConfigMap") => Removal::LeftBehind,
         false => Removal::Kept,
     };

@@ -198,8 +198,8 @@ fn of_server(container: &Container, launch: &Launch<'_>, clues: &Clues) -> Optio
     let behavior = match known.behavior_in_tcp_mode.filter(|_| clues.has_tcp_mode).or(known.behavior)? {
         Shutdown::Delay if skips_delay => Shutdown::Finish,
         behavior if signal == known.signal => behavior,
-        // The server does not get its image's stop signal, so assume that it exits at once. An image usually sets a
-        // special signal because SIGTERM is not graceful.
+        // The server gets SIGTERM or SIGKILL instead of its image's stop signal. Assume that it exits at once. An image
+        // usually sets a special signal because SIGTERM is not graceful.
         _ if [DEFAULT_SIGNAL, "SIGKILL"].contains(&signal) => Shutdown::Immediate,
         _ => return None,
     };

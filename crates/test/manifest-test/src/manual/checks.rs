@@ -66,7 +66,7 @@ const ROLLOUT: CheckText = CheckText {
 const NEVER_READY: CheckText = CheckText {
     applies_to: "all workloads except data stores",
     problem: "A release that never starts listening should stall while the old pods keep serving. Without \
-        a readiness probe, it replaces them instead.",
+        a readiness probe, the broken pods replace the old ones instead.",
     limits: "Squall undoes the rollout itself. Kubernetes never does that automatically.",
 };
 
@@ -124,7 +124,7 @@ const DRAIN: CheckText = CheckText {
 };
 
 const NO_ROOM: CheckText = CheckText {
-    applies_to: "rolling updates with a surge pod that needs CPU, memory, a host port or a node of its own",
+    applies_to: "rolling updates whose surge pod needs CPU, memory, a host port or a separate node",
     problem: "With fewer than four replicas, the default strategy removes no old pod until an additional pod is \
         ready. The rollout never starts if no node can take that pod.",
     limits: "The check fills the cluster artificially, so by default a stalled rollout is not an error. You can \
@@ -192,8 +192,8 @@ const AUTOSCALER: CheckText = CheckText {
 };
 
 const APPLICATION: CheckText = CheckText {
-    applies_to: "each changed target, and each target that has network calls, scripts, Jobs, stored data, background \
-        tasks or a quorum",
+    applies_to: "each target (a chart, an overlay or a set of manifests) that has changed, or that has network calls, \
+        scripts, Jobs, stored data, workers with background tasks, or a quorum",
     problem: "Workloads that each work alone can fail together: an address is wrong, a wait never ends, or data is \
         not where a new pod looks for it. See [the application](../../concepts/application.md).",
     limits: "The check always runs in the simulation, and has no scenario to export. It does not run for a target with \
@@ -201,7 +201,7 @@ const APPLICATION: CheckText = CheckText {
 };
 
 const COLD_START: CheckText = CheckText {
-    applies_to: "the targets of the check `application`",
+    applies_to: "the same manifests as the check `application`",
     problem: "A rollout starts each pod while the others run. Pods that wait for each other therefore go unnoticed, \
         until a cluster is restored or a namespace is scaled up from zero. A change may also remove a Service or a \
         ConfigMap that is still in use. `kubectl apply` leaves that object in the cluster, but a new cluster lacks it. \

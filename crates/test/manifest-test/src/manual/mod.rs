@@ -65,7 +65,7 @@ pub fn check_page(check: Check) -> String {
     let remedies: Vec<String> =
         rules_of(check).map(|rule| format!("- [`{rule}`](../rules/{rule}.md): {}", rule.remedy())).collect();
     let fix = if remedies.is_empty() {
-        format!("No rule is based on this check. For the example: {}", shown.map_or("", Rule::remedy))
+        format!("The fix for the example above: {}", shown.map_or("", Rule::remedy))
     } else {
         format!("The fix depends on the rule that reports the finding:\n\n{}", remedies.join("\n"))
     };

@@ -35,8 +35,8 @@ pub struct Behavior {
     pub with_retries: BTreeMap<Check, Observation>,
     /// What happened in the `rollout` check with each of [`Shutdown::ALTERNATIVES`], if the app's shutdown is unknown.
     pub by_shutdown: BTreeMap<Shutdown, Observation>,
-    /// The errors that the workload would have if Squall's lenient guesses were wrong, with one message per rule. A
-    /// guess is *lenient* if it exempts the workload from requests, checks or rules. See `engine::guesses`.
+    /// Some of Squall's guesses exempt the workload from requests, checks or rules. These are the errors that the
+    /// workload would have without those guesses, with one message per rule. See `engine::guesses`.
     pub errors_without_guesses: BTreeMap<&'static str, String>,
 }
 
@@ -140,7 +140,8 @@ pub struct Cause {
 pub struct Evidence {
     /// The number of the run, starting at 1.
     pub run: usize,
-    /// The workload that was simulated instead, because a simulation cannot tell the two apart. The run has its names.
+    /// Another workload that was simulated in place of this one, because both behave identically in a simulation. The
+    /// run uses the object names of that other workload.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub same_as: Option<String>,
     /// The seed of the run, if it was simulated.

@@ -135,7 +135,7 @@ pub fn started(workload: &Workload) -> Step {
 }
 
 /// Returns the condition that all pods of a workload are available. If `image` is given, the pods also have to run it.
-/// While a step waits for this condition, it promotes an Argo Rollout at each pause.
+/// For an Argo Rollout, the waiting step also promotes the Rollout whenever the Rollout pauses.
 pub fn rolled_out(workload: &Workload, image: Option<String>) -> Condition {
     let name = workload.object.name.clone();
     match workload.rollout() {

@@ -44,8 +44,8 @@ pub struct UntestedSync {
 /// unrendered targets.
 ///
 /// Also removes each `Application` and Flux `Kustomization` from its target, and returns the untested ones. The objects
-/// in `built` count as tested, because they have targets of their own. Each entry of `built` is the name of the
-/// containing target, and the object's ID.
+/// in `built` count as tested, because they have targets of their own. Each entry of `built` is a pair: the name of the
+/// target that defines the object, and the object's ID.
 pub fn infer_tools(
     targets: &mut [Target],
     requests: &HashMap<String, Arc<Request>>,
@@ -97,8 +97,8 @@ fn reason_to_skip(synced: &[SyncedDirectory], covered: &HashSet<&Path>) -> Optio
     }
 }
 
-/// Returns each [`SyncedDirectory`] path that would cover `directory`. For `/a/b`, these are first the ancestors
-/// (`/a/b`, `/a`, `/`), and then the suffixes (`b`, `a/b`).
+/// Generates the paths by which a [`SyncedDirectory`] could refer to `directory` or to one of its ancestors. For
+/// `/a/b`, these are first the ancestors (`/a/b`, `/a`, `/`), and then the suffixes (`b`, `a/b`).
 fn spellings(directory: &Path) -> impl Iterator<Item = &Path> {
     let suffixes = directory.ancestors().skip(1).filter_map(|ancestor| directory.strip_prefix(ancestor).ok());
     directory.ancestors().chain(suffixes)

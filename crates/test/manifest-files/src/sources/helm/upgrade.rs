@@ -24,8 +24,8 @@ use crate::target::{ChartInput, Document, Input, Location, Refusal, Target};
 const DATA_FIELDS: [&str; 2] = ["data", "stringData"];
 /// The fields that a real cluster fills in, and that Squall's simulated `lookup` does not return.
 const SERVER_FIELDS: [&str; 6] = ["status", "clusterIP", "nodePort", "volumeName", ".uid", ".secrets"];
-/// The maximum number of lookups outside the release that are checked as the cause of an error. Each check takes one
-/// rendering.
+/// A `lookup` of an object outside the release may cause a rendering error. This is the maximum number of such lookups
+/// to check. Each check takes one rendering.
 const MAX_FOREIGN_LOOKUPS: usize = 8;
 
 /// The upgrade of a release to a chart.
@@ -38,8 +38,8 @@ pub struct Upgrade<'a> {
     pub workspace: &'a Workspace,
 }
 
-/// How to treat a redeploy. A *redeploy* is an upgrade that keeps the chart's version number and has the same effect as
-/// deploying the old chart again.
+/// How to treat a redeploy. An upgrade is a *redeploy* if both charts have the same version number and render the same
+/// objects, even though their files differ.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Redeploy {
     /// Test it as an upgrade.

@@ -59,8 +59,8 @@ impl Clues<'_> {
         };
         let catalog = self.catalog;
         let fields: Vec<&String> = catalog.relative_fields.iter().filter(|field| matches(field)).collect();
-        // Leave out the values of subcharts that do not contain the object. A fix in those values would be lost if the
-        // subchart were disabled or replaced.
+        // Leave out a subchart's values unless that subchart, or one nested in it, renders the object. A fix in those
+        // values would be lost if the subchart were disabled or replaced.
         let scopes = catalog.templates.values().map(|template| template.scope.as_str());
         let subcharts: BTreeSet<&str> = scopes.filter(|scope| !is_within(self.scope, scope)).collect();
         let is_own = |pointer: &str| {

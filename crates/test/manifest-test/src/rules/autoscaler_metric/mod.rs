@@ -9,7 +9,7 @@ use crate::rules::detector::Detector;
 pub const RULE: Rule = Rule(&Declaration {
     id: "autoscaler-metric",
     problem: "An autoscaler has no workload, or cannot compute its metric.",
-    remedy: "Name the workload, and give each of its containers a request.",
+    remedy: "Point `scaleTargetRef` to an existing workload, and give each of its containers a resource request.",
     page: include_str!("page.md"),
     checks: &[Check::Application],
     proof: Proof::Manifests,

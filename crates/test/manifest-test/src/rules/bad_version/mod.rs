@@ -15,7 +15,7 @@ use squall_manifest_model::{Exposure, Gate, Method, Rollout};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "bad-version",
-    problem: "A version that passes its probes can still fail users, which no manifest prevents.",
+    problem: "A version that passes its probes can still return errors. No manifest prevents that.",
     remedy: "Use a canary rollout, and let the ingress retry.",
     page: include_str!("page.md"),
     checks: &[Check::Crash, Check::Errors],

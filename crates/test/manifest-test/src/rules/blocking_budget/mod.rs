@@ -14,7 +14,7 @@ use squall_manifest_files::change::Change;
 pub const RULE: Rule = Rule(&Declaration {
     id: "blocking-budget",
     problem: "A PodDisruptionBudget allows no eviction, so a drain never finishes.",
-    remedy: "Cover each pod by one budget, which allows at least one eviction.",
+    remedy: "Select each pod with only one PodDisruptionBudget, and let that budget allow at least one eviction.",
     page: include_str!("page.md"),
     checks: &[Check::Drain],
     proof: Proof::PatternAndRun,

@@ -9,7 +9,7 @@ use crate::rules::probes::depends_on_back_end;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "deep-liveness",
-    problem: "The liveness probe depends on a back end, so every pod restarts when that is down.",
+    problem: "The liveness probe depends on a back end, so every pod restarts when the back end is down.",
     remedy: "Probe only the process itself.",
     page: include_str!("page.md"),
     checks: &[Check::BackEnd],

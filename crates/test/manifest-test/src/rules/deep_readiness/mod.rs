@@ -9,7 +9,7 @@ use crate::rules::probes::depends_on_back_end;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "deep-readiness",
-    problem: "The readiness probe depends on a back end, so no pod is ready when that is down.",
+    problem: "The readiness probe depends on a back end, so no pod is ready when the back end is down.",
     remedy: "Probe only the process itself, if it can serve anything without the back end.",
     page: include_str!("page.md"),
     checks: &[Check::BackEnd],

@@ -9,7 +9,7 @@ use crate::rules::detector::Detector;
 pub const RULE: Rule = Rule(&Declaration {
     id: "failed-calls",
     problem: "A workload or a route cannot reach what it calls.",
-    remedy: "Make the address, the Service, its pods and the policies agree.",
+    remedy: "Make the address match a Service that has ready pods, and let the NetworkPolicies allow the call.",
     page: include_str!("page.md"),
     checks: &[Check::Application],
     proof: Proof::Run,

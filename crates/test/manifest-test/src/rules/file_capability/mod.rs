@@ -11,7 +11,7 @@ use squall_manifest_model::Defect;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "file-capability",
-    problem: "A container drops a capability that the file of its program demands.",
+    problem: "A container drops a capability that is set on its executable file.",
     remedy: "Add the capability to the container, or remove it from the file.",
     page: include_str!("page.md"),
     checks: &[],

@@ -16,7 +16,7 @@ use squall_manifest_model::{ContainerRole, Member, Shutdown};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "kept-connections",
-    problem: "Pods exit while clients still use kept connections.",
+    problem: "Pods exit while clients still use keep-alive connections to them.",
     remedy: "Let the app close its connections in an orderly way on SIGTERM.",
     page: include_str!("page.md"),
     checks: &[Check::Rollout],

@@ -8,7 +8,7 @@ use crate::rules::detector::Detector;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "new-requirement",
-    problem: "The manifests need something that neither they nor the old version provide.",
+    problem: "The new manifests depend on something that neither the old nor the new manifests provide.",
     remedy: "Before you deploy, make sure that the cluster meets the requirement.",
     page: include_str!("page.md"),
     checks: &[Check::Application],

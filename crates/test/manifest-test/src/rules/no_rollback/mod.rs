@@ -14,7 +14,7 @@ use squall_manifest_files::deploy_tool::DeployTool;
 pub const RULE: Rule = Rule(&Declaration {
     id: "no-rollback",
     problem: "An upgrade works, but its rollback fails or causes an outage.",
-    remedy: "Release the irreversible part alone, so that later changes can be rolled back.",
+    remedy: "Put the irreversible change in a release of its own, so that later changes can be rolled back.",
     page: include_str!("page.md"),
     checks: &[Check::Rollback],
     proof: Proof::Manifests,

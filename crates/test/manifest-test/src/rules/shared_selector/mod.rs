@@ -14,7 +14,7 @@ use squall_manifest_model::{Service, Workload};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "shared-selector",
-    problem: "A Service also selects the pods of another workload, which cannot serve it.",
+    problem: "A Service also selects the pods of another workload, which cannot handle its requests.",
     remedy: "Add a label to the selector that only the intended pods have.",
     page: include_str!("page.md"),
     checks: &[Check::Rollout, Check::Undo, Check::Scale, Check::Drain],

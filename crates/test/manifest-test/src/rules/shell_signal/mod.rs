@@ -12,7 +12,7 @@ use squall_manifest_model::{ContainerRole, FirstProcess, Member};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "shell-signal",
-    problem: "A shell or a launcher such as npm keeps the stop signal from the program.",
+    problem: "A shell or a launcher such as npm does not forward the stop signal to the program.",
     remedy: "Start the program with `exec`, or without a shell.",
     page: include_str!("page.md"),
     checks: &[Check::Rollout],

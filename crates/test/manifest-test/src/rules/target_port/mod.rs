@@ -26,8 +26,9 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(target_port), Detector::
 
 const CORRECT_OR_REMOVE: &str = "Correct the name, or remove the port if nothing uses it.";
 
-/// Reports a Service whose target port is not mentioned anywhere in the pod. A port number needs further evidence: the
-/// pod declares a different port, and no Service uses that port.
+/// Reports a Service whose target port is not mentioned anywhere in the pod. An unknown port name is always a mistake,
+/// but an app can listen on an undeclared port number. A number is therefore reported only if the pod declares another
+/// port, to which no Service points.
 fn target_port(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let entry = workload.entry.as_ref()?;

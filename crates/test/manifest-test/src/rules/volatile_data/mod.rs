@@ -9,7 +9,7 @@ use crate::rules::detector::Detector;
 pub const RULE: Rule = Rule(&Declaration {
     id: "volatile-data",
     problem: "A new pod does not find the data of the pod that it replaces.",
-    remedy: "Mount the volume with the data at the directory that the app uses.",
+    remedy: "Mount the data volume at the directory where the app keeps its data.",
     page: include_str!("page.md"),
     checks: &[Check::Application],
     proof: Proof::Run,

@@ -12,7 +12,7 @@ use crate::rules::detector::Detector;
 pub const RULE: Rule = Rule(&Declaration {
     id: "webhook",
     problem: "No pod can be created while an admission webhook is down.",
-    remedy: "Make the webhook highly available, and exempt what it does not need to see.",
+    remedy: "Make the webhook highly available, and exempt the namespaces and objects that it need not check.",
     page: include_str!("page.md"),
     checks: &[Check::Webhook],
     proof: Proof::PatternAndRun,

@@ -7,7 +7,7 @@ use crate::rules::detector::Detector;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "wrong-guess",
-    problem: "A workload has errors unless a guess about it is right.",
+    problem: "A workload would have errors if one of Squall's guesses about it were wrong.",
     remedy: "State the fact in squall.yaml.",
     page: include_str!("page.md"),
     checks: &[],
