@@ -19,7 +19,7 @@ const MAX_ENTRIES: usize = 20_000;
 /// The files of a directory or an archive.
 #[derive(Debug, Default, Clone)]
 pub struct Contents {
-    /// The content of each file, by its relative path. If only one file was read, its path is empty.
+    /// The content of each file, by its relative path. If the root is itself a file, its path is empty.
     pub files: BTreeMap<PathBuf, Vec<u8>>,
     /// The relative paths of the symbolic links that leave the boundary. These links were not followed.
     pub refused: Vec<PathBuf>,

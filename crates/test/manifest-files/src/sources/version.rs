@@ -225,7 +225,7 @@ impl Version {
     }
 
     /// Drops the target of each chart that a release installs. The chart is tested with the release's values instead of
-    /// its defaults.
+    /// its defaults. A chart that the user named keeps its target.
     pub fn drop_installed_charts(&mut self) {
         let mut releases = gitops::read_releases(&self.targets, &self.requests);
         releases.retain(|release| !self.earlier_releases.contains(&release.object.json.to_string()));

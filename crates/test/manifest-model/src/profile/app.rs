@@ -94,8 +94,8 @@ impl App {
         }
         Some(match (self.exclusion()?, self.pin()) {
             (_, Some(Pin::Node)) | (Exclusion::Zone, Some(Pin::Zone)) => Domains { real: Some(1), tested: 1 },
-            // The test runs `tested - 1` pods. A workload pinned to a zone gets a `tested` of 3, so that it runs one
-            // pod on each of the zone's two nodes.
+            // The test usually runs at most `tested - 1` pods. A workload pinned to a zone gets a `tested` of 3, so
+            // that it can run one pod on each of the zone's two nodes.
             (Exclusion::Zone, None) | (Exclusion::Node, Some(Pin::Zone)) => Domains { real: None, tested: 3 },
             (Exclusion::Node, None) => Domains { real: None, tested: 4 },
         })

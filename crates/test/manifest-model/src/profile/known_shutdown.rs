@@ -144,7 +144,7 @@ pub fn infer(
     }
 }
 
-/// Returns the signal that stops a container. `None` means the default, SIGTERM.
+/// Returns the signal that stops a container. `None` means that nothing overrides the default, SIGTERM.
 pub fn stop_signal(container: &Container) -> Option<&str> {
     let of_image = || known_images::find(&container.image).map(|known| known.signal.as_str());
     declared_signal(container).or_else(|| of_image().filter(|signal| *signal != DEFAULT_SIGNAL))

@@ -43,7 +43,7 @@ pub fn read(application: &Document, scope: &Scope<'_>) -> Vec<Result<Installatio
 }
 
 /// Returns whether `file` is an override file, such as `.argocd-source.yaml`. Such a file overrides the settings of
-/// every source in the same directory.
+/// a source whose `path` is the file's directory. `.argocd-source-NAME.yaml` affects only the `Application` `NAME`.
 pub fn is_override_file(file: &Path) -> bool {
     file.file_name().is_some_and(|name| name.to_string_lossy().starts_with(OVERRIDE_FILE))
 }

@@ -198,7 +198,7 @@ impl Renderings {
         Ok(Self { outcome, marked, installation: None })
     }
 
-    /// Returns Helm's output if the chart always renders the same text.
+    /// Returns Helm's output if the chart always renders the same text for the same values.
     fn stable_output(&self, contents: &Contents, request: &Request) -> Option<Arc<str>> {
         let Outcome::Succeeded(output) = &self.outcome else { return None };
         let unmarked = self.marked.as_ref()?.replace(release::MARKER, command::release(&request.helm));

@@ -146,6 +146,7 @@ impl OldTree {
     }
 
     /// Copies the git-ignored inputs of overlays into the export. An example is the `.env` of a `secretGenerator`.
+    /// An old overlay cannot be built without these files.
     fn share_ignored_inputs(&self) -> std::io::Result<()> {
         let ancestors: HashSet<&Path> = self.ignored.iter().flat_map(|path| path.ancestors().skip(1)).collect();
         let inputs = ancestors.into_iter().flat_map(|directory| kustomize::inputs_of(directory, &self.boundary));
@@ -160,7 +161,7 @@ impl OldTree {
         Ok(())
     }
 
-    /// Returns whether `path` is unused, and stays inside the export after its symbolic links are resolved.
+    /// Returns whether `path` does not exist yet, and stays inside the export after its symbolic links are resolved.
     pub(super) fn is_free_in_export(&self, path: &Path) -> bool {
         let existing = path.ancestors().find(|ancestor| ancestor.symlink_metadata().is_ok());
         let real = existing.filter(|existing| *existing != path).and_then(|existing| existing.canonicalize().ok());
