@@ -49,8 +49,8 @@ pub fn symptoms(symptom: Symptom, exposed_by: &[Check], before: &Behavior, after
     checks.into_iter().map(compare).collect()
 }
 
-/// Describes the requests that still fail after the fix. Covers only the failures that `symptom` does not count, such
-/// as those of additional clients. Returns nothing unless `symptom` counts requests.
+/// Describes the requests that still fail after the fix. Covers the additional clients, and the failures at another
+/// container. Returns nothing unless `symptom` counts requests.
 ///
 /// Without this text, `6 → 0` would suggest that no request fails anymore.
 pub fn remaining(symptom: Symptom, compared: &[Comparison], before: &Behavior, after: &Behavior) -> Vec<String> {

@@ -37,7 +37,7 @@ pub struct Experiment {
 pub enum Stage {
     /// All fixes are tried at once.
     First,
-    /// Each fix is tried in isolation from the other fixes for the same pods.
+    /// Each fix is tried without any other fix that could affect the same pods.
     Alone,
     /// All fixes that were harmless in [`Stage::Alone`] are tried at once.
     Together,
@@ -142,8 +142,10 @@ pub fn experiments(stage: Stage, model: &Model, findings: &[Finding], cleared: &
     rounds.into_iter().map(|round| Experiment { judged: round.clone(), applied: round }).collect()
 }
 
-/// Whether a change to the workload `changed` can affect the workload `other`. A simulated app calls its dependencies
-/// only to answer its probes.
+/// Whether a change to the workload `changed` can affect the workload `other`.
+///
+/// It can if they are the same, if `other` calls `changed`, or if they share a Service, a budget or a quota. A
+/// simulated app calls its dependencies only to answer its probes.
 fn affects(model: &Model, changed: usize, other: usize) -> bool {
     let (first, second) = (&model.workloads[changed], &model.workloads[other]);
     let makes_calls = second.is_real() || !second.facts.probes_need.is_empty();

@@ -141,7 +141,7 @@ fn repeated(first: Result<RealRun, String>, second: RealRun) -> Result<RealRun, 
         return Ok(second);
     }
     let first = first?;
-    // For an upgrade, overload matters only if the run has a finding that fails the test.
+    // For an upgrade, overload matters only if a finding fails the test. Otherwise it cannot affect the verdict.
     let matters = second.check != Check::Upgrade || second.findings.iter().any(Finding::fails);
     let overload = explaining_overload(&first.real).and(explaining_overload(&second.real));
     if first.agreement != second.agreement {

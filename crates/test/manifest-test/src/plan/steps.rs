@@ -28,7 +28,7 @@ use super::step::{
 use super::{argo, clients, images, nodes, timing};
 use crate::check::Check;
 
-/// How long a check keeps a broken version deployed, in seconds.
+/// How long the checks `never-ready`, `errors` and `no-image` keep their broken version deployed, in seconds.
 pub const BROKEN_VERSION_SECONDS: u64 = 20;
 /// The timeout for draining a node when a PodDisruptionBudget is known to block the drain.
 const BLOCKED_DRAIN_TIMEOUT: Duration = Duration::from_secs(6);

@@ -52,8 +52,8 @@ impl RealImages {
 
     /// Whether a selected image is only inspected, and not run.
     ///
-    /// Both `run` and `facts` may match the image. In that case, a list of patterns wins over `true`, and `facts` wins
-    /// a tie.
+    /// Both `run` and `facts` may match the image. In that case, a specific pattern wins over `*` or `true`, and
+    /// `facts` wins a tie.
     pub(super) fn wants_only_facts(&self, image: &str) -> bool {
         let is_named_to_run = self.run.contains(image) && self.run != Selection::all();
         self.facts.contains(image) && !(is_named_to_run && self.facts == Selection::all())

@@ -58,7 +58,8 @@ impl UpgradeCase<'_> {
         self.behaviors.get(workload)?.observations.get(&self.check)
     }
 
-    /// Returns a message suffix such as ` (3 s outage)` for a new workload; empty if no outage was measured.
+    /// Returns a message suffix such as ` (3 s outage)` for a new workload. Without an outage, the suffix reports
+    /// lost requests or a moment without a ready pod. It is empty if neither occurred.
     pub fn outage(&self, workload: Option<usize>) -> String {
         let Some(observation) = workload.and_then(|index| self.observation(index)) else { return String::new() };
         match observation.outage {

@@ -56,8 +56,8 @@ fn strategy(case: &Case<'_>) -> Option<Finding> {
     let value = match is_recreate {
         _ if case.has_exclusive_volume() => None,
         true => may_surge.then(|| "RollingUpdate".into()),
-        // Prefer `maxUnavailable: 0`. If the workload has several replicas and requests resources, use 1 instead. An
-        // old pod then makes room for its replacement.
+        // Prefer `maxUnavailable: 0`. With several replicas, use 1 instead if the pods request resources or cannot
+        // surge. An old pod then makes room for its replacement.
         false if may_surge && (workload.replicas == 1 || workload.placement.requests == Amounts::default()) => {
             Some(serde_json::Value::from(0))
         }
