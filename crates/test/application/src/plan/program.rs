@@ -105,7 +105,7 @@ pub struct DataDirectory {
     /// Identifies the data within its workload. The key stays the same across versions.
     pub key: String,
     pub path: String,
-    /// The version of the program, or `None` if the program can read the files of other versions.
+    /// The version of the program. It is set only if the program is known not to read the files of other versions.
     pub format: Option<String>,
     /// Where the files really are, as a clause for messages. An example is `no volume is mounted there`.
     pub storage: String,

@@ -16,7 +16,7 @@ use crate::failure::{Failure, Site, Weight};
 use crate::profile::apps::{App, Release, View};
 use crate::profile::knowledge::KNOWLEDGE;
 
-/// Resource requests up to these amounts are assumed to fit on any node. The unit is a thousandth of a CPU or a byte.
+/// Resource requests up to these amounts are assumed to fit on any node. They are in thousandths of a CPU or of a byte.
 const ORDINARY_REQUESTS: [(&str, i128); 3] =
     [("cpu", 4_000), ("memory", 8_000 << 30), ("ephemeral-storage", 20_000 << 30)];
 

@@ -151,7 +151,7 @@ fn directory_of_root(view: View<'_>) -> Option<Failure> {
 }
 
 /// Finds a missing Linux capability. A capability counts as needed if the container's command or image uses it, or if
-/// the old version added it.
+/// the old version added it for the same program and user.
 fn missing_capability(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     let line = new.member.command_line();
     let is_tolerant = line.contains("||") || line.contains("id -u");

@@ -152,8 +152,8 @@ fn naming_setting<'a>(view: View<'a>, mount: &VolumeMount) -> Option<&'a Setting
 fn known_directory(view: View<'_>) -> Option<(String, Weight)> {
     let (container, settings) = (view.container(), view.settings());
     // A store's image also contains its client programs. So a container with its own command counts as the server only
-    // if it is the main container and has a Service. If two containers share the image and only one has a persistent
-    // volume, the other one is a helper.
+    // if it is the main container, has a Service, and is not a helper. A helper has no persistent volume, although
+    // another container with the same image has one.
     let executable = container.command.first().or(container.args.first()).filter(|word| !word.starts_with('-'));
     let has_volume = |it: View<'_>| lasting_mounts(it).next().is_some();
     let is_helper = !has_volume(view)

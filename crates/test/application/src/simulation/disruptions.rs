@@ -74,8 +74,8 @@ impl Cluster {
         Ok(failures)
     }
 
-    /// Drains each node in turn, while the Jobs run. Only these pods are evicted: Job pods, stateful pods, and the only
-    /// pod of a workload that has callers.
+    /// Drains each node in turn, while the Jobs run. Only these pods are evicted: Job pods, the pods of a workload
+    /// [with state](Component::has_state), and the only pod of a workload that has callers.
     pub async fn drain_all(&self) -> anyhow::Result<Vec<Failure>> {
         let (world, version) = (self.world, self.world.version());
         let is_needed_alone = |it: &Component| it.pods == 1 && !world.plan.callers(it.id()).is_empty();

@@ -2,9 +2,9 @@
 //!
 //! The shell does not know the files and programs of an image. So a script's failure counts only in these cases:
 //!
-//! - It has a known cause, such as an unreachable Service.
-//! - The shell understands the whole script.
-//! - The old version has the same image and executable. This proves that the executable exists.
+//! - It has a known cause, such as an unreachable Service or a read-only file system.
+//! - The container's variables and files are known, and the shell understands the whole script.
+//! - The container's variables and files are known, and the old version has the same image and executable.
 //!
 //! Any other script is assumed to succeed.
 

@@ -145,7 +145,7 @@ impl Failure<'_> {
         mentions(self.message, phrases)
     }
 
-    /// Proposes the previous revision's probes. This applies if the failing probe has changed but the image has not.
+    /// Proposes the previous revision's probes. This applies if they checked something else on the same image.
     fn restore(&self) -> Option<Remedy> {
         let old =
             self.workload.previous_container(&self.container.name).filter(|old| old.image == self.container.image)?;

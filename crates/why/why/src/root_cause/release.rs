@@ -300,7 +300,7 @@ fn unblocked(snapshot: &Snapshot, release: &Object, record: &Record<'_>) -> Find
 }
 
 /// Drops the remedies that conflict with a release tool such as Helm: rollbacks, and the creation of objects. The tool
-/// would mistake a rollback for a successful release. It would also fail if one of its objects already existed.
+/// would mistake a rollback for a successful release. It would also fail on an object that it did not create.
 pub fn managed(mut finding: Finding) -> Finding {
     let conflicts =
         |remedy: &Remedy| remedy.actions.iter().any(|it| matches!(it, Action::Create { .. } | Action::Undo { .. }));
