@@ -24,7 +24,7 @@ fn env_number(variable: &str, default: u64) -> u64 {
 #[test]
 fn simulated_members_keep_acknowledged_writes_for_all_seeds() {
     let first = env_number("SQUALL_DAY", 0) * 100_000;
-    let seconds = env_number("SQUALL_SHARE", 30);
+    let seconds = env_number("SQUALL_SHARE", 60);
     let output = simulate(&format!("--seed {first} --count 100000 --seconds {seconds}"));
     assert!(output.status.success(), "{}{}", text(&output.stderr), text(&output.stdout));
     let seeds = text(&output.stdout).strip_suffix(" seeds, 0 failed\n").and_then(|count| count.parse::<u64>().ok());
