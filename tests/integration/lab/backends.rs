@@ -25,14 +25,17 @@ struct Findings {
 }
 
 impl Findings {
-    /// Causes are compared only for arms with failed requests on both backends. Whether a request is in flight during
-    /// a fault depends on timing, and a scenario that requires or forbids failures says so in its expectations.
+    /// Whether a request is in flight during an injected fault depends on timing. An arm may therefore lose requests
+    /// to a fault on one backend, and none on the other. Any other cause must appear on both backends.
     fn agree_with(&self, other: &Self) -> bool {
-        let has_same_cause = |(arm, cause)| other.request_causes.get(arm).is_none_or(|other| other == cause);
+        let has_same_cause = |arm: &String| match [self, other].map(|findings| findings.request_causes.get(arm)) {
+            [Some(cause), None] | [None, Some(cause)] => cause == "fault",
+            [own, other] => own == other,
+        };
         self.outcome == other.outcome
             && self.violated_invariants == other.violated_invariants
             && self.unmet_expectations == other.unmet_expectations
-            && self.request_causes.iter().all(has_same_cause)
+            && self.request_causes.keys().chain(other.request_causes.keys()).all(has_same_cause)
     }
 }
 
