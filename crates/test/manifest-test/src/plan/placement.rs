@@ -160,8 +160,8 @@ fn separate_versions(workload: &Workload, pod: &mut PodSpec) {
 
 /// Whether the pod keeps its CPU and memory requests.
 ///
-/// The test can crowd a node more than the user's cluster would. For example, the test cluster may be smaller, or the
-/// check `node-lost` may place a pod on a chosen node. The requests could then fill the node, so they are dropped.
+/// The test can put more pods on a node than the user's cluster would. For example, the test cluster may be smaller, or
+/// the check `node-lost` may place a pod on a chosen node. The requests could then fill the node, so they are dropped.
 fn keeps_resources(model: &Model, workload: &Workload, check: Check) -> bool {
     let namespace = &workload.object.namespace;
     let fits_nowhere = workload.placement.nodes.as_ref().is_some_and(Vec::is_empty);
