@@ -18,8 +18,8 @@ use super::spec::{Strategy, WorkloadSpec};
 /// The maximum length of a workload's title (its unique name in the test). Titles become parts of file names.
 const MAX_TITLE_LEN: usize = 100;
 
-/// Returns the workloads that are tested, in the order of their documents. `stated` holds what the project file says
-/// about each workload.
+/// Returns the workloads that are tested, in the order of their documents. `stated` holds what `squall.yaml` says about
+/// each workload.
 pub fn collect(manifests: &mut Manifests, stated: &BTreeMap<String, Facts>) -> Vec<WorkloadSpec> {
     let autoscalers = autoscalers::by_workload(manifests);
     let mut specs = Vec::new();

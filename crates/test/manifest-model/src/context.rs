@@ -12,9 +12,9 @@ use super::programs::ProgramPolicy;
 /// What the user specifies about the apps and the cluster outside the manifests.
 #[derive(Debug, Clone, Default)]
 pub struct Context {
-    /// What the project file states about each app, by workload name or `namespace/name`.
+    /// What the project file (`squall.yaml`) states about each app, by workload name or `namespace/name`.
     pub facts: BTreeMap<String, Facts>,
-    /// Which real programs may run.
+    /// Which real programs may run in pods instead of simulated containers.
     pub programs: ProgramPolicy,
     /// The minor version of the user's Kubernetes cluster; `None` to assume a current version.
     pub kubernetes_minor: Option<u32>,

@@ -1,7 +1,7 @@
-//! Maps the fields of a *stand-in* back to the user's object.
+//! Locates the fields of a Deployment in a workload of a custom kind.
 //!
-//! A workload of a custom kind, such as an Argo Rollout, is tested as a built-in workload with the same pods: its
-//! stand-in. Squall's rules refer to each field by its path in a Deployment.
+//! A custom workload, such as an Argo Rollout, is tested as a built-in workload with the same pods: its *stand-in*.
+//! Squall's rules refer to each field by its path in a Deployment, so that path must be mapped to the user's object.
 
 use super::object::Object;
 use super::rollout::{Method, Rollout};
@@ -20,7 +20,7 @@ pub struct Custom {
     /// Whether the object has its own pod selector. If not, its controller adds labels to the pods, and may change the
     /// pods in many other ways.
     pub has_selector: bool,
-    /// Whether the stand-in has the object's own strategy, as opposed to the default one.
+    /// Whether the stand-in uses the object's update strategy instead of the default strategy.
     pub has_strategy: bool,
     /// The Service that the controller creates, if it is known.
     pub service: Option<Object>,

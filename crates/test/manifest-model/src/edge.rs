@@ -23,7 +23,7 @@ pub struct Edge {
     pub assumes_endpoint_groups: bool,
     /// The health checks with which a load balancer finds the nodes that have pods.
     pub node_checks: Option<NodeChecks>,
-    /// The host name of the requests; empty if any will do.
+    /// The host name of the test's requests; empty if any host name works.
     pub host: String,
     /// The path of the requests.
     pub path: String,
@@ -35,8 +35,8 @@ pub struct Edge {
     pub faults: Vec<RouteFault>,
     /// How the NetworkPolicies block the edge's connections to the pods; `None` if the connections may get through.
     pub block: Option<PolicyBlock>,
-    /// Whether the manifests alone show that requests fail. In that case, a finding explains why, and the test sends no
-    /// requests through the edge.
+    /// Whether the manifests alone show that requests fail. In that case, the report explains why, and the test sends
+    /// no requests through the edge.
     pub is_broken: bool,
     /// Whether a readiness gate keeps a new pod unready until the edge has registered the pod. Always false if
     /// `is_broken`.

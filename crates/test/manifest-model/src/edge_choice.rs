@@ -27,7 +27,7 @@ pub const GATE_LABEL: &str = "elbv2.k8s.aws/pod-readiness-gate-inject";
 /// The label that has the same effect in EKS Auto Mode.
 pub const AUTO_MODE_GATE_LABEL: &str = "eks.amazonaws.com/pod-readiness-gate-inject";
 
-/// Returns the edge of each app. `project` holds what the project file states about every edge.
+/// Returns the edge of each app. `project` holds the edge settings in `squall.yaml` that apply to all apps.
 pub fn choose(
     manifests: &Manifests,
     services: &[Service],
@@ -45,7 +45,7 @@ pub fn choose(
     apps.iter().map(|app| finder.edge(app)).collect()
 }
 
-/// What is known about the edges of a target.
+/// The inputs from which the edges are chosen.
 struct Finder<'a> {
     manifests: &'a Manifests,
     services: &'a [Service],
@@ -110,7 +110,7 @@ impl Finder<'_> {
             FaultKind::Timeout { timeout, .. } => timeout < answers_in,
             // The user's cluster may have the named Service, but the test cluster does not.
             FaultKind::Name { .. } => true,
-            // The route would work if it were admitted, so requests through the edge are still worth testing.
+            // The route would work if the controller accepted it, so requests through the edge are still worth testing.
             FaultKind::Refused(Refusal::PathType(_)) => false,
             FaultKind::Refused(Refusal::ClassField(_) | Refusal::NoNodePort) => Some(fault.document) == route_document,
             FaultKind::Port { .. } | FaultKind::Grant { .. } => fault.is_certain,
@@ -128,7 +128,7 @@ impl Finder<'_> {
             edge.profile.registration_delay = Duration::ZERO;
         }
         edge.has_readiness_gates = !edge.is_broken && !is_switched && self.has_gates(workload, &edge.profile);
-        // If the user has stated `readinessGates: false`, keep that setting. It shows that the cluster adds no gates.
+        // Do not turn an unset `readinessGates` into `false`, which would mean that the cluster adds no gates.
         if edge.has_readiness_gates || edge.profile.readiness_gates {
             edge.settings.readiness_gates = Some(edge.has_readiness_gates);
             edge.profile.readiness_gates = edge.has_readiness_gates;
@@ -136,8 +136,8 @@ impl Finder<'_> {
         Some(edge)
     }
 
-    /// Returns what the user states about the edge of a workload. Unset fields come from the project-wide settings.
-    /// Those settings are ignored if their `profile` differs from the app's.
+    /// Returns what the user states about the edge of a workload. Unset fields come from the project-wide settings. The
+    /// project-wide settings are ignored if they name a different `profile` than the workload does.
     fn stated(&self, workload: &App) -> Settings {
         layered(workload.facts.edge.clone(), self.project.clone())
     }
@@ -174,8 +174,8 @@ impl Finder<'_> {
         } else if balancer.is_some() || (candidates.is_empty() && is_stated) {
             candidates.extend(self.candidate(workload, entry.service, None));
         }
-        // Mistakes in routes are reported as part of an edge. If no route leads to the entry, add an edge just to
-        // report faulty routes to the workload's Services. That edge gets no requests.
+        // Mistakes in routes are reported as part of an edge. If no route leads to the entry, add an edge that gets no
+        // requests and only holds the mistakes in the workload's other routes.
         let mut others = workload.services.iter().filter_map(|index| self.references.get(index)).flatten();
         if candidates.is_empty() && others.any(|reference| self.fault_kind(workload, reference).is_some()) {
             let basis = "no route leads to its entry".to_owned();
@@ -242,8 +242,8 @@ impl Finder<'_> {
         references.filter(|one| seen.insert((one.document, &one.backend.pointer))).filter_map(fault).collect()
     }
 
-    /// Returns what is wrong with a backend. If the user states a different controller, the restrictions of the
-    /// detected controller are ignored.
+    /// Returns what is wrong with a backend. The restrictions of the detected controller are ignored if the user states
+    /// that another controller serves the route.
     fn fault_kind(&self, workload: &App, reference: &Reference) -> Option<FaultKind> {
         reference.fault.clone().or_else(|| {
             let service = &self.services[reference.service].object;
@@ -256,8 +256,8 @@ impl Finder<'_> {
         })
     }
 
-    /// Whether GKE may send the Ingress's requests to instance groups instead of directly to pods. The cluster's
-    /// settings then decide, because the manifests leave the choice open.
+    /// Whether GKE may send the Ingress's requests to instance groups instead of directly to pods. This is the case if
+    /// the manifests leave the choice to the cluster's settings.
     fn may_use_instance_groups(&self, reference: &Reference) -> bool {
         let service = &self.services[reference.service];
         self.manifests.document(reference.document).kind() == "Ingress"
@@ -271,8 +271,9 @@ impl Finder<'_> {
             && candidate.is_some_and(|candidate| candidate.settings.profile == Some(ProfileName::IngressNginx))
     }
 
-    /// Returns a fault if the edge times out before the app responds. A timeout below `answersIn` is always a fault. A
-    /// timeout below `longestRequest` is a fault only if no route waits long enough.
+    /// Returns a fault if the edge times out before the app responds. A timeout below the app's usual response time
+    /// (`answersIn`) is always a fault. A timeout below its `longestRequest` is a fault only if no route to the Service
+    /// waits long enough.
     fn timeout_fault(&self, workload: &App, entry: &Entry, edge: &Edge) -> Option<RouteFault> {
         let answers_in = workload.facts.answers_in.unwrap_or_default();
         let needed = answers_in.max(workload.facts.traffic.longest_request.unwrap_or_default());

@@ -21,20 +21,20 @@ pub const NAMESPACE_NAME_LABEL: &str = "kubernetes.io/metadata.name";
 /// through.
 const MAX_PEERS: usize = 100;
 
-/// The NetworkPolicies of a target.
+/// The NetworkPolicies in the manifests.
 pub struct Policies<'a> {
     manifests: &'a Manifests,
     apps: &'a [App],
     objects: Vec<&'a Object>,
     /// The parsed form of each of `objects`.
     parsed: Vec<Policy>,
-    /// Whether the target also has a network plugin's own policies, such as a `CiliumNetworkPolicy`. They may allow
+    /// Whether the manifests also have a network plugin's own policies, such as a `CiliumNetworkPolicy`. They may allow
     /// more traffic.
     has_other_kinds: bool,
 }
 
 impl<'a> Policies<'a> {
-    /// Reads the policies of a target.
+    /// Reads the policies in `manifests`.
     pub fn new(manifests: &'a Manifests, apps: &'a [App]) -> Self {
         let objects: Vec<&Object> = manifests.objects_of("NetworkPolicy").collect();
         let parsed =
@@ -126,7 +126,7 @@ impl<'a> Policies<'a> {
         }
     }
 
-    /// Returns the labels of a namespace; `None` if the target does not define it.
+    /// Returns the labels of a namespace; `None` if the manifests do not define it.
     fn namespace_labels(&self, name: &str) -> Option<Labels> {
         Some(self.manifests.namespace(name)?.content.metadata.labels.clone())
     }

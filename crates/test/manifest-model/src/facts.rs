@@ -20,7 +20,7 @@ use super::requests::Traffic;
 pub const STOP_SIGNALS: [&str; 9] =
     ["SIGTERM", "SIGQUIT", "SIGINT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGWINCH", "SIGABRT", "SIGKILL"];
 
-/// Facts about an app. Squall assumes or infers what is absent.
+/// Facts about an app. Squall assumes or infers the facts that you leave out.
 #[derive(Debug, Clone, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Facts {
@@ -70,13 +70,13 @@ pub struct Facts {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ReadyWhen {
-    /// Only its own start.
+    /// The pod is ready as soon as its app has started.
     Started,
     /// The pod is ready only when a majority of the workload's pods are running.
     Quorum,
-    /// It is the leader among the pods of its workload.
+    /// The pod is ready only while it is the leader among the workload's pods.
     Leader,
-    /// The migration with the same image has run.
+    /// The pod is ready only after a Job with the pod's image has migrated the database.
     Migrated,
 }
 
@@ -108,9 +108,9 @@ pub enum ContainerRole {
     Proxy,
     /// Handles the requests.
     App,
-    /// Is called by the app while it handles a request, as a database proxy is.
+    /// Serves the app during a request. An example is a database proxy.
     Backend,
-    /// Plays no part in a request, as a log shipper does.
+    /// Plays no part in a request. An example is a log shipper.
     Bystander,
 }
 
@@ -171,7 +171,7 @@ impl fmt::Display for Shutdown {
     }
 }
 
-/// A real program, with the same fields as `process` in an image catalog.
+/// A real program that runs instead of a simulated container. It has the same fields as `process` in an image catalog.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Program {
@@ -190,8 +190,8 @@ pub struct Program {
     pub files: Vec<PathBuf>,
     /// A directory with the root file system of an image.
     pub root: Option<PathBuf>,
-    /// The signal that stops the program, such as `SIGQUIT`. The default is that of the container's image if the image
-    /// is well known, and otherwise SIGTERM.
+    /// The signal that stops the program, such as `SIGQUIT`. The default is the stop signal of the container's image if
+    /// Squall knows the image, and otherwise SIGTERM.
     #[serde(default, deserialize_with = "read_signal", skip_serializing_if = "Option::is_none")]
     pub stop_signal: Option<String>,
 }

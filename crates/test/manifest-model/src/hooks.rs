@@ -25,7 +25,7 @@ pub enum PreStop {
         /// The total duration of the hook's `sleep` commands.
         sleeps: Duration,
     },
-    /// The hook runs a program or sends a request, so its duration is unknown.
+    /// The hook runs any other program, or sends a request. Its duration is unknown.
     Opaque {
         /// The total duration of the hook's `sleep` commands.
         sleeps: Duration,
@@ -37,7 +37,7 @@ pub enum PreStop {
 pub struct MalformedSleep {
     /// Describes the mistake. The text completes the sentence "the `preStop` hook of container web ...".
     pub mistake: &'static str,
-    /// The intended duration. This is set only if the hook is evidently meant just to sleep.
+    /// The intended duration. Set only if the hook contains nothing but the `sleep` command.
     pub intended: Option<Duration>,
 }
 
@@ -177,7 +177,7 @@ pub fn base_name(path: &str) -> &str {
 }
 
 /// Splits a command into simple statements, each a list of words. Quoting is ignored, so a statement may be split into
-/// too many parts. That only makes the analysis more conservative.
+/// too many parts. The extra parts only make the analysis more conservative.
 fn statements(command: &[String]) -> Vec<Vec<&str>> {
     match command {
         [shell, flags, script] if shell.ends_with("sh") && flags.starts_with('-') && flags.contains('c') => {

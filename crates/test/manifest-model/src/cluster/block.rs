@@ -1,4 +1,4 @@
-//! Writes the `cluster` block into the text of a project file, and leaves all other lines as they are.
+//! Writes the `cluster` block into the text of `squall.yaml`, and leaves all other lines as they are.
 
 use serde_json::Value;
 use squall_manifest_files::inline_yaml::{quote_if_needed, to_inline_yaml};

@@ -100,14 +100,14 @@ impl WorkloadSpec {
         })
     }
 
-    /// Whether an affinity term applies only to pods of the same release. This is assumed if `matchLabelKeys` names a
-    /// label outside the workload's selector, such as `pod-template-hash`. Such a label may change with each release.
+    /// Whether an affinity term applies only between pods of one version. This is assumed if `matchLabelKeys` names a
+    /// label outside the workload's selector, such as `pod-template-hash`. Such a label may change with each version.
     #[must_use]
     pub fn is_per_release(&self, term: &PodAffinityTerm) -> bool {
         term.match_label_keys.iter().any(|key| !self.fields.selector.match_labels.contains_key(key))
     }
 
-    /// Returns what keeps a new pod away from an old pod. An anti-affinity term that applies only to pods of the same
+    /// Returns what keeps a new pod away from an old pod. An anti-affinity term that applies only between pods of one
     /// version is ignored.
     #[must_use]
     pub fn surge_conflict(&self) -> Option<SurgeConflict> {

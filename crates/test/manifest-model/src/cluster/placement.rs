@@ -1,7 +1,7 @@
 //! Predicts which nodes can run the pods of each workload, how many pods fit, and how their claims behave.
 //!
-//! The *stated nodes* are the nodes of the user's cluster, as the project file describes them. The *test nodes*
-//! represent them in the test cluster.
+//! The *stated nodes* are the nodes of the user's cluster, as `squall.yaml` describes them. The *test nodes* represent
+//! the stated nodes in the test cluster.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -29,7 +29,7 @@ pub struct Placement {
     pub disks: Vec<Disk>,
     /// The CPU and memory that each pod requests.
     pub requests: Amounts,
-    /// The indexes of the test nodes that can run the pods; `None` if the project file describes no nodes.
+    /// The indexes of the test nodes that can run the pods; `None` if there are no stated nodes.
     pub nodes: Option<Vec<usize>>,
     /// Whether a pod that fits on no test node would also be unschedulable in the user's cluster.
     pub is_conclusive: bool,
@@ -37,11 +37,11 @@ pub struct Placement {
     pub capacity: Option<i32>,
     /// Whether the stated nodes have no room for a surge pod.
     pub is_full: bool,
-    /// How many nodes or zones the workload can use. This is set only if the workload is limited to one pod in each.
+    /// How many nodes or zones the workload can use. Set only if it is limited to one pod per node or per zone.
     pub(crate) domains: Option<Domains>,
 }
 
-/// The number of usable nodes or zones, for a workload that is limited to one pod in each.
+/// The number of usable nodes or zones, for a workload that is limited to one pod per node or per zone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Domains {
     /// The number in the user's cluster; `None` if it is unknown.
@@ -123,8 +123,8 @@ fn unrequested(cluster: &ClusterShape, specs: &[WorkloadSpec]) -> Amounts {
 /// The workloads that use each claim, by the claim's namespace and name.
 type ClaimUsers<'a> = HashMap<[&'a str; 2], Vec<&'a WorkloadSpec>>;
 
-/// Returns the disks of a workload. A claim that the manifests do not define is assumed to work on all nodes, and is
-/// left out.
+/// Returns a workload's ReadWriteOnce and ReadWriteOncePod claims. A claim that the manifests do not define is assumed
+/// to work on all nodes, and is left out.
 fn disks<'a>(workload: &'a WorkloadSpec, storage: &Storage<'a>, users: &ClaimUsers<'a>) -> Vec<Disk> {
     let pod = workload.pod();
     let templates = workload.fields.claim_templates.iter();
@@ -251,8 +251,8 @@ fn on_stated_nodes(
     Placement {
         disks: Vec::new(),
         requests,
-        // Workloads that are pinned to different real nodes may share one test node, so a lack of room there proves
-        // nothing.
+        // Workloads that are pinned to different real nodes may share one test node, so a lack of room on that node
+        // proves nothing about the user's cluster.
         is_conclusive: (cluster.is_copied() && !is_pinned) || pools.is_empty() || has_too_few,
         capacity,
         is_full: is_full && !may_grow && !pools.is_empty(),

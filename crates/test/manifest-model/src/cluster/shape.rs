@@ -1,4 +1,4 @@
-//! The `cluster` block of the project file: groups of nodes, and storage classes.
+//! The `cluster` block of the project file (`squall.yaml`): groups of nodes, and storage classes.
 
 use std::collections::BTreeMap;
 
@@ -24,28 +24,28 @@ const TAINT_EFFECTS: [&str; 3] = ["NoSchedule", "PreferNoSchedule", "NoExecute"]
 #[derive(Debug, Clone, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct ClusterShape {
-    /// The groups of equal nodes. Without any, the cluster has four nodes that provide whatever the pods require.
+    /// The groups of identical nodes. By default, the cluster has four nodes that provide whatever the pods require.
     pub nodes: Vec<NodeGroup>,
     /// Whether an autoscaler adds a node when a pod finds no room.
     pub autoscaled: bool,
     /// The storage classes, by name.
     pub storage_classes: BTreeMap<String, StorageClassShape>,
-    /// The nodes that stand in for `nodes` in the test of one target. Empty until the target's model is built.
+    /// The nodes that represent `nodes` in the test cluster. Empty until a [`Model`](crate::Model) is built.
     #[serde(skip)]
     pub(super) test_nodes: Vec<TestNode>,
-    /// The zone that the check `zone` takes down, if `nodes` are stated.
+    /// The zone that goes down in the test of a zone outage. Unused if `nodes` is empty.
     #[serde(skip)]
     pub(super) failing_zone: String,
 }
 
-/// Nodes that are equal for scheduling.
+/// Nodes that the scheduler treats as identical.
 #[derive(Debug, Clone, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct NodeGroup {
     /// The number of nodes.
     #[schemars(range(min = 1, max = 5_000))]
     pub count: u32,
-    /// The zone, or an empty string for nodes without a zone. By default, the nodes are dealt to three zones.
+    /// The zone, or an empty string for nodes without a zone. By default, the nodes are spread over three zones.
     #[schemars(skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
     /// The labels, other than the zone and the hostname.
@@ -55,7 +55,7 @@ pub struct NodeGroup {
     pub taints: Vec<NodeTaint>,
     /// What each node offers to pods. By default, there is no limit.
     pub allocatable: Amounts,
-    /// What no pod has requested on each node while your workloads run. By default, there is no limit.
+    /// The unrequested CPU and memory of each node while your workloads run. By default, there is no limit.
     pub free: Amounts,
 }
 
@@ -91,7 +91,7 @@ pub struct NodeTaint {
 pub struct StorageClassShape {
     /// Where its ReadWriteOnce volumes can be used.
     pub volumes: VolumeKind,
-    /// Whether claims without a class get this one.
+    /// Whether this class is used for claims that name no class.
     #[serde(default)]
     pub default: bool,
 }
@@ -117,7 +117,7 @@ pub struct TestNode {
     pub node: Node,
     /// What the node offers to pods.
     pub allocatable: Amounts,
-    /// What is free on the user's node.
+    /// The unrequested CPU and memory of the user's node.
     pub free: Amounts,
 }
 

@@ -1,4 +1,4 @@
-//! Derives the `cluster` block of the project file from a real cluster's nodes, pods and storage classes.
+//! Derives the `cluster` block of `squall.yaml` from a real cluster's nodes, pods and storage classes.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -25,14 +25,14 @@ const TRANSIENT_TAINTS: [&str; 6] = [
 /// A label that differs on every node would prevent grouping. Such a label is ignored if it has more than this many
 /// values.
 const MAX_DISTINCT_VALUES: usize = 8;
-/// The number of levels of free capacity: 0 to 25% free, 25 to 50% free, and so on. Nodes that are otherwise equal are
-/// grouped only if they are at the same level.
+/// The number of levels of free capacity: 0 to 25% free, 25 to 50% free, and so on. Nodes at different levels go into
+/// different groups.
 const FREE_LEVELS: i128 = 4;
 /// One mebibyte, in thousandths of a byte. Memory is rounded up to whole mebibytes.
 const MEBIBYTE: i128 = (1 << 20) * 1_000;
 
 impl ClusterShape {
-    /// Returns the shape of a cluster. Without `pods`, the free capacity is unknown.
+    /// Describes a real cluster. Without `pods`, the free capacity is unknown.
     #[must_use]
     pub fn survey(nodes: &[Node], pods: Option<&[Pod]>, classes: &[StorageClass]) -> Self {
         let requested = pods.map(requests_by_node);
@@ -87,7 +87,7 @@ fn identifying_labels(nodes: &[Node]) -> BTreeSet<&str> {
     values.into_keys().chain([HOSTNAME_LABEL]).collect()
 }
 
-/// Returns the group that consists of one node.
+/// Returns a group that contains only `node`.
 fn group_of(node: &Node, used: Option<[Milli; 2]>, identifying: &BTreeSet<&str>) -> NodeGroup {
     let mut labels = node.metadata.labels.clone();
     let zone = labels.remove(ZONE_LABEL).unwrap_or_default();

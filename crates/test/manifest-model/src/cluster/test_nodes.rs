@@ -1,6 +1,6 @@
 //! Chooses the nodes of the test cluster.
 //!
-//! The user can describe their cluster's nodes in the project file. These are the *stated nodes*. A small cluster is
+//! The user can describe their cluster's nodes in `squall.yaml`. These are the *stated nodes*. A small cluster is
 //! copied. A large one is scaled down: each workload gets a few suitable nodes in as many zones as possible.
 
 use std::cmp::Reverse;
@@ -10,8 +10,8 @@ use squall_api::core::v1::Node;
 
 use super::shape::{ClusterShape, HOSTNAME_LABEL, NodeGroup, NodeTaint, TestNode, ZONE_LABEL};
 
-/// The zones of the default test nodes, which are used if there are no stated nodes. The first zone is the one that
-/// fails.
+/// The zones of the default test nodes, which are used if there are no stated nodes. The first zone goes down in the
+/// test of a zone outage (the check `zone`).
 const DEFAULT_ZONES: [&str; 4] = ["zone-a", "zone-a", "zone-b", "zone-c"];
 /// If a group specifies no zone, its nodes are distributed over these zones.
 const ASSUMED_ZONES: [&str; 3] = ["zone-a", "zone-b", "zone-c"];
@@ -115,7 +115,7 @@ impl ClusterShape {
         Vec::from_iter((stated > tested as u64).then_some(text))
     }
 
-    /// Splits the groups by zone. With an autoscaler, each pool has one more node than stated.
+    /// Splits the groups of stated nodes by zone. With an autoscaler, each pool has one more node than stated.
     pub(super) fn pools(&self) -> Vec<Pool> {
         let mut assumed_zones = ASSUMED_ZONES.into_iter().cycle();
         let mut pools = Vec::new();
@@ -136,7 +136,7 @@ impl ClusterShape {
         let is_small = pools.iter().map(|pool| pool.count as usize).sum::<usize>() <= MAX_TEST_NODES;
         let all = pools.iter().enumerate().flat_map(|(index, pool)| (0..pool.count).map(move |_| index));
         let mut chosen = if is_small { all.collect() } else { scale_down(pools, needs) };
-        // The check `node-lost` takes down the first node, so start with the node that the most workloads can use.
+        // The test of a node failure takes down the first node, so start with the node that the most workloads can use.
         chosen.sort_by_key(|pool| (Reverse(needs.iter().filter(|need| need.contains(pool)).count()), *pool));
         self.test_nodes = chosen.iter().map(|pool| pools[*pool].template.clone()).collect();
         // Some workloads can run in only one zone. Take down the zone with the most such workloads. In a tie, take the

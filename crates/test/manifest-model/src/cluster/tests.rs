@@ -1,4 +1,4 @@
-//! Tests of how the shape of a cluster is read, written and scaled down.
+//! Tests of how the `cluster` block of `squall.yaml` is read, written and scaled down.
 
 use serde_json::{Value, json};
 use squall_api::core::v1::{Node, Pod};

@@ -1,8 +1,8 @@
 //! Finds out which nodes can use the volume of a claim.
 //!
-//! The evidence is, in this order: the claim's access modes, a PersistentVolume in the manifests, a class in the
-//! project file, a StorageClass in the manifests, and the name of the class. Without any evidence, the volume is
-//! assumed to be a cloud disk.
+//! The evidence is, in this order: the claim's access modes, a PersistentVolume in the manifests, a storage class in
+//! `squall.yaml`, a StorageClass in the manifests, and the name of the class. Without any evidence, the volume is
+//! assumed to be a cloud disk, which attaches to one node at a time.
 
 use std::collections::HashMap;
 
@@ -35,7 +35,7 @@ pub struct Disk {
     pub size: String,
 }
 
-/// The storage objects of a target.
+/// The storage objects in the manifests.
 pub(super) struct Storage<'a> {
     cluster: &'a ClusterShape,
     claims: HashMap<[&'a str; 2], &'a Claim>,
@@ -57,8 +57,8 @@ impl VolumeKind {
         found.map_or(Self::Attached, |(kind, _)| *kind)
     }
 
-    /// Whether a volume is attached to one node at a time. The scheduler may still choose another node for a pod that
-    /// needs the volume.
+    /// Whether a volume is attached to one node at a time. The scheduler ignores the attachment, and may put a pod that
+    /// needs the volume on another node.
     #[must_use]
     pub const fn attaches(self) -> bool {
         matches!(self, Self::Attached | Self::Zonal)

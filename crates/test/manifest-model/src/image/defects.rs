@@ -38,7 +38,7 @@ pub enum Defect {
         /// The number of the user in the image.
         uid: Option<u32>,
     },
-    /// The container drops a capability that is set on its executable file.
+    /// The container drops a file capability that its executable requires.
     FileCapabilities {
         /// The path of the program.
         program: String,
@@ -50,8 +50,8 @@ pub enum Defect {
 /// Finds missing programs in a container's hooks and probes. These commands run after the container has started.
 pub struct LaterCommands<'a> {
     files: &'a Files<'a>,
-    /// The words of the container's command, entry script and `postStart` hook. This startup code may create any
-    /// program that it mentions. Such a program does not count as missing.
+    /// The words of the container's command, entry script and `postStart` hook. A program named there is not reported
+    /// as missing, because this startup code may create it.
     startup_words: BTreeSet<String>,
 }
 
@@ -98,7 +98,7 @@ impl<'a> LaterCommands<'a> {
 ///
 /// - the command's first word;
 /// - the interpreter, if the first word names a script;
-/// - the first command of a `-c` script. This counts only if a failure of that command ends the script.
+/// - the first command of a `-c` script, if a failure of that command ends the script.
 pub fn missing_program(files: &Files<'_>, command: &[String]) -> Option<String> {
     let first = command.first()?;
     let path = match files.find(first) {

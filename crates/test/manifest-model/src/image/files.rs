@@ -37,7 +37,7 @@ pub enum Lookup {
 
 /// A file that starts with `#!`.
 pub struct Script {
-    /// The program that runs the script, without a leading `env`.
+    /// The program that runs the script, such as `bash` for `#!/usr/bin/env bash`.
     pub interpreter: String,
     pub text: String,
 }
@@ -107,7 +107,7 @@ impl<'a> Files<'a> {
         binary.split(|byte| *byte == 0).any(|text| text == b"Illegal option -o %s")
     }
 
-    /// Follows the links in a path. Returns `None` if a volume covers it.
+    /// Follows the links in a path. Returns `None` if the path is under a mount.
     fn unmounted(&self, path: &Path) -> Option<PathBuf> {
         let resolved = canonical(self.image, path);
         let is_mounted = self.mounts.iter().any(|mount| resolved.starts_with(mount) || path.starts_with(mount));

@@ -34,8 +34,8 @@ pub enum FirstProcess {
         /// make the app PID 1.
         last_command: Option<String>,
     },
-    /// An init program or a package manager. Its child is a shell without a signal handler. The shell exits on SIGTERM,
-    /// which ends the container.
+    /// An init program or a package manager. Its child is a shell without a signal handler. That shell is not PID 1, so
+    /// it exits on SIGTERM, which ends the container.
     Launcher {
         /// The name of the shell's parent.
         name: String,
@@ -124,8 +124,8 @@ fn package_script(files: &Files<'_>, arguments: &[String]) -> Option<String> {
     package::script(&files.text("package.json")?, name)
 }
 
-/// Splits the arguments of a shell into flag letters and operands. Returns `None` for a shell that reads further files
-/// or standard input.
+/// Splits the arguments of a shell into flag letters and operands. Returns `None` if the shell reads standard input or
+/// startup files such as `.profile`.
 fn split_flags(arguments: &[String]) -> Option<(String, &[String])> {
     let mut flags = String::new();
     let mut rest = arguments;
@@ -163,7 +163,7 @@ fn run(files: &Files<'_>, script: &Invocation<'_>, depth: usize) -> Option<First
     if script.file.is_none() && !stays_after_inline_script(files, shell, last) {
         return follow(files, &expand(last, script.arguments).filter(|_| is_simple && statements.len() == 1)?, depth);
     }
-    // If an earlier command is not one of `PREPARATIONS`, it may be the app. The last command may then be a cleanup.
+    // The last command may be a cleanup, because any earlier command outside `PREPARATIONS` may be the app.
     let only_prepares = |statement: &&str| words(statement).next().is_some_and(|word| PREPARATIONS.contains(&word));
     let is_program = ALL_ARGUMENTS.contains(&unquote(last)) || statements.iter().rev().skip(1).all(only_prepares);
     let sets_variable = last.split(' ').next().is_some_and(|word| word.contains('='));
