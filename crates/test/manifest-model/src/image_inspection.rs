@@ -13,10 +13,10 @@ use super::manifests::Manifests;
 use super::profile::knowledge::DEFAULT_SIGNAL;
 use super::spec::WorkloadSpec;
 
-/// The images that the user has selected, by their names in the manifests.
+/// The real images to run or inspect, keyed by their names in the manifests.
 pub type ImageSet = BTreeMap<String, SelectedImage>;
 
-/// How a selected image is used.
+/// How an image in an [`ImageSet`] is used.
 #[derive(Debug, Clone)]
 pub enum SelectedImage {
     /// Its containers run.
@@ -42,9 +42,9 @@ pub struct Inspection {
     pub ports: Vec<i32>,
     /// Whether the container has a `sleep` program.
     pub has_sleep: bool,
-    /// What receives the stop signal.
+    /// The process that receives the stop signal.
     pub first_process: FirstProcess,
-    /// The hooks whose program is missing.
+    /// The lifecycle hooks whose program is missing from the container.
     pub missing_in_hooks: Vec<MissingProgram>,
     /// What else keeps the container from working.
     pub defects: Vec<Defect>,

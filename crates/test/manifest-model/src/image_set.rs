@@ -1,5 +1,5 @@
-//! Adds real images to a model. The model still simulates its containers. [`Model::with_real_containers`] returns a
-//! copy of the model that runs the images.
+//! Adds the facts from real images to a model. Adding them does not make the images run.
+//! [`Model::with_real_containers`] returns a copy of the model that runs the images.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use super::measured::Measurement;
 use super::profile::app::App;
 
 impl Model {
-    /// Inspects the containers whose images are in `images`, in both this version and the old one.
+    /// Inspects the containers whose images are in `images`, in this model and in the version that it upgrades.
     pub fn attach_images(&mut self, images: &Arc<ImageSet>) {
         if let Some(old) = self.old_version_mut() {
             old.attach_images(images);
@@ -21,7 +21,7 @@ impl Model {
         self.reanalyze(|model, _, workload| App { inspections: model.inspect(workload), ..workload.app.clone() });
     }
 
-    /// Copies the images and the measurements from `original`. That argument is the same model without the fixes. The
+    /// Copies the images and the measurements from `original`, which is this model before fixes were applied. The
     /// measurements remain valid, because no fix changes what a container runs.
     pub fn inherit_images(&mut self, original: &Self) {
         let Some(images) = &original.images else { return };
@@ -66,7 +66,7 @@ impl Model {
         self.workloads.iter().any(|workload| workload.runs_images)
     }
 
-    /// Whether a real program or a real image runs. Real code may need any object in the manifests.
+    /// Whether any container runs a local program or its real image. Such code may need any object in the manifests.
     #[must_use]
     pub fn has_real_containers(&self) -> bool {
         !self.programs.is_empty() || self.runs_images()

@@ -1,21 +1,23 @@
 //! The typed model of a target (a set of objects that are deployed together). The model is built once. `squall test`
-//! uses only the model to plan checks, apply rules and write reports.
+//! plans checks, applies rules and writes reports from the model alone.
 //!
 //! [`Model::new`] in `assembly` builds the model in layers. Each layer is finished before the next one starts, and uses
 //! only earlier layers. The lower-case names below are modules.
 //!
 //! 1. [`Manifests`]: `reading` decides which objects a cluster accepts, and turns each document into its [`Content`].
 //!    No other code sees JSON.
-//! 2. [`WorkloadSpec`]: `collection` gathers each workload, its autoscaler and the `facts` that the user states. A
-//!    workload of a custom kind is tested as a built-in workload with the same pods, and `custom` maps the fields back.
-//!    `rollout` describes the strategy of an Argo Rollout, and `programs` decides which real programs may run.
+//! 2. [`WorkloadSpec`]: `collection` gathers each workload, its autoscaler and the `facts` that the user states about
+//!    it. A workload of a custom kind is tested as a built-in workload with the same pods. `custom` maps the built-in
+//!    workload's field paths to those of the user's object. `rollout` describes the strategy of an Argo Rollout, and
+//!    `programs` decides which local programs may run in place of containers.
 //! 3. [`LinkedWorkload`]: `links` adds the Services, budgets and `permissions`. `cluster` adds the nodes and disks.
 //! 4. [`App`]: `profile` infers the users and dependencies of each app. No other code guesses what an app is or does.
-//!    `image_inspection` reads the real images, `measured` describes how they ran, and `image_set` adds both results.
+//!    `image_inspection` reads the real images, `measured` describes how they ran, and `image_set` adds their results
+//!    to the model.
 //! 5. [`Workload`]: adds the [`Profile`], the `chain` of containers that a request passes through, and the `edge` (the
 //!    ingress controller or load balancer). `route_references` resolves the routes, and `edge_choice` chooses the edge.
-//!    `edge_policies` applies NetworkPolicies to the edge. `node_checks` describes a load balancer that sends only to
-//!    nodes with pods.
+//!    `edge_policies` applies NetworkPolicies to the edge. `node_checks` describes the load balancer of a Service with
+//!    `externalTrafficPolicy: Local`.
 //!
 //! `queries` has the lookups that involve several objects.
 

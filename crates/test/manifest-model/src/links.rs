@@ -40,7 +40,7 @@ pub struct LinkedWorkload {
     pub services: Vec<usize>,
     /// The indexes of the budgets that cover the pods.
     pub budgets: Vec<usize>,
-    /// Where the pods can run, and how their claims behave.
+    /// Where the pods can run, and the disks behind their volume claims.
     pub placement: Placement,
     /// The permissions of the workload's service account.
     pub permissions: Permissions,
@@ -85,8 +85,8 @@ impl Deref for LinkedWorkload {
 }
 
 impl LinkedWorkload {
-    /// Whether the manifest or the cluster keeps all pods on one node. Pod affinity counts in two cases: it selects the
-    /// workload's own pods, or it selects another workload with the same volume claim.
+    /// Whether the manifest or the cluster keeps all pods on one node. A pod affinity does so if it selects the
+    /// workload's own pods, or another workload that shares a volume claim with them.
     #[must_use]
     pub fn stays_on_one_node(&self) -> bool {
         self.restriction() == Some(Pin::Node)
@@ -209,8 +209,8 @@ fn services(manifests: &Manifests, specs: &[WorkloadSpec], pods: &PodIndex) -> V
     let runtime_labels: BTreeSet<&str> = phase_labels.map(String::as_str).chain(ORDINAL_LABELS).collect();
     let service = |object: &Object| {
         let mut spec = object.content.service()?.clone();
-        // A Service exported from a cluster may select the hash label of Argo Rollouts. No pod template has that label,
-        // so ignore it.
+        // A Service exported from a cluster may select the hash label of Argo Rollouts. Ignore that label, because no
+        // pod template has it.
         spec.selector.remove(ROLLOUT_HASH_LABEL);
         if spec.selector.is_empty() || spec.r#type == "ExternalName" {
             return None;

@@ -12,7 +12,7 @@ use super::reading::webhooks::Webhook;
 /// The maximum number of workloads in one target.
 pub const MAX_WORKLOADS: usize = 500;
 
-/// The validated documents of a target. This also lists their problems and the untested workloads.
+/// The validated documents of a target, with their problems and the workloads that are not tested.
 #[derive(Debug, Clone, Default)]
 pub struct Manifests {
     /// The documents as the user wrote them. The other fields refer to a document by its index.
@@ -26,15 +26,15 @@ pub struct Manifests {
     /// The indexes of the documents that have no effect, because a duplicate replaces them or because a controller
     /// generated them.
     pub superseded: BTreeSet<usize>,
-    /// The indexes of the documents that the deploy tool cannot apply.
+    /// The indexes of the documents that a tool such as Helm or kubectl would fail to apply.
     pub refused: BTreeSet<usize>,
-    /// The indexes of the documents that only provide the pod template of a Rollout, and keep no pods of their own.
+    /// The indexes of the documents that only provide the pod template of an Argo Rollout, and run no pods themselves.
     pub template_sources: BTreeSet<usize>,
     /// The problems found by static validation.
     pub problems: Vec<Problem>,
     /// The workloads that are not tested.
     pub skipped: Vec<Skipped>,
-    /// A one-line description of each real (not simulated) program that is allowed to run.
+    /// A one-line description of each local program that is allowed to run in place of a container.
     pub programs: Vec<String>,
 }
 
@@ -94,7 +94,7 @@ impl Manifests {
         self.objects_of("MutatingWebhookConfiguration").chain(self.objects_of("ValidatingWebhookConfiguration"))
     }
 
-    /// Returns each admission webhook, together with its configuration object and the webhook's index there.
+    /// Returns each admission webhook as `(configuration, index in the configuration, webhook)`.
     pub fn webhooks(&self) -> impl Iterator<Item = (&Object, usize, &Webhook)> {
         self.webhook_configurations().flat_map(|object| {
             object.content.webhooks().iter().enumerate().map(move |(index, webhook)| (object, index, webhook))

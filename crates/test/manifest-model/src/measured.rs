@@ -1,5 +1,5 @@
-//! Turns the measured behavior of a real container into settings for its simulation. Times are rounded to fixed ranges,
-//! called *classes*, so that repeated tests simulate the same app.
+//! Turns the measured behavior of a real container into settings for its simulation. Times are sorted into fixed
+//! ranges, called *classes*, so that timing noise does not change the simulation.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,7 +20,7 @@ const FAST_START: Duration = Duration::from_millis(500);
 const MIN_DELAY: Duration = Duration::from_secs(2);
 /// The measurement error of a shutdown delay. The last successful connection may start this long before the delay ends.
 const DELAY_TOLERANCE: Duration = Duration::from_millis(300);
-/// The shortest and the longest timeout for a measured container to exit, in seconds.
+/// The lower and upper bounds of [`stop_timeout`], in seconds.
 const STOP_TIMEOUT_SECONDS: [i64; 2] = [8, 60];
 
 /// The result of running a workload's real images: each measured container by name, or why the pods did not work.
@@ -31,18 +31,18 @@ pub type Measurement = Result<BTreeMap<String, Measured>, Failure>;
 pub struct Measured {
     /// The protocol of its port; `None` if no port responded.
     pub protocol: Option<Protocol>,
-    /// How long it takes to start, rounded down to its class. Rounding up would be wrong, because a busy machine only
-    /// makes a start slower.
+    /// How long it takes to start, rounded down to its class. It is rounded down because a busy machine can only make
+    /// the measured time too long.
     pub starts_in: Option<Duration>,
-    /// After the container starts, its liveness probe fails for at least this long. Without a liveness probe, this time
-    /// refers to the startup probe.
+    /// After the container starts, its liveness probe fails for at least this long. If there is no liveness probe, the
+    /// startup probe is measured instead.
     pub fails_probe_for: Duration,
     /// The minimum time for which it keeps running after its stop signal.
     pub runs_for: Duration,
     /// Whether it exits by itself after its stop signal.
     pub exits: bool,
     /// What it does on its stop signal; `None` if it has no port. The value is also `None` if the container stops
-    /// accepting connections and its handling of open requests is unknown.
+    /// accepting connections, but the measurement did not show what happens to open requests.
     behavior: Option<Shutdown>,
     delay: Duration,
     closes_idle: Option<bool>,
@@ -62,7 +62,7 @@ impl Measured {
         let waited = stop_timeout(workload);
         let delay = Duration::from_secs((trace.accepts_for + DELAY_TOLERANCE).as_secs());
         let keeps_accepting = trace.accepts_for >= waited / 2;
-        // The measurement can be shorter than the grace period. The container might then still exit in time.
+        // A container that outlasts the measurement might still exit within a longer grace period.
         let has_waited_out_grace = workload.grace_seconds().unsigned_abs() <= waited.as_secs();
         let behavior = match (trace.exit, trace.held.request) {
             (Exit::Never, _) if keeps_accepting && has_waited_out_grace => Some(Shutdown::Ignore),
@@ -86,8 +86,8 @@ impl Measured {
         }
     }
 
-    /// Returns the shutdown to simulate. `expected` is the stated or inferred shutdown. It supplies the details that a
-    /// measurement cannot show.
+    /// Returns the shutdown to simulate. `expected` is the shutdown that the user stated or Squall inferred. It
+    /// supplies the details that a measurement cannot show.
     #[must_use]
     pub fn shutdown(&self, signal: &str, expected: Option<KnownShutdown>) -> Option<KnownShutdown> {
         if self.protocol.is_none() {

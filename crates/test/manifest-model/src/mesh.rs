@@ -44,7 +44,7 @@ const CONSUL_AND_KUMA_DRAIN: Duration = Duration::from_secs(30);
 pub enum MeshKind {
     /// The proxy drains its connections for a fixed time after SIGTERM, and then exits.
     Istio,
-    /// The proxy rejects new requests from SIGTERM on.
+    /// The proxy rejects new requests as soon as it gets SIGTERM.
     Linkerd,
     /// The proxy drains for a fixed time, unless its lifecycle management is off.
     Consul,
@@ -52,8 +52,8 @@ pub enum MeshKind {
     Kuma,
 }
 
-/// A proxy that is injected as an ordinary container. A native sidecar needs no model, because it runs for the whole
-/// life of the app.
+/// A proxy that is injected as an ordinary container. A native sidecar needs no `Mesh`, because it starts before the
+/// app and stops after it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mesh {
     /// The mesh.
@@ -117,8 +117,8 @@ impl MeshKind {
 impl Mesh {
     /// Returns the shutdown with which the proxy is simulated.
     ///
-    /// Clients in the mesh may keep sending to a terminating pod for the time `needed`. If Linkerd's proxy serves at
-    /// least that long, it is simulated as draining until its clients have left.
+    /// `needed` is how long clients may keep sending requests to a terminating pod. If Linkerd's proxy serves at least
+    /// that long, it is simulated as draining until its clients have left.
     pub(super) fn shutdown(&self, needed: Duration) -> KnownShutdown {
         let name = self.kind.container_name();
         let Some(time) = self.serves_for.filter(|time| self.kind.cuts_requests() || *time < needed) else {

@@ -1,6 +1,6 @@
 //! The load balancer of a Service with `externalTrafficPolicy: Local`. It sends requests to a node until the node's
-//! health checks fail. The node forwards the requests only to its own pods. The test treats each pod as the only pod on
-//! its node.
+//! health checks fail. The node forwards the requests only to its own pods. Squall assumes that each of the Service's
+//! pods is on a different node.
 
 use std::time::Duration;
 
@@ -14,12 +14,12 @@ use super::profile::knowledge::INFRASTRUCTURE;
 const AWS_PREFIX: &str = "service.beta.kubernetes.io/aws-load-balancer-";
 /// The AWS Load Balancer Controller's default interval between health checks, in seconds.
 const AWS_INTERVAL: u64 = 10;
-/// The default number of failed checks after which that controller's load balancers drop a node.
+/// The AWS Load Balancer Controller's default number of failed checks before a node is dropped.
 const AWS_THRESHOLD: u64 = 2;
 /// The assumed time until an unknown load balancer drops a node: three checks of 8 s, as in Google's cloud provider.
 const ASSUMED_SECONDS: u64 = 24;
 
-/// What is known about a load balancer's health checks of nodes. The checks show which nodes have pods.
+/// What is known about a load balancer's health checks of nodes. A node passes if it has a pod of the Service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeChecks {
     /// The manifests or the user say how long the checks take to drop a node.

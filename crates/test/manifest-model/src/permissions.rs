@@ -54,8 +54,8 @@ pub fn by_account(manifests: &Manifests) -> HashMap<[String; 2], Permissions> {
         let Details::Binding { role, subjects } = &binding.content.details else { continue };
         let role_namespace = if role.kind == "Role" { &binding.namespace } else { "" };
         let name = role.name.as_str();
-        // The manifests may not define the role, for example `edit`. In that case, guess from the name whether the role
-        // allows writes. The default guess is that it does.
+        // The manifests need not define the role (`edit`, for example). Assume that an undefined role allows writes,
+        // unless its name suggests otherwise.
         let is_read_only = NAMES.read_only_roles.contains(name)
             || name.starts_with("system:")
             || NAMES.read_only_role_suffixes.suffix_of(name).is_some();

@@ -11,7 +11,7 @@ use super::links::LinkedWorkload;
 use super::manifests::Manifests;
 use super::reading::content::namespace_labels_of_application;
 
-/// The key for the user's default Pod Security level. That level applies to any namespace without its own entry.
+/// The key in [`Context::pod_security`] whose level applies to every namespace without its own entry.
 pub const ANY_NAMESPACE: &str = "*";
 
 /// The policy of a namespace.
@@ -20,7 +20,7 @@ pub struct NamespacePolicy {
     /// The standards to enforce and to warn about. Their versions are capped at the Kubernetes version of the user's
     /// cluster.
     pub policy: Policy,
-    /// Whether the user has stated the enforced standard, instead of labelling the namespace.
+    /// Whether the enforced standard comes from the user's settings, and not from a label of the namespace.
     pub is_stated: bool,
 }
 

@@ -24,14 +24,14 @@ pub struct App {
     pub(crate) linked: LinkedWorkload,
     /// What can be inferred from the workload's configuration.
     pub settings: Settings,
-    /// The indexes of the workload's databases and queues. This workload connects to them, but they connect to no other
-    /// workload.
+    /// The indexes of the workload's databases and queues. The workload connects to each of them, and none of them
+    /// connects to another workload.
     pub dependencies: Vec<usize>,
     /// Where users reach the workload; `None` if it has no users.
     pub entry: Option<Entry>,
     /// Whether the Service in `entry` also selects other workloads, such as per-zone copies or a canary.
     pub has_peers: bool,
-    /// The index of the main container, which serves users and gets the new versions.
+    /// The index of the main container. That container serves users, and the simulated rollouts update it.
     pub main_container_index: usize,
     /// What an inspection of each container's real image found, by container name.
     pub inspections: BTreeMap<String, Inspection>,
@@ -55,20 +55,19 @@ impl Deref for App {
 }
 
 impl App {
-    /// Returns the main container, which serves users and gets the new versions.
+    /// Returns the main container. That container serves users, and the simulated rollouts update it.
     #[must_use]
     pub fn container(&self) -> &Container {
         &self.pod().containers[self.main_container_index]
     }
 
-    /// Returns the real program of the main container.
+    /// Returns the local program that runs in place of the main container, if there is one.
     #[must_use]
     pub fn program(&self) -> Option<Program> {
         self.facts.process.clone().or_else(|| Program::from_image(&self.container().image))
     }
 
-    /// Whether the pods elect a leader. If the settings do not say, permission to write Leases counts as leader
-    /// election.
+    /// Whether the pods elect a leader. If the settings do not say, permission to write Leases is taken as a yes.
     #[must_use]
     pub fn elects_leader(&self) -> bool {
         self.settings.leader_election.unwrap_or(self.permissions.holds_leases)
@@ -94,8 +93,8 @@ impl App {
         }
         Some(match (self.exclusion()?, self.pin()) {
             (_, Some(Pin::Node)) | (Exclusion::Zone, Some(Pin::Zone)) => Domains { real: Some(1), tested: 1 },
-            // The test usually runs at most `tested - 1` pods. A workload pinned to a zone gets a `tested` of 3, so
-            // that it can run one pod on each of the zone's two nodes.
+            // The default test cluster has four nodes in three zones, and the test usually leaves one domain free. A
+            // workload that is pinned to a zone has only two nodes. Count three for it, so that the test uses both.
             (Exclusion::Zone, None) | (Exclusion::Node, Some(Pin::Zone)) => Domains { real: None, tested: 3 },
             (Exclusion::Node, None) => Domains { real: None, tested: 4 },
         })
@@ -121,7 +120,7 @@ impl App {
         self.measured(&owner.name)?.protocol
     }
 
-    /// Whether the main container runs a real program or a real image.
+    /// Whether the main container runs a local program or its real image.
     #[must_use]
     pub fn is_real(&self) -> bool {
         self.runs_images || self.program().is_some()
@@ -133,7 +132,7 @@ impl App {
         if self.runs_images { "your image" } else { "your program" }
     }
 
-    /// Returns the containers and init containers, except those replaced by a real program.
+    /// Returns the containers and init containers, except those replaced by a local program.
     pub fn image_containers(&self) -> impl Iterator<Item = &Container> {
         self.pod().containers.iter().chain(&self.pod().init_containers).filter(|container| {
             let is_replaced = self.facts.process.is_some() && container.name == self.container().name;

@@ -58,8 +58,8 @@ pub fn infer(manifests: &Manifests, links: &Links, references: &[Reference]) -> 
     settings.into_iter().zip(dependencies).enumerate().map(app).collect()
 }
 
-/// Whether a workload looks like a single-instance controller. Its Service is then assumed to serve only metrics,
-/// regardless of the port's name.
+/// Whether a workload looks like a single-instance controller. The Service of such a controller is assumed to serve
+/// only metrics, regardless of the port's name.
 fn is_lone_controller(workload: &LinkedWorkload) -> bool {
     workload.permissions.watches && workload.strategy == Strategy::Recreate && workload.claims().next().is_none()
 }

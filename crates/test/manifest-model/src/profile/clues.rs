@@ -21,7 +21,7 @@ const WILDCARD_HOST: &str = "0.0.0.0";
 /// How many words to search for an address after an option such as `proxy_pass` or `upstream`. The address is not
 /// always the first word: `upstream app { server ADDRESS`.
 const MAX_UPSTREAM_WORDS: usize = 4;
-/// A number without a unit means seconds up to this limit, and milliseconds above it.
+/// A duration without a unit is read as seconds if it is at most this number, and otherwise as milliseconds.
 const MAX_PLAIN_SECONDS: u64 = 600;
 /// The maximum length of a variable's value from a `configMapKeyRef`. A longer value is ignored.
 const MAX_VARIABLE_LEN: usize = 1024;
@@ -49,7 +49,7 @@ pub struct Clues {
     pub has_upstream: bool,
     /// Whether `unix:` appears. The container may then pass requests to a Unix socket.
     pub has_socket: bool,
-    /// Whether there is an nginx `server` block. A block without an upstream option shows that nginx forwards nothing.
+    /// Whether there is an nginx `server` block. If there is one and `has_upstream` is false, nginx forwards nothing.
     pub has_server_block: bool,
     /// The paths that nginx answers by itself.
     pub local_paths: BTreeSet<String>,
@@ -70,7 +70,7 @@ pub struct Clues {
     pub behavior: Option<Shutdown>,
 }
 
-/// The ConfigMaps and Secrets of a model, keyed by kind, namespace and name. Each is read at most once.
+/// The ConfigMaps and Secrets in the manifests, keyed by kind, namespace and name. Each is read at most once.
 pub struct Configurations<'a> {
     objects: HashMap<[&'a str; 3], &'a Object>,
     clues: HashMap<[&'a str; 3], Clues>,
@@ -166,7 +166,7 @@ impl Clues {
         }
     }
 
-    /// Finds `0.0.0.0` as a whole host, and not as a part of `10.0.0.0` or `0.0.0.0/0`.
+    /// Finds the host `0.0.0.0`, but not inside `10.0.0.0` or `0.0.0.0/0`.
     fn add_wildcard_hosts(&mut self, text: &str) {
         let is_in_word = |c: char| c.is_ascii_alphanumeric() || c == '.';
         for (start, host) in text.match_indices(WILDCARD_HOST) {

@@ -54,8 +54,8 @@ impl<'a> Analyzer<'a> {
     pub fn analyze(&mut self, app: &'a App) -> (Chain, Vec<ContainerProfile>) {
         let namespace = app.object.namespace.as_str();
         let metadata = self.namespaces.get(namespace).copied();
-        // The CPU and memory of an injected mesh proxy are unknown, and invented values could violate a quota or a
-        // limit. So the proxy is not simulated in a namespace with a ResourceQuota or a LimitRange.
+        // The CPU and memory of an injected mesh proxy are unknown, and invented values could violate a ResourceQuota
+        // or a LimitRange. So the proxy is not simulated in a namespace that has either.
         let is_simulated = can_forward(app) && !self.limited.contains(namespace);
         let mesh = mesh::find(app, metadata, self.kubernetes_minor).map(|mesh| Mesh { is_simulated, ..mesh });
         chain(app, mesh, self.services, &mut self.configurations)
@@ -179,8 +179,8 @@ fn member(workload: &App, candidate: &Candidate<'_>, position: Position, hop: &H
     let is_real = (is_main && facts.process.is_some()) || Program::from_image(&container.image).is_some();
     let image = workload.inspections.get(&container.name);
     let measured = workload.measured(&container.name);
-    // A hook that does more than sleep may stop the app by itself. The app's reaction to the stop signal then says
-    // little about how it shuts down.
+    // A `preStop` hook that does more than sleep may stop the app by itself. The app's reaction to the stop signal then
+    // says little about how it shuts down.
     let is_left_to_signal = matches!(PreStop::of(container), PreStop::None | PreStop::Sleep { .. });
     let of_app = KnownShutdown::stated(facts.on_sigterm, facts.shutdown_delay);
     let is_first_process = workload.pod().share_process_namespace != Some(true);
@@ -206,8 +206,9 @@ fn member(workload: &App, candidate: &Candidate<'_>, position: Position, hop: &H
     let intended = malformed.and_then(|sleep| sleep.intended);
     let expected = KnownShutdown::stated(own.on_sigterm, own.shutdown_delay).or(unstated);
     let stated = expected.as_ref().filter(|known| known.evidence == Evidence::Stated).map(|known| known.behavior);
-    // The measurement runs the program as PID 1, and PID 1 ignores any signal without a handler. In the user's cluster,
-    // the program may not be PID 1. In that case, trust the measurement only if the program exited.
+    // The measurement runs the program as PID 1, and PID 1 ignores any signal without a handler. With
+    // `shareProcessNamespace`, the program is not PID 1 in the user's cluster, so trust the measurement only if the
+    // program exited.
     let shutdown =
         match image.zip(measured).filter(|(_, measured)| is_left_to_signal && (is_first_process || measured.exits)) {
             Some((image, measured)) => measured.shutdown(&image.stop_signal, expected),
@@ -243,8 +244,8 @@ fn member(workload: &App, candidate: &Candidate<'_>, position: Position, hop: &H
     }
 }
 
-/// Returns whether a container has a shell and `sleep`. If the command or a probe runs a shell, the image evidently has
-/// that shell. This evidence outweighs the image's name.
+/// Returns whether a container has a shell and `sleep`. If the command or a probe runs a shell, assume that the image
+/// has that shell, whatever the image's name suggests.
 fn tools(workload: &App, container: &Container) -> Option<Fact<Tools>> {
     if let Some(has_shell) = workload.facts.containers.get(&container.name).and_then(|facts| facts.shell) {
         return Some(Fact::stated(if has_shell { Tools::Shell } else { Tools::None }, "shell"));

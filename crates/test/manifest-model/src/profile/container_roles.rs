@@ -1,7 +1,7 @@
 //! Finds the path of a request through a pod: first any proxies, then the app, then the app's back ends.
 //!
-//! A container that is not on this path, such as a log shipper, is a *bystander*. A wrong path would cause a false
-//! finding. So a container joins the path only with evidence that it gets requests.
+//! A container that is not on this path, such as a log shipper, is a *bystander*. A container is put on the path only
+//! if there is evidence that it gets requests, because a wrong path would make Squall report a false problem.
 
 use std::collections::BTreeSet;
 
@@ -26,7 +26,7 @@ const MAX_PATH_LEN: usize = 8;
 pub struct Candidate<'a> {
     pub container: &'a Container,
     pub clues: Clues,
-    /// The role that the user has stated.
+    /// The role that the user has stated in `squall.yaml` or in an annotation.
     pub stated: Option<ContainerRole>,
     /// Whether a Service targets one of its ports.
     pub is_targeted: bool,
@@ -143,8 +143,8 @@ fn upstream(candidates: &[Candidate<'_>], proxy: &Candidate<'_>, free: &[usize])
     if let Some(index) = apps.iter().find(|index| called_port(proxy, &candidates[**index]).is_some()) {
         return Some(hop(*index));
     }
-    // Accept any container that the proxy names as its upstream. This includes a container named like a bystander, such
-    // as `sync-api`. It excludes exporters, although the proxy may forward metrics requests to them.
+    // A container that the proxy names as its upstream may be the app even if its name suggests a bystander, as
+    // `sync-api` does. An exporter is not the app, although the proxy may forward metrics requests to it.
     let named = free.iter().copied().filter(|index| may_be_named_app(&candidates[*index])).find_map(|index| {
         let port = ports(&candidates[index]).into_iter().find(|port| proxy.clues.upstream_ports.contains(port))?;
         Some(Hop { index, role: ContainerRole::App, port: Some(port) })
@@ -169,8 +169,8 @@ fn upstream(candidates: &[Candidate<'_>], proxy: &Candidate<'_>, free: &[usize])
     }
 }
 
-/// Guesses which container is the app when `front` does not look like a proxy. Returns `None` unless exactly one other
-/// container fits.
+/// Guesses whether `front` is an unrecognized proxy, and returns the app behind it. Returns `None` unless exactly one
+/// other container could be that app.
 fn probed_sibling(candidates: &[Candidate<'_>], front: &Candidate<'_>, free: &[usize]) -> Option<Hop> {
     let is_app =
         front.stated == Some(ContainerRole::App) || known_shutdown::commanded_server(front.container).is_some();

@@ -5,7 +5,7 @@ use crate::{Shutdown, Workload};
 
 const IMAGE: &str = "image: shop/web:1";
 
-/// Returns the usual workload with other fields in place of its image, and with further containers.
+/// Returns the fixture's workload, with `fields` in place of its `image` line and `siblings` as extra containers.
 fn workload(fields: &str, siblings: &[&str]) -> Workload {
     let fields = fields.replace('\n', "\n        ");
     let list: String = siblings.iter().map(|sibling| format!("\n      - {{{sibling}}}")).collect();

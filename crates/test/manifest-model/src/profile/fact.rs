@@ -8,15 +8,15 @@ pub enum Evidence {
     /// The fact is inferred from a name, a port number or a convention. It may also be a default that nothing
     /// contradicts.
     Guessed,
-    /// It follows from the container's image: either the image is well known, or Squall has read its files.
+    /// The fact follows from the container's image: either the image is well known, or Squall has read its files.
     KnownImage,
-    /// A field of the manifests says it.
+    /// A field of the manifests declares the fact.
     Declared,
-    /// The old version of the workload has evidence for it.
+    /// The evidence is in the old version of the workload, before the upgrade.
     OldVersion,
-    /// The real container has shown it.
+    /// The fact was observed while the real container ran.
     Measured,
-    /// The user has stated it, in `squall.yaml` or in an annotation.
+    /// The user has stated the fact, in `squall.yaml` or in an annotation.
     Stated,
 }
 

@@ -17,7 +17,7 @@ pub struct Images {
     pub images: Vec<Known>,
     /// The servers that are recognized by their command, in any image.
     pub servers: Vec<Known>,
-    /// The repositories of further data stores. An entry of `images` with `is_store` is also a data store.
+    /// The repositories of data stores, in addition to the entries of `images` that have `is_store`.
     pub data_stores: Words,
     /// The repositories that by default keep sessions or a database inside the pod.
     pub local_state: Words,
@@ -41,14 +41,13 @@ pub struct Known {
     /// A word that the tag must contain; empty for any tag.
     #[serde(default)]
     pub tag: String,
-    /// Further commands that start the server. The last part of each repository in `names` already counts as such a
-    /// command.
+    /// The commands that start the server, in addition to the last part of each repository in `names`.
     #[serde(default)]
     pub programs: Vec<String>,
     /// Whether the image has a shell.
     #[serde(default)]
     pub shell: Shell,
-    /// A major and minor version. The image has no shell in this version or any later one.
+    /// The major and minor version since which the image has no shell.
     pub no_shell_since: Option<[u32; 2]>,
     /// What the server does on `signal`.
     pub behavior: Option<Shutdown>,
@@ -88,7 +87,7 @@ pub enum Shell {
     /// Every variant has `sh` and `bash`.
     #[default]
     Present,
-    /// The variant that is based on Alpine has `sh` but not `bash`. The others are based on Debian.
+    /// The variant that is based on Alpine has `sh` but not `bash`. The other variants are based on Debian.
     Lean,
     /// The usual variant has the `sh` of BusyBox, but not `bash`.
     BusyBox,

@@ -6,7 +6,8 @@ use serde::Deserialize;
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct List<T> {
-    /// The document that the list comes from. Without a document, this is `naming convention` or `general knowledge`.
+    /// The document that the list comes from. If there is no such document, the value is `naming convention` or
+    /// `general knowledge`.
     pub source: String,
     /// The entries.
     pub items: Vec<T>,

@@ -10,7 +10,7 @@ use super::list::{List, Words};
 pub struct Names {
     /// The words that mark an image as a data store.
     pub data_stores: Words,
-    /// What may follow such a word, as in `mongodb` and `postgresql`.
+    /// The endings that may follow a word of `data_stores`, as in `mongodb` and `postgresql`.
     pub data_store_endings: Words,
     /// The name suffixes of images that work with a data store but hold no data themselves.
     pub data_tools: Words,
@@ -38,7 +38,7 @@ pub struct Names {
     pub metrics_service_suffixes: Words,
     /// The words that mark a name or a command as a worker's. A worker takes no requests.
     pub workers: Words,
-    /// The words, such as `canary`, that mark a workload as another version of the same server.
+    /// The words, such as `canary`, that mark a workload as a different version of another workload.
     pub versions: Words,
     /// The name suffixes that only indicate the kind of an object, such as `-svc`.
     pub kind_suffixes: Words,
@@ -48,7 +48,7 @@ pub struct Names {
     pub shell_less_tags: Words,
     /// The words that mark a tag as a variant with a shell. They matter when the default variant has no shell.
     pub shell_tags: Words,
-    /// The names of labels that say what a pod does, best first.
+    /// The names of labels that say what a pod does, such as `component`, in order of preference.
     pub role_labels: Words,
     /// The labels whose values change with each release.
     pub version_labels: Words,
@@ -62,7 +62,7 @@ pub struct Names {
     pub override_fields: Words,
     /// The well-known read-only RBAC roles, such as `view`. The manifests need not define them.
     pub read_only_roles: Words,
-    /// The name suffixes of such roles.
+    /// The name suffixes of read-only RBAC roles.
     pub read_only_role_suffixes: Words,
 }
 
@@ -183,9 +183,10 @@ pub struct Infrastructure {
     pub traefik_namespaces: Words,
     /// The namespaces into which Envoy-based controllers are usually installed.
     pub envoy_namespaces: Words,
-    /// The words that mark a NetworkPolicy peer as an ingress controller. The names of ingress proxies also count.
+    /// The words that mark a NetworkPolicy peer as an ingress controller. They supplement the names of the ingress
+    /// proxies in `proxies.yaml`.
     pub controller_peers: Words,
-    /// The words that mark a load balancer as watching endpoints instead of checking nodes.
+    /// The words that identify a load balancer as one that watches endpoints instead of checking the health of nodes.
     pub watching_balancers: Words,
     /// The prefixes of the readiness gates that load balancers set.
     pub readiness_gates: Words,
