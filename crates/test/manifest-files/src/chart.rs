@@ -26,7 +26,7 @@ pub struct ChartInput {
     /// Helm's output, kept to avoid rendering the chart again. `None` if the chart has a random or time-dependent
     /// value.
     pub stable_output: Option<Arc<str>>,
-    /// The objects that the chart renders. The test may also include other objects.
+    /// The objects that the chart renders. The test may also include objects from outside the chart.
     pub objects: HashSet<ObjectId>,
 }
 
@@ -60,10 +60,10 @@ pub struct Refusal {
     pub location: Location,
     /// Helm's message.
     pub message: String,
-    /// The changed lines that lead to the error, as a sentence.
+    /// A sentence that names the changed lines of the chart that lead to the error.
     pub cause: Option<String>,
-    /// Whether the tested change causes the error. If true, a real upgrade certainly fails, although redeploying the
-    /// old version works.
+    /// Whether the tested change is known to cause the error: a real upgrade fails, but redeploying the old version
+    /// works.
     pub is_caused_by_change: bool,
 }
 
@@ -72,7 +72,7 @@ pub struct Refusal {
 pub struct LostValue {
     /// The path, such as `auth.existingSecret`.
     pub path: String,
-    /// The object that loses the value. `None` if the new chart ignores the value everywhere.
+    /// The object that the value affects only in the old chart. `None` if the new chart ignores the value everywhere.
     pub object: Option<String>,
     /// Where the chart or its release is defined.
     pub location: Location,

@@ -18,7 +18,7 @@ pub struct Customization {
 }
 
 impl Customization {
-    /// Returns whether the directory is applied as it is.
+    /// Returns whether Flux or Argo CD applies the directory unchanged.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()

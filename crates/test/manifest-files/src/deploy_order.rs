@@ -1,4 +1,5 @@
-//! Decides when each deploy tool applies an object, and whether the tool deletes an object that leaves the manifests.
+//! Decides when each deploy tool applies an object, and whether it deletes an object that is removed from the
+//! manifests.
 
 use crate::deploy_tool::{DeployTool, Program, Settings};
 use crate::target::Document;
@@ -37,7 +38,7 @@ impl Stage {
     pub const MAIN: Self = Self { phase: Phase::Main, wave: 0 };
 }
 
-/// The kind of run that a deploy tool performs. Only Helm distinguishes between them.
+/// What a deploy tool is asked to do. Only Helm distinguishes between these operations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Operation {
     /// `helm install`.
@@ -48,7 +49,7 @@ pub enum Operation {
     Rollback,
 }
 
-/// When a tool deletes a hook.
+/// When a tool deletes a Helm or Argo CD hook.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cleanup {
     /// Before it creates the hook again.
@@ -109,7 +110,7 @@ impl DeployTool {
         let number = |annotation| object.annotation(annotation).parse::<i64>().ok();
         let is_later = operation != Operation::Install;
         let wave = match self.program {
-            // Another chart or overlay deploys this object. Assume that this happens before all other stages.
+            // Another chart or overlay deploys this object. Assume that the object is deployed first.
             _ if object.lender.is_some() => return vec![Stage::FIRST],
             _ if object.is_install_only && is_later => return Vec::new(),
             _ if self.has_flux_mark(object, "ssa", "Ignore") => return Vec::new(),
@@ -218,16 +219,16 @@ impl DeployTool {
         self.is_helm() && object.kind() == "CustomResourceDefinition" && is_from_crds && object.lender.is_none()
     }
 
-    /// Returns whether `setting` is on for `object`. The object can override the setting with the Argo CD sync option
-    /// `name`.
+    /// Returns whether `setting` is on for `object`. The object's Argo CD sync option `name` overrides the tool's
+    /// setting.
     fn sync_option(self, object: &Document, name: &str, setting: Settings) -> bool {
         let is =
             |value: bool| self.program == Program::Argocd && object.lists(ARGO_OPTIONS, &format!("{name}={value}"));
         is(true) || (self.has(setting) && !is(false))
     }
 
-    /// Whether `object` has the Flux label or annotation `name` set to `value`. Such a mark shows that Flux deploys the
-    /// object, even if the `Kustomization` is in another repository.
+    /// Whether `object` has the Flux label or annotation `name` set to `value`. Such a label or annotation shows that
+    /// Flux deploys the object, even if this repository has no Flux `Kustomization` for it.
     fn has_flux_mark(self, object: &Document, name: &str, value: &str) -> bool {
         let has = |map: &&str| {
             let mark = &object.json["metadata"][map][format!("kustomize.toolkit.fluxcd.io/{name}")];

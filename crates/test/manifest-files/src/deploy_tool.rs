@@ -59,7 +59,7 @@ bitflags! {
         const CREATE_DEFINITIONS = 1 << 9;
         /// Updates the CRDs from the chart's `crds` directory.
         const UPDATE_DEFINITIONS = 1 << 10;
-        /// Waits for the workloads before it runs later hooks.
+        /// Waits for the workloads to be ready before it runs the hooks that follow them.
         const WAIT = 1 << 11;
         /// Runs no hooks in an upgrade.
         const NO_HOOKS = 1 << 12;
@@ -102,7 +102,7 @@ enum ToolName {
 }
 
 impl DeployTool {
-    /// The names of the tools on the command line and in the project file.
+    /// The names of the tools on the command line and in `squall.yaml`.
     pub const NAMES: [&str; 10] = [
         "kubectl",
         "kubectl-prune",

@@ -32,15 +32,16 @@ pub struct Document {
     pub is_renamed_each_time: bool,
     /// For a ConfigMap or a Secret: the keys whose values the chart regenerates in the tested upgrade.
     pub regenerated: Vec<String>,
-    /// Like `regenerated`, for an object of any other kind: the paths of the [texts](crate::config::texts) that are
-    /// generated anew.
+    /// For any other kind of object: the [paths](crate::config::Texts) of the fields whose values the chart
+    /// regenerates.
     pub regenerated_texts: Vec<String>,
     /// For a Secret: the keys that have a value in an installation, but not in the tested upgrade.
     pub install_only_keys: Vec<String>,
     /// `Some` if the object is *borrowed*: the tested manifests need it, but another chart or overlay defines it. The
     /// value is the deploy tool of that chart or overlay.
     pub lender: Option<DeployTool>,
-    /// What happens to the object when its Flux or Argo CD owner changes. This is set only in an old version.
+    /// What happens to the object when its *owner* changes. The owner is the Flux or Argo CD object that deploys it.
+    /// This field is set only in the old version of the manifests.
     pub disposal: Option<Disposal>,
 }
 
@@ -62,8 +63,8 @@ pub struct Deletion {
     pub location: Location,
     /// What to deploy first to prevent the deletion, such as ``Kustomization apps with `prune: false` ``.
     pub protection: String,
-    /// Whether the deletion happens automatically. The value is false if no deploy tool in the tested paths prunes the
-    /// removed owner.
+    /// Whether the deletion happens automatically. If false, the owner was removed from the manifests, but stays in the
+    /// cluster until someone deletes it. Nothing in the tested paths prunes it.
     pub is_automatic: bool,
 }
 

@@ -12,7 +12,8 @@ pub struct FileUses(BTreeMap<PathBuf, FileUse>);
 /// What became of a file. If a file has several uses, the earliest variant in this enum wins.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FileUse {
-    /// It is an input of the [targets](crate::target::Target) with these names.
+    /// It is an input of the charts, overlays or groups of manifests ([targets](crate::target::Target)) with these
+    /// names.
     Read(BTreeSet<String>),
     /// It cannot be tested. A [`Skipped`](crate::target::Skipped) reports the reason.
     Skipped(String),
@@ -23,7 +24,7 @@ pub enum FileUse {
 }
 
 impl FileUse {
-    /// Returns the use of a file that only `target` reads.
+    /// Returns a [`Self::Read`] with `target` as the only reader.
     #[must_use]
     pub fn read_by(target: &str) -> Self {
         Self::Read([target.to_owned()].into())

@@ -1,9 +1,9 @@
 //! Reads and edits the files of a repository for `squall test`. This crate contains no checks or rules.
 //!
-//! [`sources`] finds and renders charts, overlays and manifests within the [`boundary`], and divides them into
-//! [`target`]s. It also finds their old version (the [`base`]) and their [`deploy_tool`]. The tool determines the
-//! [`deploy_order`]. [`files`] records how each file was used, and [`stamps`] detects when the files have to be read
-//! again.
+//! [`sources`] finds and renders charts, overlays and manifests. It reads only the files that the [`boundary`] permits.
+//! It groups the objects into [`target`]s, the units that are tested together. It also finds each target's old version
+//! (the [`base`]) and its [`deploy_tool`], which determines the [`deploy_order`]. [`files`] records how each file was
+//! used, and [`stamps`] detects when the files have to be read again.
 //!
 //! To apply a fix, a [`change`] edits an object, [`yaml`] makes that edit in the text of a file, and [`rewrite`]
 //! replaces the file.

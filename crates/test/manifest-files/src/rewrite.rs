@@ -1,4 +1,4 @@
-//! Reads and replaces files in order to apply fixes. Nothing outside the project is ever written.
+//! Reads and replaces files in order to apply fixes. Nothing outside the user's project directory is ever written.
 
 use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
@@ -60,7 +60,7 @@ impl Files {
         Self { root: real_path(root), started, opened: BTreeMap::new(), protected: Vec::new() }
     }
 
-    /// Forbids edits to `paths`. This keeps a fix from affecting an untested chart through a shared file.
+    /// Forbids edits to `paths`. An untested chart may use these files too, and a fix must not affect that chart.
     pub fn protect<'a>(&mut self, paths: impl IntoIterator<Item = &'a PathBuf>) {
         self.protected.extend(paths.into_iter().map(|path| real_path(path)));
     }
@@ -169,7 +169,8 @@ impl Rewrite {
         TextDiff::from_lines(&self.file.content.text, &self.text).unified_diff().to_string()
     }
 
-    /// Returns the name of the file in a diff. If [`visible`] would escape the name, the name is quoted in git's style.
+    /// Returns the name of the file in a diff. A name that is not safe to print (see [`visible`]) is quoted in git's
+    /// style.
     pub fn label(&self, side: &str) -> String {
         let label = format!("{side}/{}", self.file.name);
         if visible(&label) == label && !label.contains(['"', '\\']) {

@@ -9,12 +9,12 @@ use super::texts::{self, Shape, Text, Texts, code_lines, unquoted};
 
 /// The longest text that is examined.
 const MAX_TEXT_LEN: usize = 256 << 10;
-/// The search for a moved setting covers at most this many settings per file.
+/// The maximum number of settings per file that [`is_shifted`] compares.
 const MAX_COMPARED: usize = 500;
 /// The maximum nesting depth of embedded files, such as JSON inside a YAML file inside a ConfigMap.
 const MAX_DEPTH: usize = 3;
 
-/// A text that probably is not what its author meant. The description never quotes a value, which may be secret.
+/// A description of a likely templating mistake in a field. It never quotes the field's value, which may be secret.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Damage {
     /// The JSON pointer of the field.
@@ -152,7 +152,7 @@ fn has_unsplit_flag(arguments: &str) -> bool {
     !arguments.contains("\\\n") && flags.any(|(name, _)| texts::is_name(name))
 }
 
-/// Whether a flag occurs twice. Only an exact repetition counts, because many flags take several values.
+/// Whether a flag occurs twice with the same value. Repeating a flag with different values is often valid.
 fn repeats_flag(arguments: &str) -> bool {
     let mut seen = HashSet::new();
     arguments.lines().any(|line| line.starts_with("--") && !line.ends_with('\\') && !seen.insert(line))
@@ -165,8 +165,8 @@ fn new_flaw(path: &str, old: Option<&str>, new: &str, depth: usize) -> Option<&'
     let code = |text| Vec::from_iter(code_lines(text)).join("\n");
     let (old_code, new_code) = (code(old.unwrap_or_default()), code(new));
     let of_template = TEMPLATE_FLAWS.iter().find(|flaw| (flaw.is_in)(&new_code) && !(flaw.is_in)(&old_code));
-    // Skip the general flaws for a single word, which may be a password with any characters. Also skip them for a
-    // single line of a file, because its statement may continue on the next line.
+    // `GENERAL_FLAWS` would give false alarms in two cases. A single word may be a password with any characters. A
+    // single line of a file may hold a statement that continues on the next line.
     let old = old.filter(|old| old.contains([' ', '\n']) && depth < MAX_DEPTH);
     let general = || GENERAL_FLAWS.iter().find(|flaw| old.is_some_and(|old| (flaw.is_in)(new) && !(flaw.is_in)(old)));
     of_template.or_else(general).map(|flaw| flaw.problem)

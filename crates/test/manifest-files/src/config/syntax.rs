@@ -93,7 +93,8 @@ pub const GENERAL_FLAWS: &[Flaw] = &[
     Flaw { problem: "repeats a section or a key", is_in: has_repetition },
 ];
 
-/// Describes a JSON, TOML or YAML syntax error in `text`. The format is inferred from `name`, or else from `old`.
+/// Describes a JSON, TOML or YAML syntax error in `text`. The format is inferred from the file name `name`, or else
+/// from the previous text `old`.
 pub fn of_format(name: &str, text: &str, old: Option<&str>) -> Option<String> {
     let is_json = |text: &str| serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok();
     let format = match name.rsplit_once('.').map(|(_, extension)| extension) {
@@ -128,7 +129,7 @@ pub fn tree(text: &str) -> Option<Value> {
 
 /// Finds two lines that were joined by accident, for example by `{{-` or `-}}`. Returns the line number in `new`.
 pub fn joined_line(old: &str, new: &str) -> Option<usize> {
-    /// The line lengths to consider. A shorter line may match the start or the end of another line by chance.
+    /// The line lengths to consider. A very short line may match the start or the end of another line by chance.
     const LENGTHS: std::ops::Range<usize> = 6..256;
     let [before, after] = [old, new].map(|text| text.lines().map(str::trim).collect::<HashSet<_>>());
     let is_joined = |line: &str| {

@@ -10,7 +10,7 @@ fn found(versions: [Value; 2]) -> String {
     Vec::from_iter(damages(&old, &new).iter().map(|it| format!("{} {}", it.subject, it.problem))).join("; ")
 }
 
-/// `«old¦new»` marks a difference.
+/// Returns the damage between two versions of a file. In `text`, `«old¦new»` marks where they differ.
 fn in_file(name: &str, text: &str) -> String {
     found([0, 1].map(|version| {
         let text: String = text.split(['«', '»']).map(|part| part.split('¦').nth(version).unwrap_or(part)).collect();

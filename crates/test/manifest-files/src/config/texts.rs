@@ -8,7 +8,8 @@ use squall_objects::pointer::escape;
 
 use crate::target::Document;
 
-/// Fields with a longer path are left out, because each of their children would store a copy of that path.
+/// The maximum length of a field's path. Fields with longer paths are left out, because each nested field would store a
+/// copy of the long path.
 const MAX_PATH_LEN: usize = 512;
 
 /// The texts of an object, keyed by a path such as `spec.containers[web].env[HOST].value`.

@@ -1,5 +1,4 @@
-//! Decides whether a file looks like a manifest, without parsing it. A template of a manifest counts too, whichever
-//! tool it is for.
+//! Decides whether a file looks like a manifest, or like any tool's template of a manifest. The file is not parsed.
 
 use std::fs::File;
 use std::io::Read;
@@ -19,8 +18,8 @@ const OTHER_EXTENSIONS: &str = "adoc asciidoc htm html ipynb log markdown md mdx
 /// The extensions of languages that generate manifests.
 const GENERATOR_EXTENSIONS: [&str; 6] = ["cue", "dhall", "jsonnet", "k", "libsonnet", "pkl"];
 
-/// The API groups that tools use for their configuration files. Such files are not applied to a cluster. Groups that
-/// end in `.config.k8s.io` are treated the same way.
+/// The API groups that tools use for their configuration files. Such files are not applied to a cluster.
+/// [`is_tool_version`] also accepts every group that ends in `.config.k8s.io`.
 const TOOL_GROUPS: [&str; 17] = [
     "builtin",
     "skaffold",

@@ -1,4 +1,4 @@
-//! Reads all files of a chart into memory, up to a size limit. Only the paths that the [`Boundary`] permits are read.
+//! Reads all files of a chart into memory, up to a size limit. The [`Boundary`] decides which paths may be read.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -13,15 +13,16 @@ use crate::boundary::{Boundary, Outside};
 
 /// The maximum size of all files, including unpacked archives.
 const MAX_BYTES: u64 = 100 << 20;
-/// The maximum number of files and directories. It also ends a loop of symbolic links.
+/// The maximum number of files and directories. This limit also stops a loop of symbolic links.
 const MAX_ENTRIES: usize = 20_000;
 
 /// The files of a directory or an archive.
 #[derive(Debug, Default, Clone)]
 pub struct Contents {
-    /// The content of each file, by its relative path. If the root is itself a file, its path is empty.
+    /// The content of each file, by its relative path. If a single file was read instead of a directory, its path is
+    /// empty.
     pub files: BTreeMap<PathBuf, Vec<u8>>,
-    /// The relative paths of the symbolic links that leave the boundary. These links were not followed.
+    /// The relative paths of the symbolic links that lead to a forbidden path. These links were not followed.
     pub refused: Vec<PathBuf>,
     bytes: u64,
     entries: usize,
@@ -37,7 +38,7 @@ impl Contents {
         }
     }
 
-    /// Like [`Self::read`], but a link that leaves the boundary is recorded in `refused` instead of causing an error.
+    /// Like [`Self::read`], but a link to a forbidden path is recorded in `refused` instead of causing an error.
     pub fn read_permitted(root: &Path, boundary: &Boundary) -> anyhow::Result<Self> {
         boundary.check(root)?;
         ensure!(root.is_dir() || root.is_file(), "{} is neither a file nor a directory", root.display());

@@ -10,8 +10,8 @@ use crate::boundary::{Boundary, NamedPaths, resolve};
 
 /// Returns the [`Boundary`], which limits the files that a command may read.
 ///
-/// The command line may name a kustomization outside any project. The boundary then includes that kustomization's
-/// bases.
+/// The command line may name a kustomization that belongs to no git repository and no `squall.yaml`. The command may
+/// then read that kustomization's bases too.
 #[must_use]
 pub fn boundary(working_directory: &Path, named: &NamedPaths) -> Boundary {
     let boundary = Boundary::new(working_directory, named);

@@ -26,7 +26,8 @@ const SETTINGS: [&str; 5] = [
     "index.sparse=false",
     "submodule.recurse=false",
 ];
-/// The settings that keep Git LFS from downloading files. A repository can name any server in `.lfsconfig`.
+/// The settings that keep Git LFS from downloading files. An untrusted repository could otherwise make Git LFS contact
+/// any server, by naming it in `.lfsconfig`.
 const OFFLINE_SETTINGS: [&str; 2] = ["lfs.url=file:///nonexistent", "lfs.skipdownloaderrors=true"];
 const FETCH_HISTORY: &str = "run `git fetch --unshallow`, or set `fetch-depth: 0` for actions/checkout";
 
@@ -97,11 +98,11 @@ impl Git {
         Ok(self.run(&arguments).await?.split_terminator('\0').map(|path| root.join(path)).collect())
     }
 
-    /// Returns the absolute paths of the files that were added, changed or deleted since a commit. Uncommitted changes
-    /// count too.
+    /// Returns the absolute paths of the files that were added, changed or deleted since a commit. This includes
+    /// uncommitted changes.
     pub async fn touched_since(&self, commit: &str) -> anyhow::Result<HashSet<PathBuf>> {
         let committed = self.run(&["diff-tree", "-r", "-z", "--name-only", "--no-renames", commit, "HEAD"]).await?;
-        // Unlike `git diff`, `git status` can be told not to refresh the index.
+        // Use `git status`: unlike `git diff`, it does not write to the index if `GIT_OPTIONAL_LOCKS` is 0.
         let status =
             ["status", "--porcelain", "-z", "--no-renames", "--untracked-files=all", "--ignore-submodules=none"];
         let status = self.run(&status).await?;
@@ -140,8 +141,8 @@ impl Git {
         let mut wanted: HashSet<PathBuf> = definitions.filter_map(|it| it.path.parent().map(Path::to_owned)).collect();
         wanted.extend(named.iter().filter_map(|path| path.strip_prefix(&self.root).ok().map(Path::to_owned)));
 
-        // A checkout makes git convert line endings and decrypt files, as in the work tree. Use a separate index, so
-        // that the user's index stays unchanged.
+        // Export with `checkout-index`, so that git converts line endings and decrypts files as it does in the work
+        // tree. Use a separate index, so that the user's index stays unchanged.
         let index = workspace.directory()?.join("index");
         let settings = OFFLINE_SETTINGS.iter().filter(|_| boundary.is_offline).flat_map(|setting| ["-c", setting]);
         let with_index =
@@ -190,7 +191,7 @@ impl Git {
     }
 
     /// Returns a git command with network access, because a partial clone may need to fetch objects. That is safe: the
-    /// user chose the remote, and no input can change it.
+    /// user chose the remote, and the tested files cannot change it.
     fn command(&self) -> Invocation {
         let settings = SETTINGS.iter().flat_map(|setting| ["-c", setting]);
         Invocation::new(Tool::Git, Network::Allowed).arg("-C").arg(&self.root).args(settings)

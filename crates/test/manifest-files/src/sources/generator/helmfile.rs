@@ -18,8 +18,8 @@ use crate::target::Document;
 
 /// The `helmfile` program reads all files in a directory with this name.
 const DIRECTORY: &str = "helmfile.d";
-/// The template for output paths. Each path includes the release's namespace, because most charts set no namespace on
-/// their objects.
+/// The template for output paths. Most charts set no namespace on their objects, so [`render`] reads the release's
+/// namespace from the path.
 const OUTPUT_PATH: &str = "{{ .OutputDir }}/_{{ .Release.Namespace }}/{{ .Release.Name }}";
 
 /// A release of a helmfile.

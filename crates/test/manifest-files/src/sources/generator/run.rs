@@ -1,4 +1,5 @@
-//! Turns the output of a command or of helmfile into a [target](crate::target).
+//! Runs helmfile or a command from `squall.yaml`, and turns its output into a [target](crate::target): a set of objects
+//! that are tested together.
 
 use std::path::{Path, PathBuf};
 
@@ -17,7 +18,7 @@ use crate::sources::workspace::Workspace;
 use crate::sources::{background, helm, paths, template};
 use crate::target::{Document, Input, Skipped, Target};
 
-/// Why a generator is skipped without `--allow-commands`.
+/// The message for a command or helmfile that is skipped because `--allow-commands` is missing.
 pub const NOT_ALLOWED: &str = "it can run any program; if you trust the repository, pass --allow-commands";
 /// The replacement for a value that differs from run to run. It is valid in a name, in a label, and as base64.
 const FIXED_VALUE: &str = "abcd1234";
@@ -51,7 +52,8 @@ impl Generator {
         if self.script.is_some() { &self.directory } else { &self.file }
     }
 
-    /// Runs the program. A failure may be due to the local environment, so it counts as skipped, not as an error.
+    /// Runs the program. If it fails, it is reported as skipped instead of as an error, because the cause may be the
+    /// local environment.
     pub async fn run(&self, request: &Request, workspace: &Workspace) -> Rendered {
         match self.target(request, workspace).await {
             Ok(target) => Rendered::Target(Box::new(target)),
@@ -145,7 +147,7 @@ impl Generator {
                 .map(helmfile::documents);
         }
         let output = self.invocation(request).output().await.context("it failed")?;
-        // The whole output may exceed the parser's size limit for one file.
+        // Parse each document separately, because the whole output may exceed the parser's size limit.
         let parse = move || output.split_inclusive("\n---\n").map(manifest::documents).collect::<Result<Vec<_>, _>>();
         let objects = background::run(parse).await?.map_err(anyhow::Error::msg).context("reading its output")?;
         Ok(objects.into_iter().flatten().map(|json| Document { json, ..Document::default() }).collect())

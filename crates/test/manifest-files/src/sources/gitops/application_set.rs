@@ -35,8 +35,8 @@ pub async fn expand(
     workspace: &Workspace,
     files: &mut Vec<PathBuf>,
 ) -> Result<Target> {
-    // Squall may have mistaken a Go template variable, such as `$name`, for an `envsubst` placeholder and replaced it.
-    // So use the object as it was written. Only an object with a real `${VAR}` placeholder keeps the replacements.
+    // Squall replaces `envsubst` placeholders, and may mistake a Go template variable such as `$name` for one. So use
+    // the object as it was written, unless it has a real `${VAR}` placeholder.
     let spec = &set.symbolic.as_ref().filter(|it| !it.to_string().contains("${")).unwrap_or(&set.json)["spec"];
     let templates = Templates::new(spec, workspace);
     let mut generators = Generators { templates, request, files, runs: 0, has_unmatched_pattern: false };
@@ -98,7 +98,7 @@ struct Generators<'a> {
 }
 
 impl Generators<'_> {
-    /// Runs a generator. In a matrix, `outer` is the row of the first generator.
+    /// Runs a generator. For the second generator of a matrix, `outer` is the current row of the first generator.
     fn rows<'a>(&'a mut self, generator: &'a Value, outer: &'a Value) -> BoxFuture<'a, Result<Vec<Value>>> {
         async move {
             self.runs += 1;
@@ -209,8 +209,8 @@ impl Generators<'_> {
             for file in pattern.candidates(root, &self.request.boundary).map_err(Error::msg)? {
                 let is_listed = |path: &&Path| match wildcard {
                     Wildcard::Path => *path == file,
-                    // Skip a directory without manifests, because it deploys nothing. Such a directory would also
-                    // always look new, because Squall's export of the old git revision omits it.
+                    // Skip a directory without manifests, because it deploys nothing. It would also look new in every
+                    // comparison with an old git revision, because Squall does not export it from that revision.
                     Wildcard::Name => *path != file && is_visible(path) && appearance::has_manifest_extension(&file),
                 };
                 found.extend(file.ancestors().filter(is_listed).filter(|it| pattern.matches(it)).map(Path::to_owned));

@@ -60,7 +60,7 @@ pub fn with_overrides(
         return Ok((merged, Vec::new()));
     };
     let name = application.name();
-    // The last form is for an Application outside the namespace of Argo CD.
+    // The ending `-NAMESPACE_NAME` is for an Application outside the namespace of Argo CD.
     let endings = [String::new(), format!("-{name}"), format!("-{}_{name}", application.namespace_or(""))];
     let files = endings.iter().map(|ending| directory.join(format!("{OVERRIDE_FILE}{ending}.yaml")));
     let files: Vec<PathBuf> = files.filter(|file| file.is_file()).collect();
@@ -194,7 +194,7 @@ fn values_files(
     scope: &Scope<'_>,
 ) -> Result<Vec<Values>, String> {
     let is_optional = source["helm"]["ignoreMissingValueFiles"] == true;
-    // A pattern skips the files that are listed by name, and those that an earlier pattern matched.
+    // A glob pattern does not add a file that is also listed by name, or that an earlier pattern matched.
     let named = listed.iter().filter_map(|path| scope.roots.values_file(&from_root(path, source, chart)?));
     let mut taken: HashSet<PathBuf> = named.collect();
     let mut values = Vec::new();

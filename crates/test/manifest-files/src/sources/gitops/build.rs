@@ -1,4 +1,5 @@
-//! Builds a directory into a [target](crate::target), with the settings of the Flux or Argo CD object that applies it.
+//! Runs kustomize on a directory, with the settings of the Flux or Argo CD object that applies the directory. The
+//! result is a [target](crate::target): a set of objects that are tested together.
 
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -90,8 +91,8 @@ impl Build {
     }
 }
 
-/// Finds the names and namespaces that contain a substituted variable. Without the variable's value, Squall would make
-/// up a name instead. The result maps each real name to that made-up name.
+/// Finds the names and namespaces that contain a substituted Flux variable. Maps each one to the name that Squall would
+/// make up if it did not know the variable's value.
 fn names_without_variables(documents: &[Document], request: &Request) -> HashMap<String, String> {
     let mut names = HashMap::new();
     for document in documents {

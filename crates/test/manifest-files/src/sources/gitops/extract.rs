@@ -1,5 +1,5 @@
-//! Removes the releases from their [targets](crate::target). A *release* is a Flux or Argo CD object that installs a
-//! chart.
+//! Finds the *releases*: the Flux and Argo CD objects that install a chart. Removes each release from its
+//! [target](crate::target), the set of objects in which it was found.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -12,7 +12,8 @@ use crate::sources::request::Request;
 use crate::sources::workload::items;
 use crate::target::{Document, Target};
 
-/// A file with one of these strings may define a Flux or Argo CD object. Such an object can affect other targets.
+/// A file with one of these strings may define a Flux or Argo CD object. Such an object can affect how the manifests of
+/// other targets are deployed.
 pub const MARKERS: [&str; 2] = ["toolkit.fluxcd.io/v", "repoURL"];
 /// Charts often have no template for these kinds, so users define such objects next to the release.
 const NEIGHBOR_KINDS: [&str; 3] = ["PodDisruptionBudget", "HorizontalPodAutoscaler", "ScaledObject"];

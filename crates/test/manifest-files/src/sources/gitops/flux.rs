@@ -172,7 +172,7 @@ fn release_name(release: &Document) -> String {
     if name.len() <= MAX_RELEASE_NAME {
         return name;
     }
-    // Flux keeps 40 characters, and appends 12 digits of the hash.
+    // Flux shortens a long name to 40 characters, and appends 12 digits of the name's hash.
     let hash: String = digest(&SHA256, name.as_bytes()).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
     format!("{name:.40}-{hash:.12}")
 }

@@ -3,7 +3,7 @@
 //! A *release* is a Flux `HelmRelease`, or an Argo CD `Application` with a chart. The modules are:
 //!
 //! - `flux` and `argo` read what a release installs, and `scope` resolves its references.
-//! - `rendering` turns a release into a [target](crate::target).
+//! - `rendering` turns a release into a [target](crate::target): a set of objects that are tested together.
 //! - `synced` reads the objects that apply a directory, and `build` renders the directory with their settings.
 //! - `tools` infers the deploy tool of the directories that `build` does not render.
 //! - `application_set` generates `Application` objects.

@@ -51,8 +51,8 @@ impl OwnerKind {
                     && !object.lists("helm.sh/resource-policy", "keep")
                     && object.kind() != "CustomResourceDefinition"
             }
-            // If the set has no finalizer, all its Applications are deleted with it. With a finalizer, the controller
-            // can keep Applications by detaching them first.
+            // If the `ApplicationSet` has no finalizer, all its Applications are deleted with it. A finalizer lets the
+            // controller first detach the Applications that it must not delete.
             Self::ApplicationSet => self.prunes(owner, object) || items(&owner.json, "/metadata/finalizers").is_empty(),
             Self::HelmRelease => is_active && DeployTool::HELM.manages(object) && !DeployTool::HELM.spares(object),
             Self::Kustomization => {

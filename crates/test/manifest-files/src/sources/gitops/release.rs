@@ -14,7 +14,7 @@ use crate::target::{Document, HelmOptions, Skipped};
 pub struct Release {
     /// The `HelmRelease` or the `Application`.
     pub object: Document,
-    /// The name of the [target](crate::target) that contains the object.
+    /// The name of the [target](crate::target) (the chart, overlay or group of manifests) that contains `object`.
     pub parent: String,
     /// What it installs, or the reason why it cannot be tested.
     pub installation: Result<Installation, String>,
