@@ -7,7 +7,8 @@ use super::select::{Graph, Overlay};
 use crate::sources::{paths, template};
 use crate::target::Document;
 
-/// The maximum number of inclusions that are followed. A base may be included many times, with different prefixes.
+/// The maximum number of visits to kustomizations. A base is visited each time it is included, because its name prefix
+/// may differ.
 const MAX_INCLUSIONS: usize = 10_000;
 /// The maximum length of the name of an object.
 const MAX_NAME_BYTES: usize = 253;
@@ -20,8 +21,8 @@ struct Key<'a> {
     name: String,
 }
 
-/// A kustomization with its effective prefix, suffix and namespace. Each including kustomization contributes to these
-/// values.
+/// A kustomization with its effective prefix, suffix and namespace. These values also depend on the kustomizations that
+/// include it.
 struct Inclusion<'a> {
     kustomization: &'a Kustomization,
     prefix: String,

@@ -1,4 +1,4 @@
-//! Chooses the kustomizations to test. A kustomization counts as deployed when no other kustomization includes it.
+//! Chooses the kustomizations to test. Squall assumes that a kustomization is deployed if no other one includes it.
 
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -78,8 +78,8 @@ impl Overlay {
 }
 
 impl Selection {
-    /// Returns whether a file is the input of a kustomization. Such a file is not a plain manifest. For a file that the
-    /// user named, only the kustomizations named by the user count.
+    /// Returns whether a file is the input of a kustomization. Such a file is not a plain manifest. If the user named
+    /// the file, only the kustomizations that the user named, and those that they include, are considered.
     pub fn uses(&self, file: &Entry) -> bool {
         if file.is_named { &self.inputs_of_named } else { &self.inputs }.contains(&file.real)
     }
@@ -108,7 +108,8 @@ pub fn select(found: &[Entry], boundary: &Boundary) -> Selection {
     let mut roots: Vec<&Entry> = found.iter().filter(is_root).collect();
     let mut covered = HashSet::new();
     graph.visit(roots.iter().map(|root| root.real.as_path()), &mut covered);
-    // Kustomizations that include each other have no root. One of them is built, so that kustomize reports the cycle.
+    // If kustomizations include each other, none of them has been chosen yet. Build one, so that kustomize reports the
+    // cycle.
     for entry in deployable() {
         if !graph.visit([entry.real.as_path()], &mut covered).is_empty() {
             roots.push(entry);

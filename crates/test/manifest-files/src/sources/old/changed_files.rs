@@ -19,13 +19,13 @@ pub struct Uses<'a> {
     pub old: &'a FileUses,
     /// The paths and options for the search of the new version.
     pub requests: &'a [Request],
-    /// The requests from the old `squall.yaml`, translated to the paths of the new version.
+    /// The paths and options from the old `squall.yaml`. The paths point into the new version.
     pub earlier_requests: &'a [Request],
     /// The targets of the new version.
     pub targets: &'a [Target],
     /// The local charts of the new version.
     pub charts: &'a [PathBuf],
-    /// The directory of each helmfile and command, by the name of its target.
+    /// The directory of each helmfile and of each command that generates manifests, by the name of its target.
     pub generators: &'a HashMap<String, PathBuf>,
 }
 
@@ -108,8 +108,8 @@ impl Uses<'_> {
         }
     }
 
-    /// Returns whether `file` is a chart's extra values file, such as `values-prod.yaml`, and is unused. Unused means
-    /// that no target in `readers` passes the file to Helm.
+    /// Returns whether `file` is an extra values file of a chart, such as `values-prod.yaml`, and no target in
+    /// `readers` passes it to Helm.
     fn has_unused_values(&self, file: &Path, readers: &BTreeSet<String>) -> bool {
         readers.iter().all(|name| {
             let input = self.targets.iter().find(|target| target.name == *name).map(|target| &target.input);
@@ -120,7 +120,7 @@ impl Uses<'_> {
         })
     }
 
-    /// Returns whether an unread file could be the input of an undiscovered target.
+    /// Returns whether an unread file could belong to a target that the search for manifests missed.
     fn may_be_input(&self, file: &Path) -> bool {
         let is_values = |request: &Request| request.helm.values.iter().any(|it| paths::absolute(it) == file);
         let mut directories = file.ancestors().skip(1).take_while(|it| self.tree.boundary.permits(it));
@@ -137,7 +137,7 @@ impl Uses<'_> {
             || (self.tree.boundary.permits(file) && appearance::describes_objects(file, &appearance::sample(file)))
     }
 
-    /// Classifies a possible input file that no target reads.
+    /// Classifies a file that no target reads, although [`Self::may_be_input`] is true for it.
     fn unread(&self, file: &Path, untested: &mut Vec<Skipped>) -> FileUse {
         let is_covered = |requests: &[Request]| requests.iter().any(|request| request.covers(file));
         let reason = match (is_covered(self.requests), is_covered(self.earlier_requests)) {

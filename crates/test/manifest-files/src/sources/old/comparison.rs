@@ -23,10 +23,10 @@ use crate::target::{OtherVersion, Skipped, Target};
 pub struct OldVersion {
     /// Where its files are.
     pub tree: OldTree,
-    /// The requests that find its targets, with the paths of the old files.
+    /// The paths and options for the search of the old version.
     pub requests: Vec<Request>,
-    /// The requests from the old `squall.yaml`, translated to the paths of the new version. A change may edit a file
-    /// and also exclude that file from the test. These requests reveal such a change.
+    /// The paths and options from the old `squall.yaml`. The paths point into the new version. They are used to detect
+    /// a change that edits a file and also excludes that file from the test.
     pub earlier_requests: Vec<Request>,
 }
 
@@ -38,8 +38,8 @@ pub struct OldVersion {
 pub async fn compare(mut requests: Vec<Request>, old: OldVersion) -> anyhow::Result<Discovery> {
     let OldVersion { tree, requests: mut old, earlier_requests } = old;
     tree.separate(&mut requests, &mut old);
-    // The user may name a single chart and its old version. Then test the upgrade even between identical charts,
-    // because some charts cannot be upgraded to themselves.
+    // If the user names a single chart and its old version, test the upgrade even if the two are identical. Some charts
+    // cannot be upgraded to themselves.
     for request in requests.iter_mut().filter(|_| !tree.is_revision()) {
         request.is_new |= matches!(&request.paths[..], [path] if helm::is_chart(path) || helm::is_archive(path));
     }
@@ -71,7 +71,7 @@ impl Comparison {
         };
         let changed = uses.of_changed_files();
         let is_changed = |skipped: &Skipped| {
-            // A skipped kustomization also counts as changed when one of its listed files has changed.
+            // A skipped kustomization is also reported when a file that it lists has changed.
             let file = Path::new(&skipped.location.file);
             let directory = file.with_file_name(".");
             let is_kustomization = kustomize::file_in(&directory).is_some_and(|it| it.file_name() == file.file_name());
@@ -107,7 +107,8 @@ impl Comparison {
         self.new.finish(Some(self.base), self.tree.workspace)
     }
 
-    /// Sets the deploy tools. Reports each changed `Application` or Flux `Kustomization` that is not tested.
+    /// Records which tool deploys each target. Reports each changed `Application` or Flux `Kustomization` that is not
+    /// tested.
     fn assign_tools(&mut self) {
         self.old.assign_tools(&[]);
         let old: HashSet<_> = self.old.targets.iter().flat_map(|it| &it.delegated).map(|it| &it.json).collect();

@@ -109,8 +109,9 @@ fn is_stale(copy: &Path, source: &Path, boundary: &Boundary) -> bool {
     copy.files.keys().chain(source.files.keys()).filter(is_rendered).any(|path| {
         match (copy.files.get(path), source.files.get(path)) {
             (Some(copied), Some(original)) => copied != original,
-            // Packaging renames the directories of subcharts, and leaves out hidden files and what `.helmignore` lists.
-            // So a file may exist on only one side. Among such files, only the chart's own templates count.
+            // An up-to-date copy may still have a different list of files. Packaging renames the directories of
+            // subcharts, and omits hidden files and what `.helmignore` lists. A missing or extra file therefore makes
+            // the copy stale only if it is one of the chart's own templates.
             (None, _)
                 if !path.extension().is_some_and(|it| ["yaml", "yml", "tpl"].iter().any(|known| it == *known)) =>
             {

@@ -1,5 +1,5 @@
-//! Hashes all inputs of a rendering job. If the hash is the same in the old and the new version, the job need not be
-//! rendered.
+//! Hashes all inputs of a rendering *job*, such as a chart with its values. If the hash is the same in the old and the
+//! new version, the job need not be rendered.
 
 use std::collections::HashMap;
 use std::fmt::Debug;
@@ -97,7 +97,7 @@ impl Fingerprint {
         inputs.files.into_iter().collect()
     }
 
-    /// Hashes the settings of a release, and returns the paths that the release reads.
+    /// Hashes the settings of a `HelmRelease` or an `Application`, and returns the paths that it reads.
     fn add_release<'a>(&mut self, release: &'a Release) -> Vec<&'a Path> {
         self.add_documents(&release.neighbors);
         self.add_setting(&release.object.json["spec"]);

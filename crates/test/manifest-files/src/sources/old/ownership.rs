@@ -62,8 +62,8 @@ impl Consequences {
         let mut pending = Vec::new();
         let places: HashSet<Place> = after.iter().map(|owner| owner.object.place()).collect();
         for (owner, _) in before.iter().zip(&successors).filter(|(_, successor)| successor.is_none()) {
-            // An owner without a successor may still exist. That happens when a `HelmRelease` changes its release name
-            // or namespace. Flux then uninstalls the old release even without pruning.
+            // These owners have no match in the new version. That includes a `HelmRelease` that still exists, but has a
+            // new release name or namespace. In that case, Flux uninstalls the old release even without pruning.
             let is_automatic = owner.object.target.tool.prunes() || places.contains(&owner.object.place());
             pending.push((owner.object, owner.removal(is_automatic, tree)));
             result.disposals.extend(owner.members.values().map(|member| (member.place(), Disposal::Orphaned)));
@@ -86,8 +86,8 @@ impl Consequences {
                 let has_left = successor.is_complete || arrivals.contains(id);
                 match nested.filter(is_removed).filter(|_| owner.kind != OwnerKind::ApplicationSet) {
                     Some(index) => pending.push((*member, before[index].removal(true, tree))),
-                    // Record only owners, and objects that are still in the manifests. The comparison of the two
-                    // versions of a target reports the other deletions.
+                    // Record the deletion only if the object is an owner or is still in the manifests. Other deletions
+                    // are found when the two versions of a target are compared.
                     None if has_left && (nested.is_some() || remaining.contains(id)) => {
                         pending.push((*member, successor.pruning()));
                     }
@@ -207,8 +207,8 @@ fn owners<'a>(version: &'a Version, tree: &OldTree) -> Vec<Owner<'a>> {
 
 /// Returns, for each owner in `before`, the index of the same owner in `after`.
 ///
-/// Several clusters may have owners of the same name. The first choice is then the owner in the same target. The second
-/// choice is the owner with the same directories.
+/// Several clusters may have owners of the same name. An old owner is then matched with the new owner in the same
+/// target, or else with one that applies the same directories.
 fn successors(before: &[Owner<'_>], after: &[Owner<'_>]) -> Vec<Option<usize>> {
     let mut free: HashMap<ObjectId, Vec<usize>> = HashMap::new();
     after.iter().enumerate().for_each(|(index, owner)| free.entry(owner.object.id()).or_default().push(index));

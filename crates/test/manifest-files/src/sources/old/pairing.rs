@@ -1,7 +1,8 @@
 //! Decides which old [target](crate::target) each new target replaces.
 //!
 //! Targets are paired first by path, and then by the objects that they share. An object may move from one target to
-//! another. The object's old version is then moved too, so that the object does not count as deleted.
+//! another. The object's old version is then moved to the matching old target, so that the object does not count as
+//! deleted.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -115,8 +116,8 @@ pub fn pair(new: Side, old: Side, to_new: impl Fn(&str) -> PathBuf) -> Vec<Pair>
     pairs
 }
 
-/// Looks up `target` in `gaps`, and returns why it could not be read. For `apps (HelmRelease web)`, a failure to read
-/// its parent `apps` counts too.
+/// Returns why `target` or one of its parents could not be read. For example, `apps` is the parent of
+/// `apps (HelmRelease web)`.
 pub fn gap_around<'a>(target: &Target, gaps: &'a Gaps) -> Option<&'a String> {
     let mut key = TargetKey::of(&target.name);
     while !gaps.contains_key(&key) {
@@ -217,7 +218,8 @@ fn follow_moved_objects(pairs: &mut [Pair]) {
     };
     let workloads: Vec<HashSet<ObjectId>> = pairs.iter().map(workloads_of).collect();
     for (pair, own) in pairs.iter_mut().zip(&workloads) {
-        // Targets that define the same workload are different environments, so nothing moves between them.
+        // Targets that define the same workload are different environments. An object that leaves one of them is
+        // deleted, even if it appears in another.
         let may_share_cluster = |other: &usize| own.is_disjoint(&workloads[*other]);
         let Previous::Known(old) = &mut pair.previous else { continue };
         let after: HashSet<ObjectId> = pair.new.ids().collect();

@@ -1,7 +1,7 @@
 //! Prepares the old and the new version of each [target](crate::target) for the test.
 //!
-//! Each chart is rendered as an upgrade. Each target also *borrows* objects: it gets copies of the objects that it
-//! needs from other targets. An example is its Namespace.
+//! Each chart is rendered as an upgrade. Each target also *borrows* the objects that it needs, such as its Namespace:
+//! it gets copies of them from other targets.
 
 use std::collections::HashMap;
 
@@ -44,7 +44,8 @@ async fn render_upgrade(pair: &mut Pair, redeploy: Redeploy, tree: &OldTree) {
         Ok(lost) => pair.new.lost_values = lost,
         Err(error) => pair.new.assumptions.push(format!("the chart still reads all of your values: {error:#}")),
     }
-    // If the tested commits edit the chart itself, their author knows what changed. Do not examine such a chart.
+    // Check how a new chart treats the user's existing values. Skip this check if the tested commits edit the chart
+    // itself, because their author knows what changed.
     let is_edited = tree.is_revision() && matches!(&pair.new.input, Input::Chart(chart) if chart.path.is_dir());
     if !is_edited && let Err(error) = helm::examine_new_chart(&mut pair.new, old, workspace).await {
         pair.new.assumptions.push(format!("the new chart keeps your settings: {error:#}"));

@@ -1,5 +1,5 @@
-//! Finds the changes that the tests of the remaining [targets](crate::target) would miss. One kind is a removed input.
-//! The other is a change to a *sync object*: an `Application` or a Flux `Kustomization` that applies a directory.
+//! Finds the changes that the tests of the new [targets](crate::target) would miss: removed manifests, and changes to
+//! sync objects. A *sync object* is an `Application` or a Flux `Kustomization` that applies a directory.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::Path;

@@ -28,7 +28,7 @@ pub struct Comparison {
     pub new: Version,
     pub old: Version,
     pub tree: OldTree,
-    /// The jobs that are not rendered, because they have the same input in both versions.
+    /// The charts and overlays that are not rendered, because they have the same input in both versions.
     identical: Vec<IdenticalJob>,
     /// The values files of each new chart, by the name of its target.
     pub values: HashMap<String, Vec<PathBuf>>,
@@ -66,7 +66,7 @@ impl Comparison {
         Ok(comparison)
     }
 
-    /// Renders the waiting jobs whose result is needed.
+    /// Renders the pending charts and overlays (*jobs*). An unchanged job is rendered only if its result is needed.
     async fn render(&mut self) -> anyhow::Result<()> {
         if self.new.jobs.is_empty() && self.old.jobs.is_empty() {
             return Ok(());
@@ -76,7 +76,7 @@ impl Comparison {
             self.restore_dependencies().await;
         }
         self.set_identical_jobs_aside();
-        // The order matters for timestamps; see `helm::stabilize`.
+        // Render the new version first. `helm::stabilize` relies on this order to detect the timestamps in a chart.
         self.new.render(Role::New, &self.tree.workspace).await?;
         self.old.render(Role::Old, &self.tree.workspace).await?;
         self.render_identical(|it| it.print.affects_others).await?;
@@ -124,8 +124,7 @@ impl Comparison {
         self.old.jobs.retain(|job| !identical.contains(&job.name));
     }
 
-    /// Drops the expansion failure of each unchanged `ApplicationSet`. A set with a changed input file counts as
-    /// changed.
+    /// Ignores an `ApplicationSet` that fails to expand in both versions, if the set and its input files are unchanged.
     fn set_unchanged_sets_aside(&mut self) {
         let old: HashMap<TargetKey, _> = self.old.sets.iter().map(|it| (TargetKey::of(it.0), it)).collect();
         for (name, set) in &self.new.sets {
@@ -161,8 +160,8 @@ impl Comparison {
             offered.map(|document| &document.json).collect::<HashSet<_>>()
         });
         let changed: Vec<String> = new.symmetric_difference(&old).map(|object| scope_of(object).to_owned()).collect();
-        // The namespace of a release is known without rendering it. Skip the release if no changed object affects that
-        // namespace. This check avoids most downloads of charts.
+        // The namespace of a Flux or Argo CD release is known before rendering. Skipping the releases in unaffected
+        // namespaces avoids most downloads of charts.
         let may_be_affected = |job: &Job| match &job.source {
             Source::Release(release) => {
                 let installation = release.installation.as_ref();

@@ -17,8 +17,7 @@ use crate::sources::request::Discovery;
 use crate::sources::workload::items;
 use crate::target::{Document, Input, OtherVersion, Target, TargetKind};
 
-/// The kinds that are always read from the cluster, by API version. The new version need not have objects of these
-/// kinds.
+/// The kinds that are read from the cluster even if the manifests have no such objects, grouped by API version.
 const USUAL_KINDS: [(&str, &[&str]); 8] = [
     ("v1", &["ConfigMap", "PersistentVolumeClaim", "Service", "ServiceAccount"]),
     ("apps/v1", &["DaemonSet", "Deployment", "StatefulSet"]),
@@ -63,7 +62,7 @@ impl Collection {
         Self { api_version: api_version.to_owned(), kind: kind.to_owned(), namespace: namespace.to_owned() }
     }
 
-    /// Returns whether a comparison is meaningless without these objects.
+    /// Returns whether these objects must be readable to compare the manifests with the cluster.
     #[must_use]
     pub fn is_essential(&self) -> bool {
         self.api_version == "apps/v1" || self.kind == "Service"
@@ -130,7 +129,7 @@ pub async fn attach(found: &mut Discovery, listings: &Listings) -> anyhow::Resul
 /// Returns whether a target is exactly what was last applied to the cluster.
 fn is_applied(target: &Target) -> bool {
     let Some(OtherVersion::Running(running)) = &target.other_version else { return false };
-    // kubectl adds the namespace and empty annotations to what it records.
+    // kubectl adds the namespace and an empty `annotations` map to the last applied configuration.
     let without_additions = |document: &Document| {
         let mut json = document.json.clone();
         if let Some(metadata) = json.get_mut("metadata").and_then(Value::as_object_mut) {
@@ -144,8 +143,8 @@ fn is_applied(target: &Target) -> bool {
     objects(target) == objects(running)
 }
 
-/// Returns the live objects that `target` defines. Also returns the unclaimed live objects of the same [`Owner`], and
-/// adds them to `claimed`.
+/// Returns the live objects that `target` defines. Also returns the other live objects of the target's [`Owner`],
+/// unless they are already in `claimed`, and adds them to `claimed`.
 fn select<'a>(
     target: &Target,
     live: &'a BTreeMap<ObjectId, Document>,

@@ -78,7 +78,7 @@ async fn targets_are_paired_by_path_and_then_by_objects() {
         (vec![("old/a/w.yaml", broken), ("new/a/w.yaml", web)], vec!["a: ? -> web", "the upgrade of a is skipped"]),
         (vec![("old/a/w.yaml", web), ("new/a/w.yaml", broken)], vec!["a: ? -> "]),
         (vec![("old/a/w.yaml", broken), ("new/a/w.yaml", broken)], vec![]),
-        // Identical inputs are not rendered. These two would fail if they were.
+        // Identical inputs are not rendered. Rendering this chart or this kustomization would fail.
         (vec![("old/a/Chart.yaml", "{}"), ("new/a/Chart.yaml", "{}")], vec!["a is unchanged"]),
         (vec![("old/a/kustomization.yaml", "a: b"), ("new/a/kustomization.yaml", "a: b")], vec!["a is unchanged"]),
     ] {

@@ -26,7 +26,7 @@ pub struct OldTree {
     /// The temporary directory with the exported git revision; `None` if the old version is not a revision.
     pub(super) export: Option<PathBuf>,
     counterparts: Vec<Counterpart>,
-    /// The old paths that cannot be paired with the new paths, because the two lists differ in length.
+    /// The `--from` paths, if their number differs from the number of tested paths. They cannot be paired then.
     unmatched: Vec<PathBuf>,
     /// For each tested path that the old version lacks, the paths from which it was moved. All paths are absolute.
     moved: HashMap<PathBuf, BTreeSet<PathBuf>>,
@@ -106,15 +106,16 @@ impl OldTree {
         let named = named.filter(|path| path.is_file()).map(|path| paths::absolute(path));
         let mut named: HashSet<PathBuf> =
             named.chain(touched.iter().filter(|path| appearance::may_be_manifest(path)).cloned()).collect();
-        // A command may read any file, so export the whole repository if commands are allowed.
+        // A command that generates manifests may read any file. If such commands are allowed, export the whole
+        // repository.
         named.extend(boundary.allows_commands.then(|| git.root.clone()));
         let export = tree.workspace.directory()?;
         git.export(&commit, &named, &export, boundary, &tree.workspace).await?;
         tree.touched = Some(touched);
-        // Permit the export's parent directory, because the subcharts of old charts are downloaded there too.
+        // Allow reading the export's parent directory, because the subcharts of old charts are downloaded there.
         tree.boundary = boundary.with(export.parent());
         // An empty `.git` marks the export as a repository root. Squall then does not look above the export for
-        // `.gitignore` files, the project file or charts.
+        // `.gitignore` files, `squall.yaml` or charts.
         fs::create_dir(export.join(".git")).context("writing to the temporary directory")?;
         tree.counterparts.push(Counterpart { new: git.root.clone(), old: export.clone() });
         tree.export = Some(export);
@@ -151,7 +152,8 @@ impl OldTree {
         let ancestors: HashSet<&Path> = self.ignored.iter().flat_map(|path| path.ancestors().skip(1)).collect();
         let inputs = ancestors.into_iter().flat_map(|directory| kustomize::inputs_of(directory, &self.boundary));
         for input in inputs.filter(|input| self.is_ignored(input)) {
-            // A generated manifest may well have changed, so its current version must not stand in for the old one.
+            // Do not copy a git-ignored manifest with workloads. It is generated, and its old version may have been
+            // different.
             let is_manifest = squall_client::files::text(&input).is_ok_and(|text| text.contains("containers"));
             if let Some(old) = self.to_old(&input).filter(|old| !is_manifest && self.is_free_in_export(old)) {
                 fs::create_dir_all(old.with_file_name(""))?;
@@ -182,7 +184,7 @@ impl OldTree {
         paths::shorten(&self.counterparts.iter().find_map(in_new).unwrap_or(path))
     }
 
-    /// Converts the new version's requests into requests for the old version.
+    /// Rewrites the paths in `requests`, so that they point into the old version.
     #[must_use]
     pub fn relocate(&self, mut requests: Vec<Request>) -> Vec<Request> {
         if !self.unmatched.is_empty() {

@@ -168,8 +168,8 @@ impl<'a> Search<'a, '_> {
             return None;
         }
         let expected = by_key(parent, key);
-        // The schema of a custom resource is not known here, and most of its string fields accept anything. So skip its
-        // `Text` fields.
+        // Skip the `Text` fields of a custom resource. Its schema is unknown here, and most such fields accept any
+        // string.
         (expected != Expected::Text || is_built_in(self.document)).then_some(expected)
     }
 }

@@ -83,8 +83,8 @@ fn is_object(document: &Document) -> bool {
     is_meant && !is_tool_configuration(document)
 }
 
-/// Returns whether a file is an unrendered template. Template syntax in annotations or in ConfigMap data does not
-/// count, because it is meant for a program in the cluster.
+/// Returns whether a file is an unrendered template. Template syntax in annotations or in ConfigMap data is ignored,
+/// because it is meant for a program in the cluster.
 fn is_template(text: &str, objects: &[&Document], errors: &[SyntaxError]) -> bool {
     let has_directive = |line: &str| ["{{", "{%", "<%"].iter().any(|marker| line.contains(marker));
     let lines: Vec<&str> = text.lines().collect();

@@ -69,8 +69,8 @@ pub fn read(entry: &Entry, request: &Request) -> Content {
         match classify::classify(&entry.path, &text, &documents, &errors) {
             Class::Manifest => documents.retain(|document| !classify::is_tool_configuration(document)),
             Class::Template | Class::Generator => return unrendered(file, &text),
-            // If a `---` is missing, the inert object may have overwritten a real manifest. Keep the file, so that the
-            // error is reported.
+            // If a `---` is missing, the keys of this object may have overwritten those of a real manifest. Keep the
+            // file, so that the missing `---` is reported.
             Class::Inert(_) if !separators::missing(&text).is_empty() => documents.clear(),
             Class::Inert(reason) => return Content::Inert(reason),
             Class::Other => return Content::Other,

@@ -14,7 +14,7 @@ use super::unit::{Unit, identity};
 /// The units of one target.
 #[derive(Debug, Default)]
 pub struct Group {
-    /// The indexes of the units that belong to this group only.
+    /// The indexes of the group's own units. No unit is a member of two groups.
     pub members: BTreeSet<usize>,
     /// The indexes of the units that this group borrows. Such a unit has no workloads, and other groups may use it too.
     /// An example is the shared configuration of `dev` and `prod`.
@@ -29,8 +29,8 @@ struct Groups {
     group_of: Vec<usize>,
 }
 
-/// Merges units into groups. The user may name both files and directories. The named files then join the group of each
-/// directory in `named_directories`.
+/// Merges units into groups. If the user named both files and directories, the named files are merged with the group of
+/// each directory in `named_directories`.
 pub fn group<'a>(units: &'a [Unit], named_directories: &[PathBuf], namespace: &'a str) -> Vec<Group> {
     let identities = |unit: &'a Unit| unit.documents().filter_map(|document| identity(document, namespace));
     let single_unit_group =
@@ -97,8 +97,8 @@ impl Groups {
 
     /// Returns the unit that represents `directory`.
     ///
-    /// This is the unit with the directory's own files. A directory without files is represented by the first unit
-    /// below it. If the units below such a directory form several groups, the result is `None`.
+    /// This is the unit with the directory's own files. If there is no such unit, it is the first unit below the
+    /// directory, provided that all units below the directory are in one group.
     fn main_unit(&self, units: &[Unit], directory: &Path) -> Option<usize> {
         let directory = directory.strip_prefix(".").unwrap_or(directory);
         let is_below = |index: &usize| !units[*index].is_named && units[*index].path.starts_with(directory);

@@ -12,9 +12,10 @@ use super::unit::Unit;
 use crate::sources::references::{self, Reference};
 use crate::target::Document;
 
-/// The search for a referenced object examines this many definitions before the referring unit, and as many after it.
+/// Limits the search for a referenced object, which many units may define.
 ///
-/// Units are sorted by path, so these definitions are in nearby directories. The limit keeps the search linear.
+/// Only this many definitions are examined on each side of the referring unit. They are in nearby directories, because
+/// units are sorted by path. The limit keeps the search linear.
 const WINDOW: usize = 64;
 /// The kinds that many independent apps use.
 const SHARED_KINDS: [&str; 5] =
@@ -26,7 +27,7 @@ const NAMESPACE_WIDE_KINDS: [&str; 3] = ["Namespace", "ResourceQuota", "LimitRan
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Link {
     distance: Distance,
-    /// The index of the unit that needs the provider.
+    /// The index of the unit that needs an object.
     pub consumer: usize,
     /// The index of the unit that provides the needed object.
     pub provider: usize,
@@ -119,8 +120,8 @@ impl<'a> Linker<'a> {
             } else if self.units[unit].has_workloads {
                 self.join(unit, nearest.first().copied());
             } else {
-                // This unit has no workloads. It holds an autoscaler or an Ingress, for example. Link it to the nearest
-                // definition of the referenced object, or to all equally near definitions.
+                // A unit without workloads holds an autoscaler or an Ingress, for example. Link it to all of the
+                // nearest units that define the referenced object.
                 self.serve(unit, &nearest);
             }
         }
@@ -163,8 +164,8 @@ impl<'a> Linker<'a> {
                 let document = parent.document;
                 let namespace =
                     if document.kind() == "Namespace" { document.name() } else { document.namespace_or("") };
-                // If the parent directory has workloads of its own, its namespace may be meant only for them. Then
-                // require an exact match.
+                // If the parent directory has workloads of its own, its namespace may be meant only for them. Then link
+                // a unit only if its namespace matches exactly.
                 let is_open = namespace.is_empty() || namespaces.contains("");
                 namespaces.contains(namespace) || is_open && !self.units[parent.unit].has_workloads
             };
@@ -189,8 +190,8 @@ impl<'a> Linker<'a> {
         }
     }
 
-    /// Returns the nearest units that have a matching definition. Returns no units if `unit` has such a definition
-    /// itself.
+    /// Returns the nearest units that define an object with `key` that passes `matches`. Returns no units if `unit`
+    /// defines such an object itself.
     fn nearest(&self, unit: usize, key: &Key<'a>, matches: impl Fn(&Document) -> bool) -> Vec<usize> {
         let all = self.index.get(key).map_or(&[][..], Vec::as_slice);
         let position = all.partition_point(|definition| definition.unit < unit);

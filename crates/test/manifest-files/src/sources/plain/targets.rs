@@ -91,8 +91,8 @@ fn target(group: &Group, units: &[Unit], request: &Request) -> Target {
 
 /// Returns the name of a group's target.
 ///
-/// The name is usually the common parent of the group's directories. That parent may also contain another group. The
-/// name is then the group's first directory with workloads.
+/// The name is usually the common parent of the group's directories. If that parent also contains another group, the
+/// name is this group's first directory with workloads.
 fn name(group: &Group, units: &[Unit]) -> String {
     let members: Vec<&Unit> = group.members.iter().map(|member| &units[*member]).collect();
     if let [only] = members[..]

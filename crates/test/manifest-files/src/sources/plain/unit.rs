@@ -9,8 +9,8 @@ use super::file::ManifestFile;
 use crate::sources::workload;
 use crate::target::Document;
 
-/// Two files in a directory, such as `install.yaml` and `install-ha.yaml`, count as alternatives if they have at least
-/// this many objects in common.
+/// Two files in a directory, such as `install.yaml` and `install-ha.yaml`, are tested separately as *alternatives* if
+/// they have at least this many objects in common.
 ///
 /// One of those objects must be a workload. A smaller overlap is more likely an accidental duplicate.
 const MIN_SHARED_BY_ALTERNATIVES: usize = 3;
