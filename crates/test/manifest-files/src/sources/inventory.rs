@@ -89,8 +89,8 @@ impl Inventory {
         jobs.chain(self.targets.iter_mut().map(|target| &mut target.name))
     }
 
-    /// Adds the files that the user named. If the files have no workloads, their objects are added to each chart or
-    /// kustomization that the user named.
+    /// Adds the manifest files that the user named on the command line. If the files have no workloads, their objects
+    /// are added to each chart or kustomization that the user named.
     fn add_named_files(&mut self, mut named: Target) {
         if named.documents.iter().any(workload::is_workload) || !self.jobs.iter().any(Job::is_named) {
             self.targets.push(named);

@@ -22,7 +22,8 @@ pub struct Job {
     /// Extra objects for the resulting target. For example, in `squall test chart secret.yaml`, the file supplies a
     /// Secret that the chart expects to exist.
     pub supplement: Option<Arc<Target>>,
-    /// Whether the user named only this source. It is then a usage error if Helm or kustomize is not installed.
+    /// Whether this source is the only one on the command line. It is then a usage error if Helm or kustomize is not
+    /// installed.
     pub is_alone: bool,
 }
 
@@ -41,7 +42,7 @@ pub enum Source {
 }
 
 impl Job {
-    /// Returns a job without a supplement.
+    /// Returns a job that renders `source`, with no extra objects.
     pub fn new(name: String, source: Source, request: &Arc<Request>) -> Self {
         Self { name, source, request: Arc::clone(request), supplement: None, is_alone: false }
     }
@@ -55,10 +56,11 @@ impl Job {
         }
     }
 
-    /// Returns whether the job can be postponed until the Flux settings are known.
+    /// Returns whether the job can be postponed until Squall knows whether Flux or Argo CD builds its overlay with
+    /// settings such as patches.
     ///
     /// Only an overlay with a `HelmRelease` can wait. An overlay that the user named never waits. Neither does an
-    /// overlay with a possible source of settings, such as a ConfigMap.
+    /// overlay that may itself supply settings, for example in a ConfigMap.
     pub fn can_wait(&self) -> bool {
         let Source::Overlay(overlay) = &self.source else { return false };
         let has_settings =

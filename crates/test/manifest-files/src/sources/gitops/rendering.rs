@@ -76,7 +76,7 @@ async fn render_chart(
     Ok(target)
 }
 
-/// Returns a file for each layer of values. Inline values and files from the chart's archive are written to
+/// Returns the values files to pass to Helm. Inline values and files from the chart's archive are written to
 /// `directory`.
 fn write_values(installation: &Installation, chart: &Path, directory: &Path) -> anyhow::Result<Vec<PathBuf>> {
     let needs_archive = installation.values.iter().any(|values| matches!(values, Values::Packaged { .. }));

@@ -62,8 +62,8 @@ impl<'a> Catalog<'a> {
 }
 
 impl Roots {
-    /// Returns the candidate roots. The directory on the command line comes first, because it may be a copy of a
-    /// repository. The enclosing git repository comes second.
+    /// Returns the candidate roots. The directory on the command line comes first, because it may be the root of a
+    /// copied repository. The enclosing git repository comes second.
     pub fn of(request: &Request) -> Self {
         let repository_of = |path: &Path| {
             paths::absolute(path).ancestors().find(|directory| directory.join(".git").exists()).map(paths::shorten)

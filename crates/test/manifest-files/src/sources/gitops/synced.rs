@@ -31,7 +31,7 @@ pub struct Synced {
     pub path: PathBuf,
     /// Whether the directory has a kustomization file.
     pub is_overlay: bool,
-    /// Whether the tool also searches the subdirectories for manifests.
+    /// Whether Flux or Argo CD also searches the subdirectories for manifests.
     pub is_recursive: bool,
     /// The namespace for objects that do not specify one.
     pub namespace: Option<String>,
@@ -91,7 +91,7 @@ impl Synced {
 
 fn of_source(application: &Document, source: &Value, scope: &Scope<'_>) -> Option<Synced> {
     let path = scope.roots.directory(source["path"].as_str()?).filter(|path| !helm::is_chart(path))?;
-    // Ignore an unreadable override file here, because `argo::read` reports it.
+    // An `.argocd-source` file can override the settings. Do not report an unreadable one, because `argo::read` does.
     let (source, files) = argo::with_overrides(application, source, scope).ok()?;
     let is_filtered = ["include", "exclude"].iter().any(|field| scalar(&source["directory"][field]).is_some());
     let is_other_type = ["chart", "helm", "plugin"].iter().any(|field| source.get(field).is_some());
@@ -156,8 +156,8 @@ fn of_kustomization(object: &Document, scope: &Scope<'_>) -> Option<Synced> {
     for field in ["namePrefix", "nameSuffix"] {
         result.set(field, spec[field].clone());
     }
-    // The kustomization file may set the same image. `*` keeps that file's name or version where the Flux object sets
-    // none.
+    // The Flux object and the kustomization file may both override an image. If the Flux object omits the new name or
+    // version, write `*`, which keeps the value from the file.
     let images = items(spec, "/images").iter().map(|own| {
         let version = own.get("newTag").or(own.get("digest")).is_none().then_some("*");
         let mut image = json!({"newName": "*"});

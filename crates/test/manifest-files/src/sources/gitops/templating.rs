@@ -15,8 +15,8 @@ use crate::sources::workspace::Workspace;
 const MAX_BYTES: usize = 32 << 20;
 /// What a Go template prints for a missing parameter.
 const NO_VALUE: &str = "<no value>";
-/// A Helm template that evaluates the Go templates `0`, `1` and so on. It prints one document of results for each set
-/// of parameters.
+/// A Helm template that evaluates the templates of an `ApplicationSet`, which are defined under the names `0`, `1` and
+/// so on. It prints one document of results for each set of parameters.
 const DRIVER: &str = r#"
 {{- define "normalize" }}{{ regexReplaceAll "[^-a-z0-9.]" (lower .) "-" | trunc 253 | trimAll "-." }}{{ end }}
 {{- $input := .Files.Get "input.json" | fromJson }}

@@ -41,11 +41,11 @@ pub struct UntestedSync {
 }
 
 /// Sets the deploy tool of each [target](crate::target), except for charts. `others` has the absolute paths of the
-/// unrendered targets.
+/// targets that were found but not rendered.
 ///
-/// Also removes each `Application` and Flux `Kustomization` from its target, and returns the untested ones. The objects
-/// in `built` count as tested, because they have targets of their own. Each entry of `built` is a pair: the name of the
-/// target that defines the object, and the object's ID.
+/// Also removes each `Application` and Flux `Kustomization` from its target, and returns those whose manifests are not
+/// tested as deployed. The objects in `built` are never returned, because their manifests have separate targets. Each
+/// entry of `built` has the name of the target that defines the object, and the object's ID.
 pub fn infer_tools(
     targets: &mut [Target],
     requests: &HashMap<String, Arc<Request>>,

@@ -1,5 +1,5 @@
-//! Makes `helm template` behave like a real upgrade. The chart sees a cluster for `lookup`, a later revision, and a
-//! later time.
+//! Makes `helm template` behave like a real upgrade. `lookup` finds the installed objects, the release has a higher
+//! revision, and `now` returns a later time.
 //!
 //! Squall copies the chart, and adds a template that holds the installed objects. Each call of `lookup` is rewritten to
 //! read that template. Helm therefore needs no connection, and the chart cannot reach a real cluster.
@@ -16,7 +16,8 @@ use crate::sources::contents::Contents;
 use crate::sources::workload::items;
 use crate::target::{Document, Target, TargetKind};
 
-/// The start of the error for a `lookup` of an unknown object. The object's name and a semicolon follow.
+/// The prefix of the error message when a chart looks up an object outside its release. The object's name and a
+/// semicolon follow the prefix.
 pub const FOREIGN_LOOKUP: &str = "squall: lookup outside the release: ";
 const LOOKUP: Replacement<'_> =
     Replacement { function: "lookup", head: "list", tail: " | include `squall.lookup` | fromJson " };
@@ -75,8 +76,8 @@ pub fn follow(chart: &mut Contents, installed: &Target, known: Option<&[String]>
 /// Sets `.Release.Revision` to 2.
 pub fn set_second_revision(chart: &mut Contents) {
     let template = "{{ $_ := set .Release `Revision` 2 }}".to_owned();
-    // Helm renders the deepest template first, and all charts share `.Release`. So put this template deeper than all
-    // others.
+    // This template must run before all others. Helm renders the most deeply nested file first, so use the deepest
+    // directory. Subcharts see the change too, because they share `.Release`.
     let depth = chart.files.keys().map(|path| path.iter().count()).max().unwrap_or(0);
     let directories: PathBuf = std::iter::repeat_n("z", depth).collect();
     chart.files.insert(Path::new("templates").join(directories).join("squall.yaml"), template.into_bytes());

@@ -1,5 +1,5 @@
-//! Copies a chart into a temporary directory. Helm is given only such copies. In the original, Helm would follow any
-//! symbolic link, and would let a chart at the root of a repository read `.git`.
+//! Copies a chart into a temporary directory. Helm is given only such copies. Given the original chart, Helm would
+//! follow any symbolic link. A chart at the root of a repository could also read `.git`.
 
 use std::path::{Path, PathBuf};
 

@@ -44,8 +44,8 @@ pub async fn explain_error(new: &mut Target, old: &Target, workspace: &Workspace
     Ok(())
 }
 
-/// Reverts one hunk of `new` at a time, and describes the hunk that causes the error. For each attempt, `prepare` takes
-/// the edited chart and returns the inputs for Helm.
+/// Reverts one hunk of `new` at a time, and describes the hunk that causes the error. `prepare` turns each edited chart
+/// into the inputs for Helm.
 pub async fn find(
     new: &Contents,
     old: &Contents,
@@ -86,7 +86,8 @@ fn is_shared(path: &Path) -> bool {
 fn hunks<'a>(new: &'a Contents, old: &'a Contents) -> Vec<Hunk<'a>> {
     let mut all = Vec::new();
     for (path, bytes) in new.files.iter().filter(|(path, _)| circumstances::is_source(path)) {
-        // A new file has no diff, so treat each line that calls `indent` or `nindent` as a hunk.
+        // A new file has no diff. Treat each line that calls `indent` or `nindent` as a hunk instead, because wrong
+        // indentation can make the YAML invalid.
         if let (None, Ok(new_text)) = (old.files.get(path), str::from_utf8(bytes)) {
             let blocks = new_text.lines().enumerate().filter(|(_, line)| line.contains("indent ") && !is_shared(path));
             all.extend(blocks.map(|(at, _)| Hunk {

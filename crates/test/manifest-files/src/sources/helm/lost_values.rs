@@ -1,8 +1,8 @@
 //! Finds the user's values that a new version of a chart ignores. Helm accepts unknown keys. If the chart renames a
 //! key, the user's value silently gives way to the default.
 //!
-//! A value is lost if Helm's output does not depend on it. The text of the templates is used only to choose which
-//! values are tried first.
+//! A value that affected the old version is *lost* if it has no effect on the new version's output, or if its text has
+//! disappeared from one of the objects. The text of the templates is used only to choose which values are tried first.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -21,7 +21,7 @@ use crate::sources::tool::Outcome;
 use crate::sources::workspace::Workspace;
 use crate::target::{ChartInput, HelmOptions, Input, LostValue, Target};
 
-/// The maximum number of values that are ranked as candidates.
+/// The maximum number of values from which to choose the ones to try.
 const MAX_VALUES: usize = 1_000;
 /// The maximum number of values that are tried. Each takes one rendering, or a few if it seems to be lost.
 const MAX_TRIED: usize = 8;
@@ -148,7 +148,7 @@ fn leaves<'a>(value: &'a Value, pointer: &str) -> Vec<(String, &'a Value)> {
 }
 
 /// Searches the rendered objects for each string inside `value`. If an object contains the string in `old` but not in
-/// `new`, returns the object's kind and name. A string that has moved to another object does not count.
+/// `new`, returns the object's kind and name. A string that has only moved to another object is ignored.
 fn losing_object(value: &Value, old: &Chart, new: &Chart) -> Option<String> {
     match value {
         Value::Array(items) => items.iter().take(MAX_TRIED).find_map(|item| losing_object(item, old, new)),

@@ -92,7 +92,8 @@ fn is_definition(path: &Path) -> bool {
     is_in_chart && (path.ends_with("Chart.yaml") || path.ends_with("requirements.yaml"))
 }
 
-/// Returns the next patch version. A name such as `latest` stays the same in every release.
+/// Returns the next patch version. A version without digits, such as `latest`, is kept, because it does not change
+/// between releases.
 fn next_patch(version: &str) -> String {
     let (core, suffix) = version.split_at(version.find(['-', '+']).unwrap_or(version.len()));
     let is_numeric = core.trim_start_matches('v').split('.').all(|part| part.parse::<u32>().is_ok());

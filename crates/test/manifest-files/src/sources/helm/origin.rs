@@ -80,8 +80,8 @@ impl Origins {
     }
 
     fn file_of(&self, source: &str) -> Option<PathBuf> {
-        // The first component is the name of the chart, which may differ from that of its directory. A template can
-        // print a fake `# Source:` line, so the path is untrusted.
+        // `source` starts with the chart's name, which may differ from the name of its directory. A template can print
+        // a fake `# Source:` line, so the path is untrusted.
         let file = source.split_once('/').map(|(_, inner)| self.chart.join(inner));
         file.filter(|file| file.is_file() && self.boundary.permits(file))
     }
@@ -107,7 +107,7 @@ impl Origins {
     }
 }
 
-/// Whether a source such as `web/charts/db/crds/a.yaml` is in the directory `crds` of its chart or subchart.
+/// Whether a path such as `web/charts/db/crds/a.yaml` is in the directory `crds` of its chart or subchart.
 pub fn is_in_crds(source: &str) -> bool {
     source.split('/').skip(1).step_by(2).find(|directory| *directory != "charts") == Some("crds")
 }

@@ -54,8 +54,8 @@ async fn run_on_copy(
     output
 }
 
-/// Like [`of_contents`], but with the chart's clock moved forward. Every generated value then differs from that of an
-/// earlier rendering.
+/// Like [`of_contents`], but with the chart's clock moved forward. Timestamps then differ from those of an earlier
+/// rendering, just as random values do.
 pub async fn later(chart: &Contents, request: &Request, workspace: &Workspace) -> anyhow::Result<Vec<Document>> {
     let mut chart = chart.clone();
     circumstances::advance_clock(&mut chart);
@@ -72,8 +72,8 @@ pub fn has_other_objects(installation: &str, upgrade: &str) -> bool {
         || installed.iter().any(|document| document.kind() == "Job" && !upgraded.contains(&describe(document)))
 }
 
-/// Copies the content of Secrets from the installation to the upgrade. The upgrade was rendered without a cluster, so
-/// the chart could not look up the installed Secrets.
+/// Copies the content of Secrets from Helm's output for an installation to `documents`, the objects of an upgrade. The
+/// upgrade was rendered without a cluster, so the chart could not look up the installed Secrets.
 pub fn restore_secrets(documents: &mut [Document], installation: &str) {
     let secrets = parse(installation).into_iter().filter(|it| it.kind() == "Secret");
     let mut installed: HashMap<_, _> = secrets.map(|it| (it.json["metadata"].clone(), it.json)).collect();

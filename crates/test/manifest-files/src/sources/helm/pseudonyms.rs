@@ -76,8 +76,8 @@ impl Pseudonyms {
         let count = self.numbers.len();
         let number = *self.numbers.entry(word.to_owned()).or_insert(count);
 
-        // Capital letters can make a name invalid. Use capitals in the replacement too, so that it does not hide that
-        // error.
+        // If the random word has capitals, so does its replacement. Capitals can make a name invalid, and the
+        // replacement must not hide that error.
         let has_capital = word.bytes().chain(again.bytes()).any(|byte| byte.is_ascii_uppercase());
         let letters = if has_capital { b"ABCDEF" } else { b"abcdef" };
         let alphabet: &[u8] = if is_number { b"12345" } else { letters };

@@ -91,7 +91,8 @@ impl RemoteChart {
 
     async fn download(&self, arguments: Vec<String>, directory: &Path) -> anyhow::Result<()> {
         let Err(error) = pull(arguments, directory).await else { return Ok(()) };
-        // Retry with the repository's name. Given a URL, Helm does not send the credentials of `helm repo add`.
+        // Retry with the name that the repository got in `helm repo add`. Given a URL, Helm does not send the
+        // credentials stored for that name.
         let Some(alias) = self.repository_alias().await else { return Err(error) };
         pull(vec![format!("--version={}", self.version), "--".into(), format!("{alias}/{}", self.name)], directory)
             .await

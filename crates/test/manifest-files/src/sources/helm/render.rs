@@ -72,9 +72,9 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
     let tells_apart = |contents: &Contents| contents.mentions(".IsUpgrade") || contents.mentions(".IsInstall");
     let is_told = role != Role::Old && target.tool.is_helm() && copy.unpacked.as_ref().is_ok_and(tells_apart);
     let upgrade = is_told.then(|| as_upgrade(&request));
-    // Without an old version, the test upgrades to a copy of the chart with higher version numbers. Most copies can be
-    // rendered concurrently with the original. Some are rendered afterwards instead, because an upgrade may differ from
-    // an installation, for example through `lookup`.
+    // Without an old version, the test upgrades to a copy of the chart with higher version numbers. Render that copy
+    // concurrently with the original, unless the upgrade may differ from an installation, as with `lookup`. In that
+    // case, `next::target` renders the copy afterwards.
     let early =
         copy.unpacked.as_ref().ok().filter(|it| role == Role::Only && !upgrade::differs_from_installation(&target, it));
     let early = OptionFuture::from(early.map(|contents| next::render(contents, &request, workspace)));
@@ -130,7 +130,7 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
     })
 }
 
-/// Replaces the random values of a rendered chart by fixed ones, and records the resulting objects.
+/// Replaces the random values of a rendered chart by fixed ones, and records the IDs of its objects.
 async fn complete(target: &mut Target, copy: &ChartCopy, request: &Request, workspace: &Workspace) {
     if let Some(contents) = copy.unpacked.as_ref().ok().filter(|contents| volatile::is_generating(contents)) {
         match output::later(contents, request, workspace).await {

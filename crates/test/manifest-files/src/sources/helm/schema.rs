@@ -53,7 +53,7 @@ fn forbidden_reference<'a>(schema: &'a Value, boundary: &Boundary) -> Option<&'a
     match schema {
         Value::Object(fields) => fields.iter().find_map(|(keyword, value)| match value.as_str() {
             Some(url) if REFERENCES.contains(&keyword.as_str()) => (!is_permitted(keyword, url)).then_some(url),
-            // An ID sets the base URL for the references below it.
+            // An ID sets the base URL for the references below it, so a `file:` ID could point them at a file.
             Some(url) if keyword == "$id" || keyword == "id" => url.to_lowercase().starts_with("file:").then_some(url),
             _ => forbidden_reference(value, boundary),
         }),

@@ -121,8 +121,8 @@ fn has_same_effect([upgraded, again]: &[Target; 2], repeated: &Target) -> bool {
 }
 
 impl Upgrade<'_> {
-    /// Returns two copies of the upgraded [target](crate::target), which differ only in their generated values.
-    /// Existing documents keep their indexes, and new ones are appended.
+    /// Returns two copies of the upgraded [target](crate::target), which differ only in their generated values. The
+    /// documents of `self.target` keep their indexes, and those that only the upgrade has are appended.
     pub async fn render(&self) -> anyhow::Result<[Target; 2]> {
         let (chart, request) = self.prepare(None);
         let again = volatile::is_generating(&chart).then(|| output::later(&chart, &request, self.workspace));
@@ -240,7 +240,7 @@ impl Upgrade<'_> {
         (chart, request)
     }
 
-    /// Returns the target with the objects of another rendering.
+    /// Returns a copy of `self.target`, updated with `documents`, the objects of the upgrade.
     fn with_documents(&self, mut documents: Vec<Document>) -> Target {
         let mut target = self.target.clone();
         let (tool, namespace) = (target.tool, &self.target.namespace);

@@ -34,8 +34,9 @@ pub fn has_none(contents: &Contents, first: &str, second: &str) -> bool {
 
 /// Copies the volatile values of `target` to `other`. Does nothing unless `target` is a chart.
 ///
-/// This function finds the volatile values by rendering `target` again. The caller must render `other` after `target`.
-/// Then any timestamp that differs between `target` and `other` also differs in the new rendering.
+/// The caller must have rendered `target` before `other`. This function renders `target` again, to find its volatile
+/// values. Because of this order, a timestamp that differs between `target` and `other` also differs between the two
+/// renderings of `target`.
 pub async fn stabilize(target: &Target, other: &mut Target) -> anyhow::Result<()> {
     let Input::Chart(chart) = &target.input else { return Ok(()) };
     if chart.stable_output.is_some() || other.documents.is_empty() || have_same_objects(target, other) {
@@ -147,9 +148,9 @@ fn copy_fields(first: &Value, again: &Value, other: &mut Value) {
     }
 }
 
-/// Returns whether a configuration file with a volatile line also has a real change.
+/// Returns whether the configuration file `other` differs from `first` in more than its volatile values.
 fn differs_in_stable_line(first: &str, again: &str, other: &str) -> bool {
-    // Generated keys vary in length, and share lines by chance, so their lines cannot be compared.
+    // Generated PEM keys vary in length and may share lines by chance, so they cannot be compared line by line.
     if first.contains("-----BEGIN ") {
         return false;
     }

@@ -1,8 +1,8 @@
 //! Builds a kustomization in a temporary copy. The copy has only the files that the [`Boundary`] permits.
 //!
 //! kustomize reads only the files below a kustomization's directory, and the directories that a kustomization lists.
-//! Squall writes each kustomization file in the copy from its parsed form. So kustomize sees only the entries that
-//! Squall has checked.
+//! Squall writes each kustomization file from its parsed form instead of copying it, so that kustomize sees only the
+//! entries that Squall has checked.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -21,7 +21,7 @@ use crate::sources::{background, paths};
 
 /// The commands that build a kustomization. They are tried in order.
 const BUILDERS: [(Tool, &str); 2] = [(Tool::Kustomize, "build"), (Tool::Kubectl, "kustomize")];
-/// Plugins may read files that no kustomization lists. Such files are copied up to this size.
+/// Plugins may read files that no kustomization lists. Such a file is not copied if it exceeds this size.
 const MAX_UNLISTED_BYTES: u64 = 4 << 20;
 /// The maximum number of files and directories that are searched for the inputs of plugins.
 const MAX_UNLISTED_ENTRIES: usize = 20_000;
@@ -119,7 +119,7 @@ impl Inputs {
             }
             match command.run().await {
                 Outcome::NotInstalled => {}
-                // Without the temporary path, the message is the same in each run.
+                // Remove the temporary path, so that the message does not change between runs.
                 Outcome::Failed(message) => return Ok(Outcome::Failed(message.replace(&*root.to_string_lossy(), ""))),
                 outcome => return Ok(outcome),
             }

@@ -35,7 +35,7 @@ pub struct Kustomization {
     pub customization: Option<Arc<Customization>>,
     /// Whether it has `kind: Component`. A component takes effect only when another kustomization includes it.
     pub is_component: bool,
-    /// Whether the file is itself a template.
+    /// Whether the file looks like an unrendered template: it contains `{{` and is not valid YAML.
     pub is_template: bool,
     /// Whether it configures plugins, which may read any file below its directory.
     pub has_plugins: bool,
@@ -55,7 +55,7 @@ pub struct Kustomization {
     pub links: BTreeMap<PathBuf, PathBuf>,
     /// The resources that are fetched from the network.
     pub remotes: Vec<String>,
-    /// The listed paths that were not read because they are outside the boundary.
+    /// The listed paths that were not read because the [`Boundary`] does not permit them.
     pub refused: Vec<Outside>,
     /// The objects from the resource files and the generators. Only their kind, name and namespace are kept.
     pub objects: Vec<Document>,
