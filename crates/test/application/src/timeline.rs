@@ -1,4 +1,4 @@
-//! The pods and the requests of an application during one event.
+//! The pods and the requests of an application during one event, such as a deploy or a drain.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,7 +19,7 @@ pub struct Timeline {
 pub struct Lane {
     /// The workload, Job, Service or route.
     pub object: ObjectId,
-    /// The name of the pod; `None` for the requests.
+    /// The name of the pod; `None` if the lane shows requests.
     pub pod: Option<String>,
 }
 

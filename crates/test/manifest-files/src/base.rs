@@ -11,11 +11,12 @@ pub struct Base {
     pub name: String,
     /// Whether the old version was read from a cluster. If so, Squall cannot tell which files and fields have changed.
     pub is_cluster: bool,
-    /// The names of the unchanged [targets](crate::target::Target), which are not tested.
+    /// The names of the unchanged [targets](crate::target::Target), such as charts and overlays. They are not tested.
     pub unchanged: Vec<String>,
     /// The values files of the unchanged targets. `--fix` must not edit these files, because no fix was verified for
     /// those targets.
     pub unchanged_values: Vec<PathBuf>,
-    /// The skipped items that do not fail the test, such as an upgrade from an unreadable version.
+    /// The changes that could not be tested, for example because a chart's old version cannot be read. They are
+    /// reported, but do not fail the test.
     pub tolerated: Vec<Skipped>,
 }

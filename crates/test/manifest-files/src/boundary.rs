@@ -1,7 +1,7 @@
 //! Decides which files and servers the input of a test may reach.
 //!
-//! A repository is untrusted: its links, charts, kustomizations and project file can name any path or URL. Only the
-//! command line is trusted. If the repository can influence a path, every read of that path goes through a
+//! A repository is untrusted: its symbolic links, charts, kustomizations and `squall.yaml` can name any path or URL.
+//! Only the command line is trusted. If the repository can influence a path, every read of that path goes through a
 //! [`Boundary`].
 
 use std::fmt::{self, Display};
@@ -21,8 +21,8 @@ const MAX_LINKS: usize = 40;
 pub struct Boundary {
     /// The permitted directories and files, with symbolic links resolved.
     roots: Arc<Vec<PathBuf>>,
-    /// The command line's directories that belong to no project, with symbolic links resolved. A *project* is a git
-    /// repository, or a directory with a project file.
+    /// The directories on the command line that belong to no project, with symbolic links resolved. A *project* is a
+    /// git repository, or a directory with a project file.
     loose_directories: Arc<Vec<PathBuf>>,
     /// The arguments of the command line, as they were typed.
     typed: Arc<Vec<PathBuf>>,
@@ -35,7 +35,7 @@ pub struct Boundary {
 /// The paths on a command line.
 #[derive(Debug, Default)]
 pub struct NamedPaths {
-    /// The manifests to test, and their old versions. The whole project of each path is permitted.
+    /// The manifests to test, and their old versions. Each path also permits the whole project that contains it.
     pub manifests: Vec<PathBuf>,
     /// Other inputs, such as values files. Only these files themselves are permitted.
     pub files: Vec<PathBuf>,
@@ -64,8 +64,8 @@ impl Boundary {
     #[must_use]
     pub fn new(working_directory: &Path, named: &NamedPaths) -> Self {
         let mut boundary = Self::default().with(project_of(working_directory));
-        // A test may read any file in its project, and a home directory holds credentials such as SSH keys. So a home
-        // directory counts as a project only if it has `.git` or a project file.
+        // For manifests outside any project, the working directory may serve as their project. That must not expose the
+        // home directory, which holds credentials such as SSH keys.
         let is_home = std::env::home_dir().is_some_and(|home| resolve(&home).starts_with(working_directory));
         for path in named.manifests.iter().map(|path| working_directory.join(path)) {
             if boundary.has_link_in(&path) || boundary.permits(&path) {
@@ -139,7 +139,7 @@ impl Boundary {
         self.typed.iter().any(|typed| typed == argument)
     }
 
-    /// Returns the command line's directories that belong to no project.
+    /// Returns the directories on the command line that belong to no project.
     #[must_use]
     pub fn loose_directories(&self) -> &[PathBuf] {
         &self.loose_directories

@@ -7,7 +7,7 @@ pub use squall_objects::pointer::{escape, unescape};
 
 use crate::target::Document;
 
-/// The end of the JSON pointer of the grace period in a workload.
+/// The JSON pointer to a workload's grace period ends with this text.
 const GRACE_PERIOD: &str = "/spec/terminationGracePeriodSeconds";
 
 /// A change to the manifests.
@@ -82,7 +82,7 @@ impl Change {
         self.added().is_some_and(|object| object["kind"] == kind)
     }
 
-    /// Returns the same change for the document at another index.
+    /// Returns a copy of the change that applies to the document at `index`.
     #[must_use]
     pub fn for_document(&self, index: usize) -> Self {
         let mut change = self.clone();
@@ -148,7 +148,7 @@ pub fn apply_all<'a>(changes: impl IntoIterator<Item = &'a Change>, documents: &
     moves_in_order(moves).for_each(|change| change.apply(documents));
 }
 
-/// Returns the moves among `changes`, in the order of [`apply_all`].
+/// Returns the moves among `changes`, in the order in which [`apply_all`] applies them.
 pub fn moves_in_order<'a>(changes: impl IntoIterator<Item = &'a Change>) -> impl Iterator<Item = &'a Change> {
     let moves = changes.into_iter().filter_map(|change| {
         let Change::Move { document, from, index, .. } = change else { return None };

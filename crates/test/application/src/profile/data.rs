@@ -39,7 +39,7 @@ pub fn find(new: View<'_>, old: Option<View<'_>>) -> Vec<DataDirectory> {
     }
     if !has_volume(new) && !old.is_some_and(has_volume) {
         // An `emptyDir` shows that the user accepts losing the data. A missing mount may be an oversight. So test a
-        // store only if nothing is mounted at its data directory.
+        // database only if nothing is mounted at its data directory.
         let is_durable = knowledge::image(&new.container().image).is_some_and(|known| known.volume.is_some());
         let path =
             known_directory(new).map(|(path, _)| path).filter(|it| is_durable && new.member.mount_of(it).is_none());
@@ -96,8 +96,9 @@ pub fn find(new: View<'_>, old: Option<View<'_>>) -> Vec<DataDirectory> {
     all
 }
 
-/// Finds a well-known image's `VOLUME` path that lies below one of the container's mounts. The runtime mounts a new
-/// directory at that path, and so hides a part of the container's mount.
+/// Returns the `VOLUME` path of a well-known image, if that path lies below one of the container's mounts.
+///
+/// The container runtime mounts a new directory there, which hides a part of the container's mount.
 pub fn hiding_volume(view: View<'_>) -> Option<&'static str> {
     let volume = knowledge::image(&view.container().image)?.volume.as_deref()?;
     view.member.mount_of(volume).filter(|mount| Path::new(&mount.mount_path) != Path::new(volume)).map(|_| volume)
@@ -151,9 +152,7 @@ fn naming_setting<'a>(view: View<'a>, mount: &VolumeMount) -> Option<&'a Setting
 
 fn known_directory(view: View<'_>) -> Option<(String, Weight)> {
     let (container, settings) = (view.container(), view.settings());
-    // A store's image also contains its client programs. So a container with its own command counts as the server only
-    // if it is the main container, has a Service, and is not a helper. A helper has no persistent volume, although
-    // another container with the same image has one.
+    // A database's image also contains client programs, so a container with its own command may not be the server.
     let executable = container.command.first().or(container.args.first()).filter(|word| !word.starts_with('-'));
     let has_volume = |it: View<'_>| lasting_mounts(it).next().is_some();
     let is_helper = !has_volume(view)
@@ -184,8 +183,8 @@ fn known_directory(view: View<'_>) -> Option<(String, Weight)> {
     is_whole.then_some((path, if is_default { Weight::Certain } else { Weight::IfNew }))
 }
 
-/// Returns how certain it is that a change of volumes loses data. The test cannot see the files of a volume that was
-/// prepared elsewhere. It also cannot tell whether a removed volume is still needed.
+/// Returns how certain it is that a change of volumes loses data. Squall cannot see whether someone has copied the data
+/// to the new volume. It also cannot tell whether a removed volume is still needed.
 fn weight_of_move(new: View<'_>, old: Option<View<'_>>, path: &str) -> Weight {
     let Some((old, before)) = old.and_then(|old| Some((old, old.member.mount_of(path)?))) else {
         return Weight::Certain;

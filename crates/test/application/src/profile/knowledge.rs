@@ -1,4 +1,6 @@
 //! Loads `knowledge.yaml`: facts about well-known images, and word lists that classify settings and commands.
+//!
+//! A *setting* is a container's environment variable, an argument, or a line of a mounted file.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -24,7 +26,8 @@ pub struct Knowledge {
     pub script_endings: Words,
     /// A script with one of these substrings starts a program in the background.
     pub background_commands: Words,
-    /// The images that are named after their command, such as `curl`. The simulated shell implements these commands.
+    /// The images that are named after their command, such as `curl`. Squall's simulated shell implements these
+    /// commands.
     pub entry_points: Words,
     /// A registry probably needs credentials if its host name contains one of these, such as `.azurecr.io`.
     pub private_registries: Words,
@@ -40,8 +43,7 @@ pub struct Knowledge {
     pub task_limits: Words,
     /// A setting holds an address if its name ends in one of these words, such as `host` or `url`.
     pub host_words: Words,
-    /// If a setting's name has one of these words, such as `advertise` or `cors`, the program does not call the
-    /// address.
+    /// Words such as `advertise` or `cors`. In a setting's name, they mark an address that the program does not call.
     pub own_address_words: Words,
     /// The words that mark an address on which the program listens.
     pub listen_words: Words,
@@ -51,7 +53,7 @@ pub struct Knowledge {
     pub data_words: Words,
     /// A setting almost certainly holds a data directory if its name ends in one of these. Separators are ignored.
     pub data_settings: Words,
-    /// The next pod probably needs a volume's files if the volume's name or path has one of these words.
+    /// A replacement pod probably needs a volume's files if the volume's name or path has one of these words.
     pub state_words: Words,
     /// The words in a path that mark disposable files, such as `cache` or `tmp`.
     pub scratch_words: Words,
@@ -90,15 +92,16 @@ pub struct Knowledge {
     pub notifying_commands: Words,
     /// The parts of a script that wait.
     pub waiting_commands: Words,
-    /// The name of a TLS switch may have these words besides `tls`, `ssl` or `https`, as in `TLS_ENABLED`.
+    /// The words that may accompany `tls`, `ssl` or `https` in a setting that turns on TLS, as in `TLS_ENABLED`.
     pub tls_words: Words,
     /// A variable identifies a cluster member if its name ends in one of these, such as `_NODE_ID`.
     pub identity_endings: Words,
     /// A data store reads a variable only at its first start if the variable's name ends in one of these.
     pub initial_endings: Words,
-    /// The durable data stores, as opposed to caches, each with its usual port. The source is general knowledge.
+    /// The durable data stores, as opposed to caches, each with its usual port. The list is from general knowledge.
     pub durable_stores: BTreeMap<String, i32>,
-    /// The images that read a variable `PREFIX_PORT`, each with that prefix. The source is general knowledge.
+    /// Maps an image to the prefix of its port variable, such as `N8N` for `N8N_PORT`. The list is from general
+    /// knowledge.
     pub port_variables: BTreeMap<String, String>,
     /// The default port of each URL scheme.
     pub scheme_ports: BTreeMap<String, u16>,
@@ -117,22 +120,22 @@ pub struct Image {
     pub data_settings: Vec<String>,
     /// The `VOLUME` of the image. A runtime mounts a new directory there, unless the pod has a mount at exactly this path.
     pub volume: Option<String>,
-    /// Whether a major version cannot read the data of another.
+    /// Whether each major version can read only its own data.
     pub has_versioned_data: bool,
-    /// The other directories to which it writes with its default configuration.
+    /// The directories, besides `data`, to which the image writes by default.
     pub writes: Vec<String>,
-    /// Whether it starts as root.
+    /// Whether the image starts as root.
     pub is_root: bool,
     /// The user, if it is not root.
     pub user: Option<i64>,
-    /// A probe needs a quorum if it contains one of these substrings. `None` means that the image's pods form no
-    /// quorum.
+    /// A probe with one of these substrings succeeds only if the pods have a quorum. `None` means that the image's pods
+    /// form no quorum.
     pub quorum_probes: Option<Vec<String>>,
     /// Whether the first member of a new cluster is ready without the others.
     pub starts_alone: bool,
-    /// Whether it keeps its data under its host name by default.
+    /// Whether the image stores its data under the pod's host name by default.
     pub is_named_after_host: bool,
-    /// Whether it refuses to initialize a data directory that is not empty.
+    /// Whether the image requires an empty data directory at its first start.
     pub needs_own_directory: bool,
     source: String,
 }

@@ -1,9 +1,10 @@
 //! Infers what the program in each container does.
 //!
-//! The old version runs in production, so it is known to work. A container that keeps its image is assumed to listen
-//! on the same ports, and to need the same inputs. For any other container, the manifests are assumed to be right.
+//! When a change is tested, the old version of the manifests runs in production, so it is known to work. A container
+//! that keeps its image is assumed to listen on its old ports, and to need its old inputs. For any other container, the
+//! manifests are assumed to be right.
 //!
-//! - `apps` reads the objects that have pods. `settings` reads the configuration of each container.
+//! - `apps` reads the objects that have pods. `settings` reads each container's variables, arguments and mounted files.
 //! - `calls`, `ports`, `needs`, `data` and `work` each infer one aspect, and `program` puts them together.
 //! - `concerns` finds likely problems that the simulation cannot test.
 //! - `knowledge` has the facts about well-known images, and the words that mark a kind of setting.

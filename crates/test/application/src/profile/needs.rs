@@ -1,4 +1,4 @@
-//! Finds the variables, files and rights without which a container does not start.
+//! Finds the variables, files and permissions that a container needs in order to start.
 
 use std::path::Path;
 
@@ -32,8 +32,8 @@ pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts) -> Vec<Need> {
 
 /// Decides whether the container needs a variable that the new version removes. Most variables are optional. A variable
 /// is needed in these cases:
-/// - Another setting still refers to it.
-/// - It holds the address of a deployed dependency.
+/// - Another setting (a variable, an argument or a mounted file) still refers to it.
+/// - It holds the address of a Service in the manifests.
 /// - It is a credential, or it sets a port on which the container must listen.
 fn lost_variable(setting: &Setting, new: View<'_>, old: View<'_>, hosts: &Hosts) -> Option<Need> {
     let (name, settings) = (&setting.name, new.settings());
@@ -69,8 +69,8 @@ fn lost_variable(setting: &Setting, new: View<'_>, old: View<'_>, hosts: &Hosts)
     let called = addresses(setting, old.settings());
     let is_address = called.iter().filter_map(|to| hosts.find(&to.host, &old.app.id.namespace)).any(is_deployed);
     let is_port = || configured(old).any(|(other, port)| std::ptr::eq(other, setting) && expected(new).contains(&port));
-    // A new setting may replace the variable. A renamed variable is no replacement, because the unchanged program does
-    // not read the new name.
+    // A new setting may replace the variable. Merely renaming the variable does not replace it, because the unchanged
+    // program still reads the old name.
     let is_replaced = settings.all.iter().any(|other| {
         old.settings().counterpart(other).is_none()
             && (other.origin != Origin::Variable || other.value != setting.value)
@@ -142,8 +142,8 @@ fn named_files(new: View<'_>, old: Option<View<'_>>) -> Vec<Need> {
     needs.collect()
 }
 
-/// Finds the old mounts whose files are all gone, and returns one file of each. A program might not need the files if
-/// it has changed or has a new setting. The result is then empty.
+/// Returns one file from each old mount whose files are all gone. Returns nothing if the program has changed or has a
+/// new setting, because it might then work without the files.
 fn lost_files(new: View<'_>, old: View<'_>) -> Vec<Need> {
     let (before, after) = (old.settings(), new.settings());
     if !old.has_same_program(new) || after.adds_to(before) {
@@ -158,8 +158,8 @@ fn lost_files(new: View<'_>, old: View<'_>) -> Vec<Need> {
         if was_named || files.iter().any(|(file, _)| after.files.contains_key(*file)) {
             return None;
         }
-        // The loss looks like a mistake unless the volume was removed too, or a whole directory is still mounted there.
-        // In the second case, the program may read the files under their new names.
+        // If the volume or its source was removed too, the loss is probably intended. If a whole directory is still
+        // mounted there, the program may read the files under new names. Any other loss looks like a mistake.
         let is_slip = new.release.objects.contains_key(source)
             && new.app.pod().volumes.iter().any(|volume| volume.name == mount.name)
             && new.member.mount_of(path).is_none_or(|now| !now.sub_path.is_empty() || !mount.sub_path.is_empty());

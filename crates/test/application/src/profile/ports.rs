@@ -14,8 +14,8 @@ use crate::plan::Handler;
 
 type Ports = BTreeSet<u16>;
 
-/// Returns the ports that a container listens on. A port maps to true if a conflict on that port makes the container
-/// fail.
+/// Returns the ports that a container listens on. A port maps to true if the container fails when that port is already
+/// in use.
 pub fn listening(new: View<'_>, old: Option<View<'_>>) -> BTreeMap<u16, bool> {
     if new.member.must_exit {
         return BTreeMap::new();
@@ -74,7 +74,7 @@ pub fn probe_handler(probe: &Probe, new: View<'_>, old: Option<View<'_>>) -> Opt
     })
 }
 
-/// Returns the settings that may configure a listening port, each with its port.
+/// Returns the settings (variables, arguments and lines of files) that may set a listening port, each with its port.
 pub fn configured(view: View<'_>) -> impl Iterator<Item = (&Setting, u16)> {
     let settings = view.settings();
     let remote = settings.all.iter().filter(|it| addresses(it, settings).iter().any(|to| !is_local(&to.host)));
@@ -97,8 +97,8 @@ pub fn configured(view: View<'_>) -> impl Iterator<Item = (&Setting, u16)> {
 }
 
 /// Returns the additional ports that an unchanged program plausibly listens on in the new version. Either a setting
-/// opens such a port, or the old manifests just did not mention it. A changed number in a declaration, a probe or a
-/// Service is not enough to open a port.
+/// opens such a port, or the old manifests just did not mention it. Changing the number in a `containerPort`, a probe
+/// or a Service is not enough to open a port.
 fn credible_additions(new: View<'_>, old: View<'_>) -> Ports {
     let keeps = |ports: fn(View<'_>) -> Ports| ports(old).is_subset(&ports(new));
     let was_used = &probed(old) | &targets(old);
@@ -163,8 +163,8 @@ pub fn is_reconfigured(new: View<'_>, old: View<'_>) -> bool {
     new.settings().adds_to(old.settings()) || old.settings().adds_to(new.settings())
 }
 
-/// Returns the declared ports. For a container without ports, settings or mounts, returns the known default ports of
-/// its image.
+/// Returns the ports in the container's `ports` field. If the container has no ports, settings or mounts, returns the
+/// known default ports of its image.
 fn claimed(view: View<'_>) -> Ports {
     let is_unconfigured = view.settings().all.is_empty() && view.container().volume_mounts.is_empty();
     if is_unconfigured && view.container().ports.is_empty() { defaults(view) } else { declared(view) }

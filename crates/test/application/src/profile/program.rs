@@ -13,10 +13,10 @@ use super::{calls, data, needs, ports, work};
 use crate::plan::{Handler, Program};
 
 const ASSUMED_START: Duration = Duration::from_secs(1);
-/// How long a container is assumed to serve during a hook or a shutdown of unknown length.
+/// How long a container is assumed to serve during a `preStop` hook or a shutdown of unknown length.
 const ASSUMED_DELAY: Duration = Duration::from_secs(5);
 
-/// Returns the program of a container, given its predecessor in the old version.
+/// Returns the program of a container. The argument `old` is that container in the old version of the manifests.
 pub fn infer(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts) -> Program {
     let container = new.container();
     let profile = new.app.workload.and_then(|workload| workload.profile.container(&container.name));

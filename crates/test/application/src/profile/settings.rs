@@ -1,4 +1,4 @@
-//! Flattens the variables, arguments and mounted files of a container into a list of named values.
+//! Flattens the variables, arguments and mounted files of a container into a list of named values, called *settings*.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,8 +15,8 @@ const MAX_SETTINGS: usize = 1_000;
 /// The size limits for a setting's value and for a file. Anything longer is not read.
 const MAX_VALUE_LEN: usize = 2_048;
 const MAX_FILE_LEN: usize = 64 << 10;
-/// The placeholder for a value that the manifests do not contain. Like an unexpanded variable, it is never read as a
-/// part of an address or a path.
+/// The placeholder for a value that the manifests do not contain. It looks like an unexpanded variable, so it is never
+/// taken for a part of an address or a path.
 const UNKNOWN: &str = "$";
 
 /// The valid objects of built-in kinds in one version of the manifests.
@@ -96,8 +96,8 @@ impl Settings {
         self.all.get(*self.by_name.get(&(Origin::Variable, name.to_owned()))?.first()?)
     }
 
-    /// Returns whether these settings have a value or a source that `old` lacks. Such an addition may change the
-    /// program's behavior.
+    /// Returns whether these settings have a value, or an entry in `unknown_sources`, that `old` lacks. Such an
+    /// addition may change the program's behavior.
     pub fn adds_to(&self, old: &Self) -> bool {
         let values: BTreeSet<_> = old.all.iter().map(|setting| (&setting.name, &setting.value)).collect();
         self.all.iter().any(|setting| !values.contains(&(&setting.name, &setting.value)))
@@ -227,7 +227,7 @@ impl Setting {
         self.words.last().map_or("", String::as_str)
     }
 
-    /// Returns how a message refers to the setting.
+    /// Returns the name to use for the setting in messages.
     pub fn title(&self) -> String {
         match &self.origin {
             Origin::Variable => self.name.clone(),

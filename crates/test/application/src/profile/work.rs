@@ -14,7 +14,7 @@ use crate::plan::{ComponentKind, Lifetime, Membership, Task};
 
 /// The maximum number of simulated pods for a StatefulSet or a quorum.
 pub const MAX_MEMBERS: usize = 7;
-/// The longest task that is simulated. This is also the limit for `longestTask` in the user's settings.
+/// The longest simulated task of a worker or a Job. This is also the limit for `longestTask` in the user's settings.
 const MAX_TASK: Duration = Duration::from_secs(30 * 60);
 /// The task duration to assume if the user states none for a worker.
 const ASSUMED_TASK: Duration = Duration::from_secs(1);
@@ -82,7 +82,7 @@ pub fn task(view: View<'_>) -> Option<Task> {
     let is_worker = || view.member.command_line().split([' ', ':', '/']).any(|word| NAMES.workers.contains(word));
     let assumed = (misses_signal && !has_users && is_worker()).then_some((ASSUMED_TASK, Weight::IfNew));
     let (length, weight) = stated.map(|length| (length, Weight::Certain)).or(limit).or(assumed)?;
-    // A missed signal is not certain, because some shells replace themselves with their last command.
+    // The worker may get SIGTERM after all, because some shells replace themselves with their last command.
     let weight = if misses_signal { Weight::only_if("the shell stays the first process") } else { weight };
     let grace = Duration::from_secs(app.pod().termination_grace_period_seconds.unwrap_or(30).unsigned_abs());
     Some(Task { length: length.min(MAX_TASK), grace, misses_signal, weight })
@@ -97,9 +97,9 @@ pub fn migrates(view: View<'_>) -> bool {
         && (KNOWLEDGE.migrations.occurs_in(&line) || (is_job && KNOWLEDGE.setup_jobs.occurs_in(&view.app.id.name)))
 }
 
-/// Returns `Some` if a container becomes ready only after its database migration. The weight gives the certainty.
+/// Returns `Some` if a container becomes ready only after its database migration. The weight says how certain this is.
 ///
-/// If a Job sets up the database at the first installation, the app probably cannot serve until then.
+/// If a Job sets up the database at the first installation, the app probably cannot serve until that Job has run.
 pub fn awaits_migration(new: View<'_>, old: Option<View<'_>>) -> Option<Weight> {
     match new.app.facts.ready_when {
         _ if !new.member.is_main || new.member.must_exit => None,
@@ -131,7 +131,7 @@ pub fn awaits_migration(new: View<'_>, old: Option<View<'_>>) -> Option<Weight> 
 }
 
 pub fn membership(app: &App<'_>, old: Option<&App<'_>>) -> Option<Membership> {
-    // A clustered store remembers its members. After a scale-down, the removed members still count for the quorum.
+    // A clustered database remembers its members. After a scale-down, it still needs a majority of the old members.
     let members = app.replicas.max(old.map_or(0, |old| old.replicas)).min(MAX_MEMBERS);
     let service = Some(text(&app.object.json, "/spec/serviceName").to_owned()).filter(|name| !name.is_empty());
     let container = app.main().container;

@@ -23,8 +23,8 @@ use crate::plan::{COMPONENT_LABEL, Component, ComponentKind, Membership, NODES, 
 /// The pod annotation that changes with each rollout.
 const ROLLOUT_ANNOTATION: &str = "squall.test/rollout";
 pub const POLL_INTERVAL: Duration = Duration::from_millis(500);
-/// How long nodes may take to learn of a changed Service or policy. A program without a probe gets the same time to
-/// start.
+/// How long nodes may take to learn of a changed Service or policy. It is also the time that a program without a probe
+/// gets to start.
 pub const PROPAGATION_TIME: Duration = Duration::from_secs(4);
 /// The longest wait for pods that keep changing.
 const MAX_WAIT: Duration = Duration::from_secs(5 * 60 * 60);
@@ -32,7 +32,7 @@ const MAX_WAIT: Duration = Duration::from_secs(5 * 60 * 60);
 pub struct Cluster {
     pub world: &'static World,
     pub pods: Cache<Pod>,
-    /// How often each [`Component`] has been restarted, by its label.
+    /// How often each [`Component`] (a workload, Job or CronJob) has been restarted, by its label.
     restarts: RefCell<BTreeMap<&'static str, usize>>,
 }
 
@@ -64,7 +64,7 @@ impl Cluster {
         Self { world, pods, restarts: RefCell::default() }
     }
 
-    /// Creates the namespaces, the storage class and the test's client.
+    /// Creates the namespaces, the storage class, and the client pod that sends the test's requests.
     pub async fn prepare(&self) -> anyhow::Result<()> {
         let versions = self.world.plan.old.iter().chain([&self.world.plan.new]);
         let manifests = versions.flat_map(|it| it.manifests());
@@ -92,11 +92,11 @@ impl Cluster {
     }
 
     /// Creates or replaces an object. If the apiserver rejects the update as invalid, deletes and recreates the object.
-    /// Another check reports such updates.
+    /// Another of Squall's checks reports invalid updates.
     pub async fn write(&self, mut object: Value) -> anyhow::Result<()> {
         let (client, target) = (&self.world.client, reference(&object)?);
         object["apiVersion"] = json!(target.kind.info().api_version());
-        // Clear `managedFields`, which makes each later write of the object cheaper.
+        // Without `managedFields`, each later write of the object is cheaper.
         object["metadata"]["managedFields"] = json!([{}]);
         let body =
             || squall_client::Manifest { encoding: Some(Encoding::Json(object.to_string().into_bytes().into())) };

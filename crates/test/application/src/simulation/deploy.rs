@@ -1,4 +1,5 @@
-//! Acts as the deploy tool: applies a version step by step, waits for each step, and prunes the removed objects.
+//! Acts as a deploy tool, such as Helm or Argo CD. Applies one version of the manifests step by step, waits for each
+//! step, and prunes the removed objects.
 
 use std::collections::BTreeSet;
 
@@ -74,8 +75,8 @@ impl Cluster {
         Ok(failures)
     }
 
-    /// Makes `version` the current one. Forgets the data directories that `version` lacks, so a rollback need not
-    /// restore their data.
+    /// Makes `version` the current one. Stops tracking the data directories that `version` lacks, so that their data is
+    /// not reported as lost after a rollback.
     fn switch_to(&self, version: &'static Version) {
         let kept = version.components.iter().flat_map(|component| {
             let data = component.programs.iter().flat_map(|program| &program.data);

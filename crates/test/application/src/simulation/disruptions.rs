@@ -20,7 +20,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(150);
 const REQUEST_INTERVAL: Duration = Duration::from_millis(250);
 
 impl Cluster {
-    /// Restarts the workloads for which a restart may reveal new failures.
+    /// Restarts each workload whose restart may reveal a failure that the deploy did not show.
     pub async fn restart_all(&self) -> anyhow::Result<Vec<Failure>> {
         let (world, version) = (self.world, self.world.version());
         let watched = Vec::from_iter(version.entries.iter().filter(|entry| entry.unwatched.is_some()));
@@ -74,14 +74,14 @@ impl Cluster {
         Ok(failures)
     }
 
-    /// Drains each node in turn, while the Jobs run. Only these pods are evicted: Job pods, the pods of a workload
-    /// [with state](Component::has_state), and the only pod of a workload that has callers.
+    /// Drains each node in turn, while the Jobs run. Evicts only the pods of Jobs, of workloads
+    /// [with state](Component::has_state), and of single-pod workloads that other workloads call.
     pub async fn drain_all(&self) -> anyhow::Result<Vec<Failure>> {
         let (world, version) = (self.world, self.world.version());
         let is_needed_alone = |it: &Component| it.pods == 1 && !world.plan.callers(it.id()).is_empty();
         let workloads =
             Vec::from_iter(self.working(ComponentKind::Workload).filter(|it| it.has_state() || is_needed_alone(it)));
-        // Leave out hooks. They run only during a deploy, so someone would notice their failure.
+        // Leave out Jobs such as Helm hooks. They run only during a deploy, where someone would notice a failure.
         let plain_jobs = self.working(ComponentKind::Job).filter(|job| job.manifest.upgrade == Some(MAIN_STEP));
         let jobs = Vec::from_iter(self.working(ComponentKind::CronJob).chain(plain_jobs));
         let own_entry = |workload: &'static Component| {
@@ -151,14 +151,14 @@ impl Cluster {
         Ok(())
     }
 
-    /// Removes all pods at once, as if the whole cluster had failed. This differs from a restart only if pods wait for
-    /// each other or keep state.
+    /// Removes all pods at once, as if the whole cluster had failed. Does nothing unless pods wait for each other or
+    /// keep state, because a restart covers the other cases.
     pub async fn start_from_zero(&self) -> anyhow::Result<Vec<Failure>> {
         let has_state = self.world.version().of_kind(ComponentKind::Workload).any(Component::has_state);
         if self.is_healthy() && has_state { self.replace_all_pods().await } else { Ok(Vec::new()) }
     }
 
-    /// Deletes the objects that the deploy has left behind, and starts all pods without them.
+    /// Deletes the objects that were removed from the manifests but not from the cluster. Then replaces all pods.
     pub async fn start_without_leftovers(&self) -> anyhow::Result<Vec<Failure>> {
         for leftover in self.world.plan.leftovers() {
             self.delete(&leftover.json).await?;
@@ -190,8 +190,8 @@ impl Cluster {
         }
     }
 
-    /// Sends requests while `work` runs. Also returns how long the requests of each entry failed, keyed by the entry's
-    /// index.
+    /// Sends requests to the addresses in `entries` while `work` runs. Returns the result of `work`, and how long
+    /// requests failed for each index in `entries`.
     async fn under_requests<T>(
         &self,
         entries: &[&Entry],

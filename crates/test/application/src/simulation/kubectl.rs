@@ -98,8 +98,8 @@ impl Command {
         Err(Obstacle { depends_on: vec![awaited.id.clone()], ..obstacle })
     }
 
-    /// Returns the application's object that the command reads. Returns `None` for an object outside the application;
-    /// the command is then assumed to succeed.
+    /// Returns the object that the command reads. Returns `None` if the manifests do not define that object; the
+    /// command is then assumed to succeed.
     fn awaited(&self, world: &World, kind: Kind, request: &Permission) -> Option<&'static Manifest> {
         let labels = if kind == Kind::Pod { "/spec/template/metadata/labels" } else { "/metadata/labels" };
         let is_meant = |it: &&Manifest| match request.verb.as_str() {
@@ -116,7 +116,7 @@ impl Command {
     }
 }
 
-/// Asks the apiserver what the pods of a component may do in a namespace.
+/// Asks the apiserver what the pods of a workload or a Job may do in a namespace.
 pub async fn rules(
     world: &World,
     component: &Component,

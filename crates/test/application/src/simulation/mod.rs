@@ -1,7 +1,7 @@
 //! The code that runs inside the simulator, beside a real apiserver, controller-manager and kubelets.
 //!
-//! - `run` takes the application through its events, such as a deploy and a drain.
-//! - `cluster` writes objects and follows pods, `deploy` acts as the deploy tool, and `disruptions` replaces pods.
+//! - `run` takes the application under test through a series of events, such as a deploy and a drain.
+//! - `cluster` writes objects and follows pods, `deploy` imitates a tool such as Helm, and `disruptions` replaces pods.
 //! - `traffic` watches the application during an event, and `verdicts` checks it afterwards.
 //! - `process` simulates the program in each container, and `world` holds the state that all programs share.
 //! - `network` opens a program's connections, `script` runs its commands, `kubectl` sends its requests to the

@@ -32,7 +32,7 @@ pub struct Caller<'a> {
     pub site: &'a Site,
     /// Whether the address is known to refer to a Service of the application.
     pub is_internal: bool,
-    /// Whether several workloads get the same setting. If so, this caller might not use the address.
+    /// Whether several workloads are configured with the address. If so, this caller might not use the address.
     pub is_shared: bool,
 }
 
@@ -55,7 +55,7 @@ impl Container {
         Some(Failure { subject: id.clone(), ..failure })
     }
 
-    /// Calls an address from a setting.
+    /// Calls an address from the container's configuration.
     pub async fn call(&self, call: &Call) -> Result<(), Obstacle> {
         let caller =
             Caller { site: &call.site, is_internal: call.is_internal, is_shared: call.is_shared, ..self.caller() };
@@ -115,7 +115,7 @@ impl<'a> Caller<'a> {
             return Err(self.without_pods(address, service));
         }
         // The port list of a headless Service does not show which ports its clients use. So connect to its pods only if
-        // a workload's address names the port.
+        // the caller is a workload and `address` includes a port.
         let has_port = !service.is_headless || (self.component.is_some() && address.port.is_some());
         for pod in pods.iter().filter(|_| has_port) {
             let connection = match self.component {
@@ -222,7 +222,8 @@ impl<'a> Caller<'a> {
     async fn leave_cluster(self, address: &Address) -> Result<Vec<SocketAddr>, Obstacle> {
         let Some((component, port)) = self.component.zip(address.port) else { return Ok(Vec::new()) };
         let host = if address.host.parse::<IpAddr>().is_ok() { &address.host } else { OUTSIDE_HOST };
-        // The pod labels are unknown for a Service outside the application. So accept any rule that might match.
+        // If a Service is outside the application, the labels of its pods are unknown. So accept any egress rule that
+        // might match them.
         let is_service = self.world.plan.hosts.parse(&address.host, "").is_some();
         if (is_service && may_allow(self.world, component, port))
             || !matches!(self.network.connect(host, port, CONNECT_TIMEOUT).await, Connection::TimedOut(_))
@@ -269,7 +270,7 @@ fn why_unresolved(resolver: Resolver, host: &str) -> Option<&'static str> {
 }
 
 /// Returns whether the caller's namespace has an egress rule that might allow a connection to an unknown Service. The
-/// Service's pods may listen on any port, so every rule counts except one for DNS alone.
+/// Service's pods may listen on any port, so a rule for any port other than DNS might match.
 fn may_allow(world: &World, component: &Component, port: u16) -> bool {
     let objects = world.version().objects.iter().filter(|it| it.id.namespace == component.id().namespace);
     objects.flat_map(|policy| items(&policy.json, "/spec/egress")).any(|rule| {

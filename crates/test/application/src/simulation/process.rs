@@ -21,7 +21,7 @@ use crate::failure::{Event, Failure, Outcome, Site};
 use crate::plan::{ComponentKind, Handler, Lifetime, Membership, image};
 use crate::profile::knowledge::KNOWLEDGE;
 
-/// The image of the test's own client.
+/// The image of the client pod that sends the test's requests.
 pub const CLIENT_IMAGE: &str = "squall.test/client:1";
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// The longest time for which a probe or a `preStop` hook runs its command.
@@ -214,7 +214,7 @@ impl Container {
         }
     }
 
-    /// Runs the probe in the field `name`.
+    /// Runs a probe. `name` is its field, such as `readinessProbe`.
     pub async fn probe(self: &Arc<Self>, name: &str) -> Result<(), Obstacle> {
         let hint = "Probe the port and the protocol that the app serves, or configure the app to match.";
         let fail = |reason: &str| Obstacle::new(name, format!("fails its {name}: {reason}"), hint);

@@ -27,7 +27,7 @@ pub const JOB_ARGUMENT: &str = "application";
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Response {
     Finished(Vec<Failure>),
-    /// The old version fails in the simulation for this reason, so the new version cannot be compared with it.
+    /// The old version fails in the simulation, so the new version cannot be compared with it. The text is the reason.
     OldVersionFails(String),
     /// The cluster has failed.
     Error(String),
@@ -53,8 +53,8 @@ impl Response {
     }
 }
 
-/// Returns the first process of a simulation. That process simulates the plan in `request` (see [`Plan::request`]), and
-/// prints a [`Response`].
+/// Returns the future that the simulator runs as its first process. It simulates the plan in `request` (see
+/// [`Plan::request`]), and prints a [`Response`].
 ///
 /// # Errors
 /// If the request cannot be decoded.
@@ -93,7 +93,7 @@ async fn run_events(cluster: &Cluster) -> anyhow::Result<Response> {
         }
         let postponed = std::mem::take(&mut world.state.lock().postponed);
         for (container, address) in postponed {
-            // While the old version is being installed, this call only records the failures to tolerate later.
+            // Record the connections that fail even in the old version, so that they are not reported later.
             drop(container.unless_tolerated(container.caller().connect(&address).await.map(drop)));
         }
         cluster.verify().await?;
@@ -120,7 +120,7 @@ async fn run_events(cluster: &Cluster) -> anyhow::Result<Response> {
         if event == Event::Deploy {
             cluster.verify_permissions().await?;
         }
-        // A lasting failure usually explains the brief interruptions, so report interruptions only if no failure lasts.
+        // Report brief interruptions of calls only if there is no lasting failure, which would usually explain them.
         if world.state.lock().failures.iter().all(|it| it.outcome == Outcome::NeedsNothingNew) {
             interruptions.extend(recording.interruptions());
         }

@@ -1,6 +1,6 @@
 //! Runs a command of a container in the simulated shell, and decides whether its result can be trusted.
 //!
-//! The shell does not know the files and programs of an image. So a script's failure counts only in these cases:
+//! The shell does not know the files and programs of an image. So a script's failure is reported only in these cases:
 //!
 //! - It has a known cause, such as an unreachable Service or a read-only file system.
 //! - The container's variables and files are known, and the shell understands the whole script.
@@ -33,7 +33,7 @@ use crate::profile::knowledge::KNOWLEDGE;
 pub const READ_ONLY: &str = "Read-only file system";
 /// How long to keep watching a script after it last made progress.
 const WATCH_TIME: Duration = Duration::from_secs(3);
-/// For this long after a failed attempt, a running script is assumed to be waiting to retry.
+/// For this long after a failed connection, lookup or wait, a running script is assumed to be waiting to retry.
 const RETRY_TIME: Duration = Duration::from_secs(31);
 /// The maximum number of characters to show from an error message.
 const MAX_MESSAGE_LEN: usize = 200;
@@ -85,15 +85,15 @@ pub async fn run(container: &Arc<Container>, argv: &[String], waiting: impl Fn(O
 }
 
 impl Script {
-    /// Records the result of an attempt, and returns whether the attempt counts as a success.
+    /// Records the result of a connection, a lookup or a wait. Returns whether the script should see a success.
     fn record(&self, result: Result<(), Obstacle>) -> bool {
         let obstacle = self.container.unless_tolerated(result).err();
         *self.obstacle.lock() = obstacle.clone().map(|obstacle| (Instant::now(), obstacle));
         obstacle.is_none()
     }
 
-    /// Saves a failed connection for a later retry, and returns whether it did so. This applies only while the old
-    /// version is being installed, because its pods start in any order.
+    /// Saves a failed connection for a later retry, and returns whether it did so. Connections are saved only while the
+    /// old version is being installed, because its pods start in any order.
     fn postpones(&self, address: &Address, result: &Result<(), Obstacle>) -> bool {
         let world = self.container.world;
         let is_early = world.is_learning() && result.as_ref().is_err_and(|it| !it.key.starts_with("localhost"));
@@ -135,7 +135,8 @@ impl PodNetwork for Script {
         Box::pin(async move {
             let (container, address) = (&self.container, Address::new(host, Some(port)));
             let result = container.caller().connect(&address).await.map(drop);
-            // The port may be open: a script may start a server, and an unknown program may use undeclared ports.
+            // A refused port on localhost may be open in a real pod. The script may start a server, or an unknown
+            // program may use undeclared ports.
             let is_own_port = result.as_ref().is_err_and(|obstacle| obstacle.key.starts_with("localhost"))
                 && match container.program.lifetime {
                     Lifetime::Server => !container.is_serving() || !container.program.is_proven,

@@ -17,7 +17,8 @@ use crate::plan::{DataDirectory, Resource, digest};
 enum Written {
     Yes,
     ReadOnly,
-    /// The path is not a directory in the simulation. This happens after a script copies files from an unknown image.
+    /// The path is not a directory in the simulation. This happens after a script copies files out of its image, whose
+    /// contents Squall does not know.
     Unknown,
 }
 

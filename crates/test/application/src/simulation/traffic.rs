@@ -85,7 +85,8 @@ impl Cluster {
         states
     }
 
-    /// Makes the calls of each program, and returns the failures. Uses one serving container per program and version.
+    /// Connects each program to its dependencies, and returns the failures. Uses one serving container per program and
+    /// version.
     async fn failed_calls(&self) -> BTreeMap<(ObjectId, String), Failure> {
         let world = self.world;
         let mut seen = BTreeSet::new();

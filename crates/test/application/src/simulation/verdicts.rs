@@ -1,5 +1,7 @@
-//! Checks the calls and permissions of an application once it has settled: its workloads are ready and its Jobs have
-//! completed. Also explains why a workload or a Job does not settle.
+//! Checks the connections and permissions of an application once its components (workloads and Jobs) have settled.
+//! Also explains why a component does not settle.
+//!
+//! A workload has *settled* when it is ready. A Job has settled when it has completed.
 
 use std::collections::BTreeMap;
 
@@ -92,7 +94,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Sends one request from the test's own client.
+    /// Sends one request from the client pod that the test adds to the cluster.
     pub async fn request(&self, entry: &Entry) -> anyhow::Result<Result<(), Obstacle>> {
         let world = self.world;
         let network = world.state.lock().client_network.clone().context("the test's client has not started")?;
@@ -116,7 +118,7 @@ impl Cluster {
         Ok(Err(Obstacle::new(selector.to_string(), text, "Give the pods the labels of the subset.")))
     }
 
-    /// Asks the apiserver whether each component may still do what its old version could.
+    /// Asks the apiserver whether each component still has the permissions of its old version.
     pub async fn verify_permissions(&self) -> anyhow::Result<()> {
         for component in self.world.version().components.iter().filter(|component| component.pods > 0) {
             let mut rules = BTreeMap::new();

@@ -29,10 +29,10 @@ pub struct World {
 }
 
 pub struct State {
-    /// The version that is being deployed, or has been.
+    /// The version of the manifests that is being deployed, or was deployed last.
     pub version: &'static Version,
-    /// The current event, or `None` while the old version is being installed. Failures during that installation are not
-    /// reported, but added to `tolerated`.
+    /// The current event, such as a drain, or `None` while the old version is being installed. Failures during that
+    /// installation are not reported, but added to `tolerated`.
     pub event: Option<Event>,
     /// The keys of the [`Obstacle`]s that also occur in the old version. That version works in production, so these
     /// obstacles are flaws of the simulation.
@@ -42,7 +42,7 @@ pub struct State {
     /// The failed connections of the old version's scripts. They are retried once everything runs.
     pub postponed: Vec<(Arc<Container>, Address)>,
     pub containers: Vec<Weak<Container>>,
-    /// The network of the test's own client.
+    /// The network of the client pod that sends the test's requests.
     pub client_network: Option<Arc<dyn PodNetwork>>,
     /// The marker files that pods leave in data directories to test whether data survives. Each file name maps to the
     /// version of the writing program.
@@ -82,7 +82,7 @@ pub struct Status {
 pub struct Obstacle {
     /// Identifies what the container needs. The key is the same in each run.
     pub key: String,
-    /// What happens. The text follows the container's name in a sentence.
+    /// What happens, such as `never exits`. In a message, the text follows the container's name.
     pub text: String,
     pub hint: &'static str,
     pub weight: Weight,
@@ -189,7 +189,8 @@ impl Container {
         }
     }
 
-    /// Fails if the release has a migration for the container's image, and that migration has not run yet.
+    /// Fails if the current version has a database migration with this container's image, and that migration has not
+    /// run yet.
     pub fn check_migration(&self) -> Result<(), Obstacle> {
         let image = self.program.image.as_str();
         let migrates = |other: &&Component| other.programs.iter().any(|it| it.migrates && it.image == image);

@@ -9,10 +9,10 @@ use crate::{Neighbors, Plan, Surroundings};
 
 /// Builds manifests from a row of the form `CONTAINER | POD | OBJECT | …`.
 ///
-/// - `CONTAINER` and `POD` are fields of the Deployment `app`.
+/// - `CONTAINER` and `POD` are fields for the container and the pod spec of the Deployment `app`.
 /// - Each `OBJECT` names a template in the function `object`.
-/// - `<a~b>` stands for `a` if `side` is 0, and for `b` if it is 1.
-/// - A leading `SPEC =|` sets fields of the Deployment's spec.
+/// - `<a~b>` stands for `a` if the argument `side` is 0, and for `b` if it is 1.
+/// - A row may start with fields of the Deployment's spec, followed by `=|`, as in `replicas: 3, =|`.
 fn model(row: &str, side: usize) -> Model {
     let pieces = row.split(['<', '>']).map(|piece| piece.split('~').nth(side).unwrap_or(piece));
     let row = String::from_iter(pieces).replace("MOUNT", "volumeMounts: [{name: data, mountPath: /data}]");

@@ -52,14 +52,14 @@ fn flaw(callback: &Callback<'_>, certificates: &[&Document], release: &Release<'
     let has_ca = !text(config, "/caBundle").is_empty()
         || config["insecureSkipTLSVerify"] == true
         || annotations.keys().any(|key| key.contains("inject"));
-    // A server may write `caBundle` itself. If cert-manager issues its certificate, assume that the server leaves
-    // `caBundle` alone.
+    // The server behind the Service may write `caBundle` itself. Assume that it does so only if its certificate does
+    // not come from cert-manager.
     let may_be_written = || !certificates.iter().any(|it| has_name(it)) && may_write(release, object.kind_name());
     (!has_ca && !may_be_written()).then(|| "nothing sets its `caBundle`".to_owned())
 }
 
-/// Returns whether some pod might have permission to update objects of `kind`. Manifests without any `ClusterRole`
-/// rules are assumed to be incomplete, so the function returns true for them.
+/// Returns whether some pod might have permission to update objects of `kind`. If the manifests have no `ClusterRole`
+/// rules, assumes that the permission is granted elsewhere.
 fn may_write(release: &Release<'_>, kind: &str) -> bool {
     let (model, resource) = (release.model, format!("{}s", kind.to_lowercase()));
     let mut rules = model.objects_of("ClusterRole").flat_map(|role| items(&role.json, "/rules")).peekable();
