@@ -1,4 +1,5 @@
-//! Splits a change into parts, and searches for a minimal set of parts that still causes a failure.
+//! Splits a change to the manifests into parts, such as single fields. Searches for a minimal set of parts that still
+//! causes a failure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +20,7 @@ pub struct Part {
     pub site: Site,
     pub old: Option<Value>,
     pub new: Option<Value>,
-    /// Whether the values are one line of a text, such as a configuration file.
+    /// Whether `old` and `new` are single lines of a longer text, such as a configuration file.
     pub is_line: bool,
     /// If the part removes a list item, the name of that item, such as the name of a variable.
     pub removed_item: Option<String>,

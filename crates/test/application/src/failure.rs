@@ -57,7 +57,7 @@ pub enum Outcome {
 /// How strong the evidence for a failure is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Weight {
-    /// The failure follows from the user's stated facts, or from Squall's knowledge of a well-known image.
+    /// The failure follows from what the user has stated about the app, or from what Squall knows about its image.
     Certain,
     /// The failure counts as proven if the old version does not have it.
     IfNew,
@@ -78,7 +78,8 @@ pub enum Event {
     Drain,
     /// All pods are lost at once.
     ColdStart,
-    /// Imitates a new cluster: the deploy tool's leftover objects are deleted, and all pods start again.
+    /// Imitates a new cluster. The deploy tool may have left objects in the cluster that the new version removes. These
+    /// objects are deleted, and all pods start again.
     NewCluster,
     /// The old version is deployed again.
     Rollback,
@@ -137,7 +138,7 @@ impl Weight {
         Self::OnlyIf(condition.to_owned())
     }
 
-    /// Returns the weaker of two weights, for a failure that depends on both pieces of evidence.
+    /// Returns the weaker of two weights. A failure that needs two pieces of evidence is as certain as the weaker one.
     pub(crate) fn and(self, other: &Self) -> Self {
         match (&self, other) {
             (Self::Certain, _) | (Self::IfNew, Self::OnlyIf(_)) | (_, Self::Note) => other.clone(),

@@ -26,7 +26,8 @@ pub struct Connection {
 }
 
 impl Plan {
-    /// Returns the connections of the new version. Services and unknown addresses appear only where a call fails.
+    /// Returns the connections of the new version. A Service or an unknown address is included only if it is one end of
+    /// a failed call.
     #[must_use]
     pub fn connections(&self, failures: &[Failure]) -> Vec<Connection> {
         let components = self.new.components.iter().filter(|component| component.pods > 0);

@@ -51,7 +51,8 @@ pub struct Version {
     pub failures: Vec<Failure>,
 }
 
-/// A step of the deploy tool: a phase (such as the pre-upgrade hooks) and a sync wave or hook weight.
+/// A step of the deploy tool: a phase (such as Helm's pre-upgrade hooks), and a position within that phase (an Argo CD
+/// sync wave or a Helm hook weight).
 pub type Step = (u8, i64);
 
 /// An object for the test cluster.
@@ -180,8 +181,8 @@ pub struct Entry {
     pub address: Address,
     /// The labels of the pods that may get the request.
     pub subset: Labels,
-    /// `Some` only if the `rollout` check sends no requests to the container behind `address`. The simulation then
-    /// watches for failed requests while that container restarts.
+    /// The name and the site of the container that serves `address`. It is set only if the `rollout` check sends no
+    /// requests to that container. The simulation then watches for failed requests while that container restarts.
     pub unwatched: Option<(String, Site)>,
 }
 

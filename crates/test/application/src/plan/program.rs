@@ -32,7 +32,7 @@ pub struct Program {
     pub needs: Vec<Need>,
     pub calls: Vec<Call>,
     pub data: Vec<DataDirectory>,
-    /// The probes and hooks, by the name of their field.
+    /// The probes and lifecycle hooks, by the name of their field.
     pub handlers: BTreeMap<String, Handler>,
     pub starts_in: Duration,
     /// The least time that the `preStop` hook takes.
@@ -70,18 +70,19 @@ pub enum Resource {
     Variable(String),
     File(String),
     WritableDirectory(String),
-    /// The manifests show that the need is unmet, but the test cluster cannot simulate that.
+    /// Something that the manifests show to be missing. The simulation cannot look for it, and treats it as missing.
     Denied,
 }
 
 /// A connection that a program opens.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Call {
-    /// The name of the setting that has the address.
+    /// The name of the setting (a variable, an argument or a key in a file) that has the address.
     pub setting: String,
     pub site: Site,
     pub address: Address,
-    /// Whether the old version's address was inside the application. If so, this address must be inside it too.
+    /// Whether the setting points to a part of the application in the old version. If so, `address` is expected to be
+    /// inside the application too.
     pub is_internal: bool,
     /// Whether several workloads get the setting. If so, this workload might not use it.
     pub is_shared: bool,
@@ -105,7 +106,7 @@ pub struct DataDirectory {
     /// Identifies the data within its workload. The key stays the same across versions.
     pub key: String,
     pub path: String,
-    /// The version of the program. It is set only if the program is known not to read the files of other versions.
+    /// The program's major version, if the program is known to read only the files of that version.
     pub format: Option<String>,
     /// Where the files really are, as a clause for messages. An example is `no volume is mounted there`.
     pub storage: String,
@@ -114,7 +115,7 @@ pub struct DataDirectory {
     pub weight: Weight,
 }
 
-/// What a probe or a hook does.
+/// What a probe or a lifecycle hook does.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Handler {
     Connect(u16),

@@ -1,5 +1,5 @@
-//! Finds the new version's additional requirements for nodes, classes, gateways and images. The simulation cannot test
-//! these requirements.
+//! Finds the nodes, classes (such as a StorageClass), gateways and images that only the new version requires. The
+//! simulation cannot test these requirements.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,8 +43,8 @@ pub fn new(new: &Release<'_>, old: &Release<'_>) -> Vec<Failure> {
     all.into_iter().map(requirement).chain(of_images).collect()
 }
 
-/// Finds the image repositories, programs and probe paths that only the new version uses. Nothing shows that they
-/// exist.
+/// Finds the image repositories, programs and probe paths that only the new version uses. Squall cannot tell whether
+/// they exist.
 ///
 /// `before` is the container's old version. For a newly added container, only the probe paths are checked.
 fn image_demands(new: View<'_>, before: Option<View<'_>>, old: &Release<'_>) -> Vec<Failure> {

@@ -59,7 +59,7 @@ fn node_local(id: &ObjectId, release: &Release<'_>, old: Option<&Release<'_>>) -
         affinity.is_some_and(|it| it.pod_affinity.is_some() || it.node_affinity.is_some())
             || (app.id != server && placement(app) == place && place != Default::default())
     };
-    // If the old version works with such a Service, the cluster probably has only one node.
+    // If the old version already works with `Local` and without a DaemonSet, the cluster probably has only one node.
     Some(match old.and_then(lone_server).is_some() || release.apps.iter().any(is_placed_alike) {
         true => Weight::only_if("the caller can run on a node without such a pod"),
         false => Weight::IfNew,
@@ -139,7 +139,7 @@ fn selected<'a>(service: &'a ObjectId, release: &'a Release<'a>) -> impl Iterato
     release.apps.iter().filter(|app| app.id.namespace == service.namespace && app.services.contains_key(&*service.name))
 }
 
-/// Returns the container behind a Service port. Returns `None` if the `rollout` check already tests that container.
+/// Returns the container that serves a Service port, unless the `rollout` check already tests that container.
 fn unwatched(app: &App<'_>, port: &ServicePort) -> Option<(String, Site)> {
     let workload = app.workload.filter(|workload| workload.entry.is_some() && !is_operational_port(&port.name))?;
     let owner = workload.owner_of_port(workload.resolve_port(&port.target_port)?)?;

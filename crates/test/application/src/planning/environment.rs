@@ -92,7 +92,8 @@ pub fn hosts(new: &Release<'_>, old: Option<&Release<'_>>, neighbors: &Neighbors
     }
     let namespaces = new.model.target.own_documents().filter(|document| document.kind() == "Namespace");
     hosts.own_namespaces.extend(namespaces.map(|document| document.name().to_owned()));
-    // Leave out the objects that this target never mentions. They would needlessly change the plan's cache key.
+    // Include an object of another target only if `new` mentions it. Otherwise, unrelated objects would change the
+    // plan's cache key.
     let settings = new.apps.iter().flat_map(|app| &app.members).flat_map(|member| &member.settings.all);
     let words = settings.flat_map(|setting| setting.value.split(|c: char| !c.is_ascii_alphanumeric() && c != '-'));
     let routes = new.model.accepted().map(|index| new.model.content(index));
@@ -163,8 +164,8 @@ pub fn provide(
     (objects, requirements)
 }
 
-/// Returns a binding that gives an external ServiceAccount all permissions, because its real roles are unknown. Returns
-/// `None` if the manifests already have a binding for the account.
+/// Returns a binding that gives all permissions to a ServiceAccount from outside the manifests, whose real roles are
+/// unknown. Returns `None` if the manifests already have a binding for the account.
 fn outside_binding(account: &ObjectId, release: &Release<'_>) -> Option<Manifest> {
     let mut subjects = release.objects.values().flat_map(|binding| items(&binding.json, "/subjects"));
     subjects.all(|subject| subject["name"] != *account.name).then(|| {

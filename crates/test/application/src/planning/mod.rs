@@ -4,7 +4,7 @@
 //! - `objects` and `pods` adapt the manifests to the test cluster.
 //! - `environment` provides the objects that the manifests refer to but do not define. If only the new version needs
 //!   such an object, `environment` reports it.
-//! - `demands` reports new requirements for nodes, classes, gateways and images.
+//! - `demands` reports new requirements for nodes, classes (such as a StorageClass), gateways and images.
 //! - `entries` lists the requests to Services and routes, and `permissions` lists what a ServiceAccount may do.
 //! - `autoscalers` checks that each metric can be computed.
 

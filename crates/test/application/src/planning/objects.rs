@@ -56,11 +56,11 @@ pub fn adapt(release: &Release<'_>) -> Vec<Manifest> {
     adapted.chain(policies).collect()
 }
 
-/// Returns the manifest for `json`. `document` is the index of the user's original object, which determines the phase
-/// and the wave in which `json` is applied.
+/// Returns the manifest for `json`. `document` is the index of the user's original object, which determines at which
+/// step of the deploy `json` is applied.
 pub fn deployed(model: &Model, document: usize, id: ObjectId, json: Value) -> Manifest {
     let (document, tool) = (model.document(document), model.target.tool);
-    // A chart may define an object twice: as a hook, and as an ordinary object.
+    // A chart may define an object twice: as a Helm hook, and as an ordinary object.
     let copies = model.superseded.iter().map(|index| model.document(*index));
     let all: Vec<_> = copies.filter(|it| it.kind() == id.kind && it.name() == id.name).chain([document]).collect();
     let step = |stage: Stage| (stage.phase as u8, stage.wave);
@@ -116,7 +116,7 @@ pub fn unlimited_role() -> Value {
 }
 
 /// Returns how certain it is that the user's cluster blocks the same connections as the simulation does. The simulation
-/// lacks the user's addresses, the labels of external namespaces, and most policies of network plugins.
+/// lacks the user's IP addresses, the labels of namespaces outside the manifests, and most policies of network plugins.
 pub fn policy_weight(release: &Release<'_>) -> Weight {
     let model = release.model;
     let policies = model.objects_of("NetworkPolicy").map(|policy| &policy.json);

@@ -15,8 +15,8 @@ const MAX_PERMISSIONS: usize = 500;
 /// Returns the permissions that `app` has in the old version. Each weight says how certain it is that the app still
 /// needs that permission.
 ///
-/// Roles are often trimmed on purpose. So a permission counts as needed only if its role is unchanged, and no other app
-/// used the ServiceAccount.
+/// A permission is assumed to be needed only if its role is unchanged, because users often trim a role on purpose. The
+/// app must also be the only user of its ServiceAccount in the old version.
 pub fn needed(app: &App<'_>, old: &Release<'_>, new: &Release<'_>) -> Vec<(Permission, Weight)> {
     let Some(name) = old.token_account(app) else { return Vec::new() };
     let users =

@@ -22,7 +22,7 @@ use crate::profile::{data, program};
 /// The maximum number of replicas for a workload whose pods are interchangeable.
 const MAX_REPLICAS: usize = 2;
 /// The longest initial delay of a probe, in seconds. It also limits the grace period of a pod without a
-/// [`Task`](crate::plan::Task).
+/// [`Task`](crate::plan::Task) (long work, such as a job from a queue).
 const MAX_DELAY_SECONDS: i32 = 60;
 /// The longest grace period of a pod with tasks, in seconds. It exceeds the longest task.
 const MAX_GRACE_SECONDS: i64 = 31 * 60;
@@ -32,7 +32,7 @@ const MAX_PERIOD_SECONDS: i32 = 30;
 const MARGIN: Duration = Duration::from_secs(40);
 /// How long to wait for a script that retries in a loop, and may eventually give up.
 const LOOP_TIME: Duration = Duration::from_secs(330);
-/// The volume that stands for the `VOLUME` of an image.
+/// The name of the `emptyDir` that imitates the `VOLUME` instruction of an image.
 const IMAGE_VOLUME: &str = "squall-image-volume";
 
 pub fn component(app: &App<'_>, release: &Release<'_>, old: Option<&Release<'_>>, hosts: &Hosts) -> Component {
@@ -77,7 +77,7 @@ pub fn component(app: &App<'_>, release: &Release<'_>, old: Option<&Release<'_>>
     component
 }
 
-/// Returns the name of the claim that replaces an inline disk or network share. Returns `None` for any other volume.
+/// If a volume names a disk or a network share directly, returns the name of the claim that replaces it in the test.
 pub fn inline_claim(source: &VolumeSource) -> Option<String> {
     let location = match (&source.host_path, &source.nfs) {
         (Some(host), _) => host.path.clone(),
@@ -105,7 +105,8 @@ fn controller_spec(app: &App<'_>, kind: &str, component: &Component) -> Value {
         spec["volumeClaimTemplates"] = claims.collect();
     }
     if let Some(workload) = app.workload.filter(|_| component.membership.is_some()) {
-        // With a manual strategy, assume that the user or operator waits for each new pod before replacing the next.
+        // With `OnDelete` or a partition, a user or an operator replaces the pods, and is assumed to pause after each
+        // one. `minReadySeconds` imitates that pause.
         let seconds =
             if workload.strategy == Strategy::Manual { MAX_PERIOD_SECONDS } else { workload.fields.min_ready_seconds };
         spec["minReadySeconds"] = seconds.min(MAX_PERIOD_SECONDS).into();

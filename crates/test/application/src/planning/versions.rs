@@ -54,12 +54,11 @@ impl Plan {
         })
     }
 
-    /// Returns whether the simulation could find a problem that the per-workload checks miss.
+    /// Returns whether the simulation could find a problem that testing each workload alone would miss.
     #[must_use]
     pub fn needs_run(&self) -> bool {
         let Version { components, entries, .. } = &self.new;
-        // An entry without a namespace is a call by the apiserver. It comes from a cluster-scoped object, such as a
-        // webhook configuration.
+        // An entry from a cluster-scoped object, such as a webhook configuration, is a call by the apiserver.
         let is_untested = |entry: &Entry| {
             entry.site.object.namespace.is_empty() || entry.unwatched.is_some() || !entry.subset.is_empty()
         };

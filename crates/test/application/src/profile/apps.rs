@@ -31,7 +31,7 @@ pub struct App<'a> {
     pub kind: ComponentKind,
     /// The object. For a custom kind, this is the built-in workload that replaces it in the test.
     pub object: &'a Object,
-    /// The model that the per-workload checks use; `None` if those checks skip this app.
+    /// The app as seen by the checks that test each workload alone; `None` if those checks skip this app.
     pub workload: Option<&'a Workload>,
     pub template: &'a PodTemplateSpec,
     /// Where the pod spec is in the manifests.

@@ -1,4 +1,4 @@
-//! Finds the addresses that a container connects to.
+//! Finds the addresses that a container connects to, by reading its settings: variables, arguments and mounted files.
 
 use std::collections::BTreeSet;
 
@@ -32,8 +32,8 @@ pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts, local_ports: &B
     let aliases = upstreams.filter_map(|setting| setting.value.split([' ', '{']).next());
     let aliases: BTreeSet<&str> =
         aliases.chain(new.app.pod().host_aliases.iter().flat_map(|it| &it.hostnames).map(String::as_str)).collect();
-    // Skip the addresses in a script, because the script may tolerate a failed call. The simulated shell makes those
-    // calls instead.
+    // Skip the addresses in a script, because the script may tolerate a failed call. The simulation runs the script,
+    // which makes those calls itself.
     let is_script = new.member.command_line().contains(['\n', ';', '|']);
     let mut seen = BTreeSet::new();
     let mut calls = Vec::new();
@@ -52,8 +52,8 @@ pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts, local_ports: &B
                 }
             };
             let is_call = is_internal || is_known(address) || address.host.contains(".svc") || is_plausible;
-            // A host name with an underscore is a placeholder or an alias. It counts as a call only if the setting
-            // named a Service in the old version.
+            // A host name with an underscore is a placeholder or an alias. Simulate a call to it only if the setting
+            // points to a part of the application in the old version.
             if !is_call
                 || (address.host.contains('_') && !is_internal)
                 || calls.len() >= MAX_CALLS
@@ -66,7 +66,7 @@ pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts, local_ports: &B
             let callees = new.release.behind(&address.host, namespace, hosts);
             let is_store =
                 callees.iter().any(|app| app.id != new.app.id && app.workload.is_some_and(|it| it.is_back_end));
-            // A hook or an init container often gets all settings of its app, but needs only the database.
+            // A Job or an init container often gets all settings of its app, but needs only the database.
             let does_work = !new.member.is_init || migrates(new);
             calls.push(Call {
                 is_prerequisite: does_work
@@ -89,7 +89,8 @@ pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts, local_ports: &B
 }
 
 /// Returns the calls among the pods of a StatefulSet, which often discover each other without a setting. Only a
-/// NetworkPolicy can break these calls. The calls are assumed to use the ports that no ordinary Service exposes.
+/// NetworkPolicy can break these calls. The calls are assumed to use the ports that no ordinary (non-headless) Service
+/// exposes. If there are no such ports, they use the exposed ones.
 fn peer_calls(view: View<'_>) -> Vec<Call> {
     let (app, service) = (view.app, text(&view.app.object.json, "/spec/serviceName"));
     let has_peers =

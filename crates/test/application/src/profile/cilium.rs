@@ -34,7 +34,7 @@ pub fn enforces_cilium_policies(model: &Model) -> bool {
 }
 
 /// Translates all policies of a version. If any policy cannot be translated (a cluster-wide one, for example), the
-/// result is empty. The untranslated policy might allow traffic that the translated ones would block.
+/// result is empty. A partial result might block traffic that the missing policy allows.
 pub fn translate(model: &Model) -> Vec<Translation> {
     let custom = model.custom.iter().map(|index| (*index, model.document(*index)));
     let policies = Vec::from_iter(custom.filter(|(_, it)| it.kind().ends_with("NetworkPolicy")));

@@ -29,7 +29,7 @@ use super::needs;
 use super::settings::{Origin, Setting};
 use crate::failure::{Failure, Outcome, Weight};
 
-/// Returns the concerns about a container. No concern is certain, so each one states when it is a real problem.
+/// Returns the concerns about a container. Each concern states the condition under which it is a real problem.
 pub fn find(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts) -> Vec<Failure> {
     let all = [
         unmounted_claim(new),
@@ -150,8 +150,8 @@ fn directory_of_root(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
-/// Finds a missing Linux capability. A capability counts as needed if the container's command or image uses it, or if
-/// the old version added it for the same program and user.
+/// Finds a Linux capability that a container lacks, although its command or image needs it. Also finds a capability
+/// that is removed from `capabilities.add` while the program and the user stay unchanged.
 fn missing_capability(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     let line = new.member.command_line();
     let is_tolerant = line.contains("||") || line.contains("id -u");

@@ -1,7 +1,8 @@
 //! Checks that a client of the Kubernetes API has what it needs: a role binding, a token, a network path to the
 //! apiserver, and permission for its leader election lock.
 //!
-//! No setting names the apiserver's address, so an app counts as a client if the manifests have a role for it.
+//! An app does not name the apiserver in its configuration. It is assumed to be a client if the manifests have a role
+//! for it.
 
 use serde_json::Value;
 use squall_manifest_model::{Details, Object, items, text};

@@ -20,8 +20,8 @@ struct Conflict {
     hint: &'static str,
 }
 
-/// Returns the conflicts of a container. Skips a conflict if the old version has the same program and the same
-/// conflict. The old version is known to work.
+/// Returns the conflicts of a container. Skips a conflict that the old version has with an identical program, because
+/// the old version is known to work.
 pub fn find(view: View<'_>, old: Option<View<'_>>) -> [Option<Failure>; 7] {
     // Many runtimes let any user bind a low port inside a pod. So report a low port only if the pod uses the host
     // network, or if the old version did not have the problem.
@@ -43,8 +43,8 @@ fn is_own_word(view: View<'_>, word: &str) -> bool {
     KNOWLEDGE.generic_words.contains(word) || name_words(repository_name(&view.container().image)).eq([word])
 }
 
-/// Returns whether `setting` configures the app's main server. A plain `host` or `port` in a file does not count.
-/// Squall ignores the section headers of a file, so such a key might configure a database connection.
+/// Returns whether `setting` configures the app's main server. Returns false for a plain `host` or `port` in a file.
+/// That key might be in a section about a database, and Squall does not read section headers.
 fn is_about_server(view: View<'_>, setting: &Setting) -> bool {
     let is_clear = setting.origin <= Origin::Variable
         || setting.words.len() > 1
@@ -187,8 +187,8 @@ fn service_link(view: View<'_>) -> Option<Conflict> {
     })
 }
 
-/// Returns whether the app probably reads `PREFIX_PORT`. This is assumed if the image name contains `service`, and
-/// other variables start with `prefix`.
+/// Returns whether the app probably reads `PREFIX_PORT`. This is assumed if the image is named after the app's Service,
+/// and other variables start with `prefix`.
 ///
 /// Data stores are excluded, because they ignore `PREFIX_PORT`.
 fn has_own_prefix(view: View<'_>, service: &str, prefix: &str) -> bool {

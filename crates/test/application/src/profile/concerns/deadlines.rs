@@ -65,7 +65,7 @@ fn long_start(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
             .any(|it| it.container().image == container.image && start_seconds(it) == Some(allowed))
     };
     let work = match () {
-        // A startup probe suggests a slow start, but this probe still has the default deadline.
+        // Having a startup probe suggests that the app starts slowly, so the default deadline may be too short.
         () if container.startup_probe.is_some() && allowed == DEFAULT_START_SECONDS => "initialize",
         () if (is_store || container.startup_probe.is_some()) && !is_new_release => return None,
         () if work::migrates(new) => "run its migration",
@@ -107,7 +107,8 @@ fn slow_probe(view: View<'_>) -> Option<Failure> {
     probes.into_iter().find_map(|(name, probe)| {
         let probe = probe.as_ref().filter(|probe| probe.timeout_seconds < RUNTIME_START_SECONDS)?;
         let words = probe.handler.exec.as_ref()?.command.iter().flat_map(|it| it.split_whitespace());
-        // The value of an option is not a program, as in `pg_isready -U airflow`. A shell's `-c` is the exception.
+        // Skip the value of an option: `pg_isready -U airflow` does not run `airflow`. However, a program does follow
+        // `sh -c`, `python -m` and `--`.
         let pairs = [""].into_iter().chain(words.clone()).zip(words);
         let commands = pairs.filter(|(before, _)| !before.starts_with('-') || before.ends_with(['c', 'm', '-']));
         let program =

@@ -1,8 +1,8 @@
 //! Checks whether NetworkPolicies block connections that probably exist, but are missing from the simulation.
 //!
 //! The simulation misses a connection whose address is only in an app's code or in an external Secret. Such a
-//! connection is assumed to exist if the old version allows it. The new version can also suggest a connection, for
-//! example through a Service port.
+//! connection is assumed to exist if the old version allows it. A connection is also assumed if the new version
+//! prepares for it, for example with a Service port.
 
 use std::collections::BTreeSet;
 
@@ -28,8 +28,8 @@ struct Network<'a> {
     policies: &'a [Policy],
 }
 
-/// Returns at most one ingress and one egress problem for each app. `weight` says how certain it is that no policy
-/// outside `new` allows a connection.
+/// Returns at most one ingress and one egress problem for each app. `weight` applies to an app that loses all its
+/// clients. It says how certain it is that no policy outside `new` lets them connect.
 pub fn find<'a>(new: &'a Release<'a>, old: Option<&'a Release<'a>>, weight: &Weight) -> Vec<Failure> {
     let (network, old) = (Network::of(new), old.map(Network::of));
     let mut failures = Vec::new();
@@ -53,7 +53,7 @@ impl<'a> Network<'a> {
 
     /// Finds a change that blocks all connections to an app. Every client of the app's Service then fails.
     fn lost_all_clients(&self, app: &App<'_>, (old, before): (&Self, &App<'_>)) -> Option<Failure> {
-        // A StatefulSet has a headless Service even if nothing calls it.
+        // Ignore headless Services, because a StatefulSet has one even if nothing calls it.
         let has_clients = |app: &App<'_>| {
             app.services.values().any(|service| service.cluster_ip != "None") && served_ports(app).next().is_some()
         };

@@ -103,7 +103,8 @@ fn applied_again(view: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     .about(view)
 }
 
-/// Finds a hook that Kubernetes deletes as soon as it has finished. Argo CD polls its hooks, and so can miss the result.
+/// Finds an Argo CD hook that Kubernetes deletes as soon as it has finished. Argo CD polls its hooks, and so can miss
+/// the result.
 fn vanishing_hook(view: View<'_>) -> Option<Failure> {
     let (tool, document) = (view.release.model.target.tool, view.release.model.document(view.app.object.document));
     let is_polled = matches!(tool.program, Program::Argocd) && tool.is_hook(document);

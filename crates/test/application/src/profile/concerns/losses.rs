@@ -1,6 +1,7 @@
 //! Finds what a container or an object had in the old version and loses in the new one.
 //!
-//! Users often remove things on purpose. So each loss is reported with the condition that the app still needs the item.
+//! Users often remove things on purpose. Each report therefore says that the loss matters only if the app still needs
+//! what it lost.
 
 use std::collections::BTreeMap;
 
@@ -153,8 +154,8 @@ fn other_user(new: View<'_>, old: View<'_>) -> Option<String> {
 
 /// Describes a variable or a mounted file that the container no longer gets under any name.
 ///
-/// If the program has changed or has new settings, it might not need the old variables. In that case, only lost
-/// credentials and addresses are reported.
+/// If the program has changed or has new settings, it might not need the old variables. A lost variable is then
+/// reported only if it holds a secret or an address.
 fn lost_input(new: View<'_>, old: View<'_>, hosts: &Hosts) -> Option<String> {
     let (before, after) = (old.settings(), new.settings());
     if !after.unknown_sources.is_subset(&before.unknown_sources) {

@@ -64,7 +64,7 @@ fn rules<'a>(release: &Release<'a>) -> Vec<Routed<'a>> {
         .collect()
 }
 
-/// Finds a route that no Gateway listener accepts. Skips the route unless all of its Gateways are in the manifests.
+/// Finds a route that no Gateway listener accepts. Checks only routes whose Gateways are all in the manifests.
 fn detached(routed: Routed<'_>, release: &Release<'_>) -> Option<Failure> {
     let model = release.model;
     let id = routed.route.id(&model.target.namespace);

@@ -52,8 +52,7 @@ fn data_path(setting: &Setting) -> Option<&str> {
         .then_some(file)
 }
 
-/// Finds data without a persistent volume. The simulation tests only the data directories that it knows, so this check
-/// covers the other programs.
+/// Finds data without a persistent volume. Skips the data directories that the simulation already tests.
 fn unstored_data(new: View<'_>, old: Option<View<'_>>) -> Option<Failure> {
     let simulated = Some(data::find(new, old)).filter(|_| new.app.facts.data_directories.is_empty())?;
     let is_volatile = |path: &str| {
@@ -169,8 +168,8 @@ fn occupied_directory(view: View<'_>) -> Option<Failure> {
     .about(view)
 }
 
-/// Finds a pod whose `ReadWriteOnce` claim is held by another workload. The per-workload checks find such a conflict
-/// only during a rolling update.
+/// Finds a pod whose `ReadWriteOnce` claim is held by another workload. The checks that test each workload alone find
+/// this conflict only during a rolling update.
 fn attached_elsewhere(view: View<'_>) -> Option<Failure> {
     let pod = view.app.pod();
     let is_free = pod.affinity.is_none() && pod.node_selector.is_empty() && pod.node_name.is_empty();
