@@ -18,13 +18,13 @@ const EXTENSIONS: [&str; 6] = ["env", "json", "tmpl", "tpl", "yaml", "yml"];
 const TEMPORARY_PREFIXES: [&str; 3] = ["#", ".#", ".squall-"];
 const TEMPORARY_SUFFIXES: [&str; 5] = ["~", ".swp", ".swo", ".swx", ".tmp"];
 
-/// The modification time and the size of each possible input.
+/// The *stamp* (modification time and size) of each file that a test may read.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Stamps(BTreeMap<PathBuf, (Option<SystemTime>, u64)>);
 
 impl Stamps {
-    /// Reads the stamps of the files within `boundary`, except for `outputs`. A git-ignored file is included only if
-    /// the command line names it.
+    /// Reads the stamps of the files within `boundary`, except for `outputs`, which the test writes. A git-ignored file
+    /// is included only if the command line names it.
     ///
     /// # Errors
     /// If the project has too many files.

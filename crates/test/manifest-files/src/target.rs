@@ -1,5 +1,5 @@
-//! A target is what is tested together: the documents of one chart, one kustomize overlay or one group of plain
-//! manifests.
+//! A *target* is a set of documents that are tested together. They come from one chart, one kustomize overlay or one
+//! group of plain manifests.
 
 use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
@@ -24,11 +24,11 @@ pub const DEFAULT_RELEASE: &str = "test";
 pub struct Target {
     /// The path by which the user knows the target, such as `charts/web`.
     pub name: String,
-    /// The names that the target would have without the settings of Flux or Argo CD. A baseline file, which lists known
-    /// errors, may refer to the target by these names.
+    /// The names that the target would have if Squall ignored the settings, such as patches, with which Flux or Argo CD
+    /// deploys it. A baseline file, which lists known errors, may refer to the target by these names.
     pub former_names: Vec<String>,
-    /// The names and namespaces that contain a substituted Flux variable. Each maps to the name that Squall would make
-    /// up if the variable were unknown.
+    /// The object names and namespaces that contain the value of a Flux variable. Each maps to the name that Squall
+    /// would make up if it did not know that value.
     pub names_without_variables: HashMap<String, String>,
     /// How the documents were produced.
     pub kind: TargetKind,
@@ -52,18 +52,18 @@ pub struct Target {
     pub tool: DeployTool,
     /// The version to upgrade from or to.
     pub other_version: Option<OtherVersion>,
-    /// Why the chart cannot be rendered as an upgrade.
+    /// The error that the chart raises in an upgrade, but not in an installation.
     pub refusal: Option<Refusal>,
     /// The user's values that have an effect in the old version of the chart, but not in this version.
     pub lost_values: Vec<LostValue>,
-    /// Whether the user switches to another version of the chart, but keeps the same Helm values. Every difference then
-    /// comes from the new chart. Editing the chart in the tested commits does not count as such a switch.
+    /// Whether the user switches to another version of the chart, but keeps the same Helm values. Every difference
+    /// between the versions then comes from the chart. This is false if the tested commits only edit the chart.
     pub keeps_values: bool,
-    /// Whether the chart calls `lookup` for something that only the user's cluster knows.
+    /// Whether the chart calls Helm's `lookup` function for something that only the user's cluster knows.
     pub has_unknown_lookups: bool,
     /// The Secrets whose values were substituted into the documents. These Secrets belong to other targets.
     pub substituted_secrets: Vec<Document>,
-    /// The files and servers that rendering the target may reach.
+    /// The files and servers that may be accessed while the target is rendered.
     pub boundary: Boundary,
 }
 
@@ -115,7 +115,7 @@ impl Target {
         }
         if let TargetKind::Chart { release } = &self.kind {
             // Most charts name objects `RELEASE-CHART`, or just `RELEASE` if the release name contains the chart's
-            // name. Cover both forms.
+            // name. Convert both forms to the default release name.
             names.extend([name.replacen(release, DEFAULT_RELEASE, 1), format!("{DEFAULT_RELEASE}-{name}")]);
         }
         names

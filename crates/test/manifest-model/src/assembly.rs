@@ -43,27 +43,27 @@ pub struct Model {
     pub pod_security: BTreeMap<String, NamespacePolicy>,
     /// The real container images; `None` if the user has not asked to use real images.
     pub images: Option<Arc<ImageSet>>,
-    /// The Jobs that did not succeed while the workloads were measured.
+    /// The Kubernetes Jobs that did not succeed while Squall measured the real images.
     pub failed_jobs: Vec<FailedJob>,
     /// The minor version of the user's Kubernetes cluster; `None` to assume a current version.
     pub kubernetes_minor: Option<u32>,
     /// The nodes and the storage of the user's cluster.
     pub cluster: ClusterShape,
-    /// How much downtime the project file allows.
+    /// How much downtime `squall.yaml` allows.
     pub availability: Vec<Availability>,
     /// The upgrade from or to another version of the target.
     pub upgrade: Option<Upgrade>,
 }
 
-/// The other version of a target, and the workloads that the upgrade affects. Workloads are identified by their
-/// [titles](crate::WorkloadSpec::title).
+/// The other version of a target, and the workloads that the upgrade affects. `unaffected` and `upgraded` list
+/// workloads by [title](crate::WorkloadSpec::title), which is a workload's unique name in reports.
 #[derive(Debug, Clone, Default)]
 pub struct Upgrade {
     /// The model of the other version.
     pub other: Arc<Model>,
     /// Maps the index of each new workload to the index of the old workload that it updates or replaces.
     pub predecessors: BTreeMap<usize, usize>,
-    /// The workloads that the change cannot affect. No check applies to them.
+    /// The workloads that the upgrade cannot affect. No check applies to them.
     pub unaffected: BTreeSet<String>,
     /// The workloads to which the check `upgrade` applies.
     pub upgraded: BTreeSet<String>,
@@ -86,7 +86,7 @@ impl DerefMut for Model {
 }
 
 impl Model {
-    /// Builds the model of a target. Each step takes the results of earlier steps as its arguments.
+    /// Builds the model of a target.
     #[must_use]
     pub fn new(target: Target, context: &Context) -> Self {
         let mut manifests = validation::classify(target, context.kubernetes_minor);
@@ -116,10 +116,11 @@ impl Model {
         }
     }
 
-    /// Returns a model that assumes the opposite of each [lenient guess](crate::Profile::lenient_guesses), and the
-    /// indexes of the affected workloads.
+    /// Rebuilds the model on the assumption that each [lenient guess](crate::Profile::lenient_guesses) is wrong. Also
+    /// returns the indexes of the affected workloads.
     ///
-    /// A lenient guess could hide a failure if it were wrong. The result is `None` if there are no such guesses.
+    /// A lenient guess, such as "this workload has no users", exempts a workload from part of the test, and so can hide
+    /// a failure. The result is `None` if there are no such guesses.
     #[must_use]
     pub fn without_lenient_guesses(&self, context: &Context) -> Option<(Self, BTreeSet<usize>)> {
         let mut context = context.clone();
@@ -136,7 +137,7 @@ impl Model {
     }
 
     /// Rebuilds the workloads after their images or measurements have changed. `app` is called with each workload and
-    /// its index, and returns the updated app.
+    /// its index, and returns the workload's updated [`App`].
     pub(super) fn reanalyze(&mut self, app: impl Fn(&Self, usize, &Workload) -> App) {
         let workloads = self.workloads.iter().enumerate();
         let (apps, edges) = workloads.map(|(index, one)| (app(self, index, one), one.edge.clone())).unzip();
@@ -144,7 +145,7 @@ impl Model {
         self.confirm_with_old_version();
     }
 
-    /// Marks a guess about a workload as confirmed if the workload's old version has evidence for it.
+    /// Turns a guess about a workload into a known fact if the workload's old version has evidence for the guess.
     pub fn confirm_with_old_version(&mut self) {
         let is_upgraded = self.old_version().is_some();
         let Some(upgrade) = self.upgrade.as_ref().filter(|_| is_upgraded) else { return };

@@ -1,4 +1,4 @@
-//! The downtime limits that the project file sets for each workload.
+//! The downtime limits that `squall.yaml` sets for each workload.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,7 +20,7 @@ pub struct Availability {
     pub labels: BTreeMap<String, String>,
     /// The workloads, by name or `namespace/name`.
     pub workloads: Option<Vec<String>>,
-    /// Whether the workloads may be down briefly, wherever `maxDowntime` sets no limit.
+    /// Whether the workloads may be down briefly. A limit in `maxDowntime` takes precedence.
     pub may_be_down: bool,
     /// The limits of the downtime.
     pub max_downtime: MaxDowntime,

@@ -13,8 +13,8 @@ use super::spec::WorkloadSpec;
 /// The containers that run for a pod's whole lifetime, and the path of a request through them.
 #[derive(Debug, Clone, Default)]
 pub struct Chain {
-    /// The containers that a request passes through, in order: the proxies, the app, and the app's back ends. The main
-    /// container is one of them.
+    /// The containers that a request passes through, in order: the proxies, the app, and the app's back ends. They
+    /// include the *main container*, which is the one that gets a new version in a rollout.
     pub path: Vec<Member>,
     /// The containers that no request passes through.
     pub bystanders: Vec<Member>,
@@ -23,9 +23,9 @@ pub struct Chain {
     pub doubtful: Vec<String>,
     /// The proxy that a service mesh injects in front of `path`.
     pub mesh: Option<Mesh>,
-    /// Whether the role of any container in `path`, other than the first, is inferred rather than stated.
+    /// Whether Squall inferred the role of any container after the first in `path`, because the user did not state it.
     pub is_guessed: bool,
-    /// Whether the probe of a proxy is assumed to reach the app, which has no probe of its own.
+    /// Whether a proxy is assumed to forward its probe to the app, and the app has no probe of its own.
     pub is_probed_through_proxy: bool,
 }
 
@@ -47,13 +47,13 @@ pub struct Member {
     pub is_database_proxy: bool,
     /// What it does on its stop signal; `None` if that is unknown.
     pub shutdown: Option<KnownShutdown>,
-    /// The shutdown behavior that the user stated but a measurement disproved.
+    /// The shutdown behavior that the user stated, if a run of the real container disproved it.
     pub overruled: Option<Shutdown>,
     /// Whether its command runs in a shell that might keep the stop signal from reaching the program.
     pub is_behind_shell: bool,
-    /// Whether a measurement has shown that it still runs when the grace period ends.
+    /// Whether the real container was seen to be still running at the end of its grace period.
     pub outlasts_grace: bool,
-    /// Its stop signal; `None` if the container gets the default SIGTERM because nothing sets a signal.
+    /// Its stop signal; `None` if nothing sets one, which means SIGTERM.
     pub stop_signal: Option<String>,
     /// How long it takes to start listening, if the user has stated that.
     pub starts_in: Option<Duration>,
@@ -61,10 +61,9 @@ pub struct Member {
     pub has_shell: Option<bool>,
     /// The shell or the standard utility that its `preStop` hook starts.
     pub hook_program: Option<String>,
-    /// Its `preStop` hook, as it is written. If a malformed `sleep` command has an evident intent, the intended sleep
-    /// is recorded.
+    /// Its `preStop` hook. If a `sleep` command is malformed but its intent is evident, this holds the intended sleep.
     pub hook: PreStop,
-    /// The hooks that fail at once, because the image lacks their program or because their `sleep` command is
+    /// The lifecycle hooks that fail at once, because the image lacks their program or because their `sleep` command is
     /// malformed.
     pub missing_programs: Vec<MissingProgram>,
 }
@@ -102,17 +101,17 @@ impl Chain {
         self.path.len() > 1 || self.simulated_mesh().is_some()
     }
 
-    /// Whether a rule other than `pre-stop` reports an early exit of the pod. Examples are `container-exits-early` and
+    /// Whether the rule `pre-stop` leaves an early exit of the pod to another rule, such as `container-exits-early` or
     /// `hook-program`.
     ///
-    /// That is the case if a container other than the main one accepts the connections, or if the main container's hook
-    /// cannot run.
+    /// That is the case if a container other than the main one accepts the connections, or if the main container's
+    /// `preStop` hook cannot run.
     #[must_use]
     pub fn explains_early_exit(&self) -> bool {
         self.simulated_mesh().is_some() || self.path.first().is_some_and(|front| !front.is_main || front.hook_fails())
     }
 
-    /// Whether a container on the path is known to run until it is killed.
+    /// Whether a container on the path is known to ignore its stop signal.
     #[must_use]
     pub fn ignores_signal(&self) -> bool {
         self.path.iter().any(|member| member.behavior() == Some(Shutdown::Ignore))
@@ -167,7 +166,7 @@ impl Member {
     }
 
     /// Returns how long the container is meant to keep serving after the pod's deletion: the sleeps of its `preStop`
-    /// hook plus its shutdown delay.
+    /// hook plus [`Self::delay`].
     #[must_use]
     pub fn serves_for(&self) -> Duration {
         self.hook.sleeps().saturating_add(self.delay())

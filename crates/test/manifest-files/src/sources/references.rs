@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 use crate::sources::workload;
 use crate::target::Document;
 
-/// If the name of a setting contains one of these words, its value may be a host name.
+/// If the name of an environment variable or a `data` key contains one of these words, its value may be a host name.
 const HOST_WORDS: [&str; 8] = ["HOST", "ADDR", "SERVER", "SERVICE", "ENDPOINT", "URL", "BACKEND", "UPSTREAM"];
 
 /// A reference to an object by name.
@@ -85,8 +85,8 @@ impl<'a> Search<'a> {
         self.found.push(Reference { kind, namespace, name: text("name") });
     }
 
-    /// Adds the Services that a setting refers to, for example `http://api`, `api:8080`, `api.shop.svc` or
-    /// `API_HOST=api`.
+    /// Adds the Services that `text` refers to, for example `http://api`, `api:8080`, `api.shop.svc` or `API_HOST=api`.
+    /// `setting` is the name of the variable or field that holds `text`.
     fn add_hosts(&mut self, setting: &str, text: &'a str) {
         let setting = setting.to_uppercase();
         let is_host_setting = HOST_WORDS.iter().any(|word| setting.contains(word));

@@ -1,4 +1,5 @@
-//! The input and the result of [`discover`](super::discover), which finds the [`Target`]s to test.
+//! The input and the result of [`discover`](super::discover), which finds the [`Target`]s to test. A target is a set of
+//! objects that are deployed together.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -22,7 +23,7 @@ pub struct Request {
     pub has_found_paths: bool,
     /// The namespace for Helm releases, and for objects that do not specify one.
     pub namespace: Option<String>,
-    /// The command that prints the manifests. It runs in the first of `paths`, and replaces the search there.
+    /// The command that prints the manifests. It runs in the first of `paths`, and that directory is not searched.
     pub command: Option<Command>,
     /// The options for every chart.
     pub helm: HelmOptions,
@@ -40,12 +41,12 @@ pub struct Request {
     pub label: Option<String>,
     /// The deploy tool; `None` to infer it.
     pub tool: Option<DeployTool>,
-    /// The files and servers that the input may reach.
+    /// The files and servers that may be accessed while the manifests are read and rendered.
     pub boundary: Boundary,
     /// Whether `.gitignore` files are disregarded, because git tracks every file below the paths.
     pub is_tracked: bool,
-    /// Whether unchanged targets are tested too. This is true when the tested change adds the request to the project
-    /// file. It is also true when the user names the old version of a chart.
+    /// Whether unchanged targets are tested too. This is true if the change under test adds this request to
+    /// `squall.yaml`, or if the user names the old version of a chart.
     pub is_new: bool,
 }
 

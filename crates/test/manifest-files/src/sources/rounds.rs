@@ -1,9 +1,10 @@
 //! Finds the Flux and Argo CD objects in the rendered [`Target`]s, and queues the manifests that they deploy. Those
 //! manifests may contain further Flux and Argo CD objects, so this repeats in rounds.
 //!
-//! Such an object may build a directory with its own *settings*, such as patches. Directories with settings are built
-//! first, because the settings may change the Flux and Argo CD objects inside. `ApplicationSet` objects and charts
-//! follow. The old and the new version go through the rounds together, so that they get the same kinds of targets.
+//! A Flux or Argo CD object may have *settings*, such as patches, for the kustomize build of the directory that it
+//! deploys. Directories with settings are built first, because the settings may change the Flux and Argo CD objects
+//! inside. `ApplicationSet` objects are expanded next, and charts come last. The old and the new version of the
+//! manifests go through the rounds together, so that both are divided into targets in the same way.
 
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -60,25 +61,25 @@ pub async fn advance(
     Ok(!is_idle(versions))
 }
 
-/// A build that may be queued.
+/// A kustomize build that may be queued.
 struct Candidate {
     build: Build,
     request: Arc<Request>,
     /// The directories and files that the build reads.
     inputs: HashSet<PathBuf>,
-    /// The overlay or the file that defines the Flux or Argo CD object; `None` if that object is itself deployed by
-    /// Flux or Argo CD.
+    /// The overlay or the file that defines the build's Flux or Argo CD object; `None` if that object is itself
+    /// deployed by Flux or Argo CD.
     holder: Option<PathBuf>,
 }
 
-/// Queues a kustomize build for each directory that meets one of these conditions:
+/// Queues a kustomize build for the directory that a Flux or Argo CD object deploys, in any of these cases:
 ///
-/// - Its Flux or Argo CD object has settings.
-/// - An overlay includes it, so it has no target of its own.
-/// - Its Flux or Argo CD object had another path or namespace in the old version.
+/// - The object has settings.
+/// - The directory has no target of its own, because an overlay includes it.
+/// - The object had another path or namespace in the old version.
 ///
-/// Once a directory has a build, it is not also tested without settings. Every other object that applies the directory
-/// therefore needs its own build.
+/// The build replaces the directory's own target. Every other object that deploys the directory therefore needs a build
+/// too.
 fn queue_builds(versions: &mut [&mut Version], canonical: Canonical<'_>) {
     let mut waiting: Vec<Vec<Synced>> = versions.iter_mut().map(|version| waiting_directories(version)).collect();
     let key = |synced: &Synced| (synced.parent.clone(), synced.object.id(""));
@@ -163,8 +164,8 @@ impl Candidate {
 
 /// Drops the overlays and plain files that are tested only with Flux or Argo CD settings.
 ///
-/// The old version keeps an input if the new version still tests it without settings. Otherwise the change would seem
-/// to add that input.
+/// The old version keeps an overlay or a file if the new version still tests it without settings. Otherwise the new
+/// version would seem to add it.
 fn drop_built_inputs(versions: &mut [&mut Version], canonical: Canonical<'_>) {
     let [new, older @ ..] = versions else { return };
     let built = new.built_inputs.clone();

@@ -1,11 +1,12 @@
-//! Lets each [`Target`] *borrow* objects: the target gets a copy of the objects that it needs from other targets.
+//! Lets each [`Target`] (a chart, an overlay or a group of manifests) *borrow* objects: the target gets a copy of the
+//! objects that it needs from other targets.
 //!
 //! Examples are the target's Namespace, the definitions of its custom kinds, a mounted ConfigMap, and a NetworkPolicy
 //! that selects the target's pods.
 //!
-//! The files do not say which targets share a cluster. Targets that define the same workload count as different
-//! environments. An object goes to the environment with the most similar path: a policy in `policies/dev` goes to
-//! `apps/dev`, and not to `apps/prod`.
+//! The files do not say which targets share a cluster. Targets that define the same workload are assumed to be
+//! different *environments*. An object is lent to the environment whose path is most like the object's: `apps/dev`
+//! borrows a policy in `policies/dev`, and `apps/prod` does not.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -25,7 +26,8 @@ const ATTACHED_KINDS: [&str; 7] =
     ["GRPCRoute", "HTTPRoute", "HorizontalPodAutoscaler", "Ingress", "PodDisruptionBudget", "ScaledObject", "Service"];
 /// The kinds that can be borrowed from any target, even from a chart with workloads.
 pub const CLUSTER_KINDS: [&str; 2] = ["CustomResourceDefinition", "Namespace"];
-/// At most this many definitions of one object are compared. The same limit applies to a workload's environments.
+/// At most this many definitions of one object are compared. A target is also compared with at most this many other
+/// environments.
 const MAX_ALTERNATIVES: usize = 64;
 
 /// The objects that targets can borrow from each other, within one version of the manifests.
@@ -55,7 +57,7 @@ enum Key {
 }
 
 impl Offers {
-    /// Collects what the targets offer.
+    /// Collects the objects that can be borrowed from `targets`.
     pub fn of<'a>(targets: impl IntoIterator<Item = &'a Target>) -> Self {
         let mut offers = Self { by_key: HashMap::new(), environments: HashMap::new() };
         for target in targets {
@@ -126,9 +128,9 @@ pub fn share(targets: &mut [Target]) {
 
 /// Returns the objects that other targets may borrow from `target`.
 ///
-/// A target with workloads is an app, and offers less. An app offers no policies, ConfigMaps or similar objects from
-/// the default namespace, because unrelated apps often end up there. A chart with workloads offers no such objects from
-/// any namespace, because they are meant for the chart's own pods.
+/// A target with workloads withholds its policies, ConfigMaps and similar objects if they are in the default namespace,
+/// because unrelated apps often share that namespace. A chart with workloads withholds them in every namespace, because
+/// they are meant for the chart's own pods.
 pub fn offered(target: &Target) -> impl Iterator<Item = &Document> {
     let is_app = target.documents.iter().any(workload::is_workload);
     let is_chart = matches!(target.kind, TargetKind::Chart { .. });
@@ -234,7 +236,7 @@ mod tests {
                 "config",
             ),
             ("{apiVersion: a.b/v1, kind: Foo}".to_owned(), vec![("operator", api_with(&definition))], "operator"),
-            // Only objects with an explicit namespace are borrowed from another app.
+            // A target with workloads lends its policy only if the policy is outside the default namespace.
             (web.clone(), vec![("api", api_with(&deny))], ""),
             (in_shop(&web), vec![("api", api_with(&in_shop(&deny)))], "api"),
             // Each environment gets its own objects.

@@ -6,12 +6,12 @@ use serde_json::Value;
 use squall_api::location::SourceLocation;
 use squall_api::manifest;
 
-/// The character that stands for the output of a directive while [`without_directives`] converts a template.
+/// Stands for the output of a directive (`{{ ... }}`) while [`without_directives`] converts a template.
 const OUTPUT: char = '\u{1}';
 /// A directive that starts with one of these keywords produces no output.
 const CONTROL_WORDS: [&str; 6] = ["if", "else", "end", "range", "with", "define"];
 
-/// The maximum number of times that a template is parsed.
+/// The maximum number of times that [`parse_approximately`] parses a template.
 const MAX_ATTEMPTS: usize = 20;
 
 /// An object in a template.
@@ -89,7 +89,7 @@ pub fn without_directives(template: &str) -> String {
         let inner = &directive[..end];
         let is_control = start.split([' ', '}', '-', '\n']).next().is_some_and(|word| CONTROL_WORDS.contains(&word));
         marked.push_str(before);
-        // Add no marker for `nindent`, because its output goes on separate lines.
+        // A directive with `nindent` adds nothing to this line, because its output starts on a new line.
         if !is_control && comment_length == 0 && !inner.contains("nindent") {
             marked.push(OUTPUT);
         }

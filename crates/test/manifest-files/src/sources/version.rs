@@ -24,8 +24,8 @@ use crate::target::{Document, Input, Skipped, Target, TargetKind};
 pub struct Version {
     /// What is still to be rendered.
     pub jobs: Vec<Job>,
-    /// The overlays that are not rendered yet. A Flux or Argo CD object may still build them with settings such as
-    /// patches. An overlay that gets no such build is rendered later, as it is.
+    /// The overlays whose rendering is postponed, because a Flux or Argo CD object may still build them with
+    /// *settings*, such as patches. If no object does, the overlay is rendered later without settings.
     pub postponed: Vec<Job>,
     /// What has been read or rendered.
     pub targets: Vec<Target>,
@@ -33,7 +33,7 @@ pub struct Version {
     pub requests: HashMap<String, Arc<Request>>,
     /// The files that cannot be tested.
     pub skipped: Vec<Skipped>,
-    /// The jobs that cannot be rendered in this environment, by name.
+    /// The targets that cannot be rendered in this environment, by name.
     pub unrendered: HashMap<String, Skipped>,
     /// What became of each file.
     pub files: FileUses,
@@ -44,13 +44,13 @@ pub struct Version {
     pub built_inputs: HashSet<PathBuf>,
     /// Each `ApplicationSet`, by the name of its target.
     pub sets: HashMap<String, Value>,
-    /// The absolute directory of each helmfile and command, by the name of its target.
+    /// The absolute directory of each helmfile and of each command in `squall.yaml`, by the name of its target.
     pub generators: HashMap<String, PathBuf>,
     /// The [`Target::former_names`], by the name of the target.
     pub former_names: HashMap<String, BTreeSet<String>>,
-    /// The plain files that the search found, by the name of their target.
+    /// The plain manifest files that the directory search found, by the name of their target.
     plain_files: HashMap<String, HashSet<PathBuf>>,
-    /// The requests that search for manifests.
+    /// The requests that search for manifests, rather than run a command.
     searches: Vec<Arc<Request>>,
     /// The directory of each overlay that the search found, by the name of its target.
     overlays: HashMap<String, PathBuf>,
@@ -72,9 +72,9 @@ pub struct Origin {
     pub target: String,
     /// The name of the target that contains the object.
     pub parent: String,
-    /// The object, without a default namespace.
+    /// The ID of the object. Its namespace is empty if the manifest does not specify one.
     pub owner: ObjectId,
-    /// The directory, if kustomize builds the target.
+    /// The directory that the object deploys, if kustomize builds the target.
     pub directory: Option<PathBuf>,
 }
 
@@ -118,7 +118,7 @@ impl Version {
         Ok(version)
     }
 
-    /// Returns the tracked files that match `.gitignore`, together with their parent directories. The search covers the
+    /// Returns the files that git tracks although they match `.gitignore`, and their parent directories. Looks in the
     /// git repository of each directory in `request`.
     async fn tracked_but_ignored(&mut self, request: &Request) -> HashSet<PathBuf> {
         let directories = request.paths.iter().filter(|path| path.is_dir() && !request.is_tracked);
@@ -138,8 +138,8 @@ impl Version {
         tracked
     }
 
-    /// Returns a unique name for a target. If several requests have the same path, the name includes the request's
-    /// label or values files.
+    /// Returns a unique name for a target. The name consists of `path` and the request's label. If that name is taken,
+    /// the names of the request's values files are added.
     fn register(&mut self, path: &str, request: &Arc<Request>) -> String {
         let name = request.label.as_ref().map_or_else(|| path.to_owned(), |label| format!("{path} ({label})"));
         let values: Vec<&str> = request.helm.values.iter().filter_map(|file| file.file_name()?.to_str()).collect();
@@ -193,7 +193,7 @@ impl Version {
         builds.any(|origin| origin.parent == synced.parent && origin.owner == synced.object.id(""))
     }
 
-    /// Returns the directories of the overlays that are tested as they are.
+    /// Returns the directories of the overlays that are tested without Flux or Argo CD settings.
     pub fn plain_overlays(&self) -> impl Iterator<Item = &Path> {
         self.overlays.iter().filter(|(name, _)| !self.is_replaced(name)).map(|(_, directory)| directory.as_path())
     }
@@ -204,7 +204,7 @@ impl Version {
         files.chain(&self.overlays)
     }
 
-    /// Returns the request that searches a directory.
+    /// Returns the request whose search covers `directory`.
     pub fn request_for(&self, directory: &Path) -> Option<Arc<Request>> {
         let directory = paths::absolute(directory);
         let leaves_out =
@@ -224,8 +224,8 @@ impl Version {
         }
     }
 
-    /// Drops the target of each chart that a release installs. The chart is tested with the release's values instead of
-    /// its defaults. A chart that the user named keeps its target.
+    /// Drops the target that tests a chart with its default values, if a release installs the chart. The release has
+    /// its own target, with its own values. A chart that the user named keeps both targets.
     pub fn drop_installed_charts(&mut self) {
         let mut releases = gitops::read_releases(&self.targets, &self.requests);
         releases.retain(|release| !self.earlier_releases.contains(&release.object.json.to_string()));
@@ -292,8 +292,8 @@ impl Version {
             }
         }
         for skipped in &self.skipped {
-            // Do not resolve the path. It may link to a file outside the test's boundary, and the report must not
-            // reveal that file's path.
+            // Do not resolve the path. It may link to a file that the test is not allowed to read, and the report must
+            // not reveal that file's path.
             let file = paths::absolute(Path::new(&skipped.location.file));
             self.files.insert(file, FileUse::Skipped(skipped.reason.clone()));
         }

@@ -23,8 +23,8 @@ const MAX_ENTRIES: usize = 1_000_000;
 const MAX_FILES: usize = 50_000;
 /// Directories that are walked only if the user names them.
 const SKIPPED_DIRECTORIES: [&str; 3] = [".git", ".squall", "node_modules"];
-/// The subdirectories that are part of a chart. If a chart is at the root of a repository, all other subdirectories are
-/// still walked.
+/// The subdirectories that are part of a chart. A chart's other subdirectories are walked only if the chart is the root
+/// of a repository, or is the working directory.
 const CHART_DIRECTORIES: [&str; 6] = ["templates", "charts", "crds", "ci", "files", "tests"];
 /// The path that stands for standard input.
 pub const STDIN: &str = "-";
@@ -42,7 +42,7 @@ pub struct Found {
     pub plain_directories: Vec<PathBuf>,
     /// What could not be listed.
     pub skipped: Vec<Skipped>,
-    /// What the user's patterns and `.gitignore` leave out.
+    /// What the user's exclude patterns and `.gitignore` leave out.
     pub left_out: FileUses,
 }
 
@@ -58,8 +58,8 @@ pub fn check_source(path: &Path, boundary: &Boundary) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Walks the paths of a request. `tracked` holds the tracked files that match `.gitignore`, and their parent
-/// directories. The paths in `tracked` are canonical.
+/// Walks the paths of a request. `tracked` holds the files that git tracks although they match `.gitignore`, and their
+/// parent directories. The paths in `tracked` are canonical.
 pub fn walk(request: &Request, tracked: &HashSet<PathBuf>) -> anyhow::Result<Found> {
     let visited = request.other_version.iter().filter_map(|path| path.canonicalize().ok()).collect();
     let mut walker =
@@ -96,7 +96,7 @@ struct Pending {
     absolute: PathBuf,
     /// `None` if `.gitignore` files are disregarded.
     ignores: Option<Vec<Rc<Gitignore>>>,
-    /// Whether `.gitignore` matches the entry. Such an entry is visited only if it is a tracked file or contains one.
+    /// Whether `.gitignore` matches the entry. Such an entry is visited only if git tracks it or a file in it.
     is_ignored: bool,
 }
 
@@ -112,13 +112,13 @@ impl Walker<'_> {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => bail!("the path {path:?} does not exist"),
             Err(error) => return Err(error).with_context(|| format!("reading {}", path.display())),
         };
-        // The file that defines a chart or a kustomization stands for its directory.
+        // Naming `Chart.yaml` or a kustomization file is the same as naming its directory.
         let parent = paths::normalize(path.parent().unwrap_or(path));
         let name = path.file_name().unwrap_or_default();
         let defines_directory =
             name == helm::CHART_FILE || kustomize::file_in(&parent).is_some_and(|file| file.file_name() == Some(name));
         let path = if defines_directory && metadata.is_file() { parent } else { paths::normalize(path) };
-        // A pipe such as `/dev/fd/63` has no real path.
+        // A pipe such as `/dev/fd/63` has no canonical path.
         let entry = Entry {
             real: path.canonicalize().unwrap_or_else(|_| path.clone()),
             path,

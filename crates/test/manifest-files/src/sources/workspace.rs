@@ -50,7 +50,7 @@ impl Workspace {
     }
 }
 
-/// Creates a directory that only the user can read, because values may contain passwords.
+/// Creates a directory that only the user can read, because Helm values may contain passwords.
 fn private_directory() -> std::io::Result<TempDir> {
     use std::os::unix::fs::PermissionsExt;
     tempfile::Builder::new().prefix("squall-input-").permissions(std::fs::Permissions::from_mode(0o700)).tempdir()

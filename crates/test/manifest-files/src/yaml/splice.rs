@@ -10,8 +10,8 @@ use super::syntax::{Entry, Node, NodeKind, column, line_end, line_start};
 
 const MERGE_KEY: &str = "<<";
 
-/// An object in the text of a document. Each method returns the whole new text. A method returns `None` if the field is
-/// not written out in the object. For example, the field may come from a YAML alias.
+/// Edits one object in the text of a document. Each method returns the whole new text, or `None` if the field to edit
+/// is not written out in the object. For example, the field may come from a YAML alias.
 pub struct Editor<'a> {
     pub text: &'a str,
     pub object: &'a Node,
@@ -139,7 +139,7 @@ impl Editor<'_> {
         let new = if is_mapping { self.style.field(name, value) } else { self.style.item(value) };
         let new = indent(&format!("\n{new}"), &" ".repeat(column(self.text, last.start)));
         let end = self.end_with_comments(last);
-        // A literal block at the end of a file needs its line break.
+        // A literal block (`|`) needs a final line break, even at the end of the file.
         let ending = if end == self.text.len() && new.contains(" |\n") { "\n" } else { "" };
         Some(self.splice(end..end, &format!("{new}{ending}")))
     }

@@ -23,7 +23,7 @@ pub enum NodeKind {
     Mapping,
     Sequence,
     Scalar,
-    /// An alias or a tagged value, which is never edited.
+    /// An alias or a tagged value. `Editor::set` does not overwrite it.
     Opaque,
 }
 

@@ -154,7 +154,7 @@ impl Draft {
         }
         for difference in differences(old, new) {
             let field = difference.pointer.trim_end_matches("/-");
-            // Try twice, because the first pass may only turn an alias into a merge key.
+            // Try twice, because an alias first has to become a merge key (`<<: *x`) before it can get a field.
             for _ in 0..2 {
                 if parse(&self.text).get(object).is_some_and(|current| current.pointer(field) != new.pointer(field)) {
                     self.edit(object, |editor| editor.detach(field, new));

@@ -1,4 +1,4 @@
-//! Builds the environment of a tool from an allowlist of the variables that the tool needs.
+//! Builds the environment of a tool, such as Helm or git, from an allowlist of variables.
 //!
 //! Nothing else is inherited. For example, kustomize runs git to fetch a remote base. In a git hook, `GIT_DIR` and
 //! `GIT_INDEX_FILE` would make that fetch change the user's repository.

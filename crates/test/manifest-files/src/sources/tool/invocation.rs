@@ -54,7 +54,7 @@ pub fn run_concurrently<'a, T: Send + 'a>(jobs: Vec<BoxFuture<'a, T>>) -> BoxFut
 }
 
 impl Invocation {
-    /// Returns a run without arguments.
+    /// Creates an invocation without arguments.
     pub const fn new(tool: Tool, network: Network) -> Self {
         Self { tool, network, arguments: Vec::new(), variables: Vec::new(), directory: None }
     }
@@ -70,7 +70,7 @@ impl Invocation {
         self
     }
 
-    /// Sets a variable.
+    /// Sets an environment variable.
     pub fn env(mut self, name: &str, value: impl AsRef<OsStr>) -> Self {
         self.variables.push((name.to_owned(), value.as_ref().to_owned()));
         self

@@ -1,7 +1,7 @@
-//! The only place that starts Helm, kustomize, kubectl, git, helmfile and the commands of the project file.
+//! The only place that starts Helm, kustomize, kubectl, git, helmfile and the commands in `squall.yaml`.
 //!
-//! An [`Invocation`] describes a run. `environment` chooses its variables, `process_group` kills the tool when Squall
-//! exits, and `offline` keeps the tool off the network.
+//! An [`Invocation`] describes one run of such a tool. `environment` chooses the tool's environment variables,
+//! `process_group` kills the tool when Squall exits, and `offline` keeps the tool off the network.
 
 mod environment;
 mod invocation;

@@ -1,21 +1,22 @@
 //! Starts a program that cannot open network connections.
 //!
-//! The callers search charts and kustomizations for URLs, and refuse any that they find. That search cannot be
-//! complete: kustomize can assemble a URL from patches, for example. On Linux, this module therefore makes the kernel
+//! With `--offline`, the callers search charts and kustomizations for URLs, and refuse to fetch them. That search can
+//! miss a URL: kustomize can assemble a URL from patches, for example. On Linux, this module therefore makes the kernel
 //! block the connections.
 
 use std::io;
 
 use tokio::process::{Child, Command};
 
-/// Starts a program under a seccomp filter that permits only Unix sockets. A portable build, as on macOS, has no such
-/// filter. There, only environment variables keep the program off the network.
+/// Starts a program under a seccomp filter that permits only Unix sockets. Some builds of Squall, such as the one for
+/// macOS, have no such filter. In those builds, only environment variables keep the program off the network.
 pub fn spawn(command: &mut Command) -> io::Result<Child> {
     if !squall_sandbox::IS_AVAILABLE || is_snap(command) {
         return command.spawn();
     }
     let runtime = tokio::runtime::Handle::current();
-    // A filter applies to one thread and to the processes that it starts, so the other threads keep their access.
+    // The filter applies to one thread and to the processes that it starts. Use a new thread, so that the rest of
+    // Squall keeps its network access.
     std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().spawn_scoped(scope, || {
             squall_sandbox::deny_network()

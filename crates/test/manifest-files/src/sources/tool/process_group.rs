@@ -6,8 +6,8 @@ use std::process::Stdio;
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::process::{Child, Command};
 
-/// The script of the group's leader. The leader kills the group when its standard input closes. That input closes
-/// whenever Squall exits.
+/// The shell script that leads the tool's process group. It kills the group when its standard input closes, which
+/// happens whenever Squall exits.
 const WATCHDOG: &str = "read -r _; kill -s KILL 0";
 
 /// A process group that is killed on drop.
