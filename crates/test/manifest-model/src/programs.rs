@@ -82,8 +82,8 @@ fn simulate_all(manifests: &mut Manifests, mut specs: Vec<WorkloadSpec>) -> Vec<
 }
 
 impl ProgramPolicy {
-    /// Returns the first forbidden path of a program. A path is forbidden outside the allowed directories, and inside a
-    /// cluster directory. Symbolic links are resolved first.
+    /// Returns the first forbidden path of a program. A path is forbidden if it is outside the allowed directories, or
+    /// inside a [`CLUSTER_DIRECTORY`]. Symbolic links are resolved first.
     fn forbidden_path(&self, program: &Program) -> Option<PathBuf> {
         if self.mode == ProcessImages::Plain {
             return None;
@@ -97,8 +97,8 @@ impl ProgramPolicy {
             paths.extend(workdir);
         }
         let allowed = SYSTEM_DIRECTORIES.iter().map(Path::new).chain(self.allowed.iter().map(PathBuf::as_path));
-        // A home directory contains credentials such as SSH keys. So it never counts as the project, even if the test
-        // runs there.
+        // Never allow the home directory as the project, even if the test runs there. It contains credentials such as
+        // SSH keys.
         let is_project =
             self.project.parent().is_some() && std::env::home_dir().is_none_or(|home| !home.starts_with(&self.project));
         let allowed: Vec<PathBuf> =

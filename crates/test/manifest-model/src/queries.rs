@@ -16,7 +16,7 @@ use super::profile::settings;
 use super::profile::traffic::Entry;
 use super::workload::Workload;
 
-/// Why a Service may publish the addresses of pods that are not ready.
+/// The likely reason why a Service sets `publishNotReadyAddresses`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UnreadyAddresses {
     /// Nothing suggests a reason.
@@ -98,7 +98,7 @@ impl Model {
         })
     }
 
-    /// Returns the indexes of the workloads behind the Service of `entry`, except those that it selects by mistake.
+    /// Returns the indexes of the workloads that the Service of `entry` selects, except any selected by mistake.
     pub fn servers(&self, entry: &Entry) -> impl Iterator<Item = usize> {
         let service = &self.services[entry.service];
         let selected = service.workloads.iter().copied();
@@ -142,8 +142,8 @@ impl Model {
         service_selection::intruding_jobs(self, &self.services[entry.service], &entry.port)
     }
 
-    /// Returns the Service that an `exec` probe connects to. Considers only the Services of the workload's
-    /// dependencies.
+    /// Returns the Service that an `exec` probe connects to. Considers only the Services of the workloads that
+    /// `workload` depends on.
     #[must_use]
     pub fn probed_dependency(&self, workload: &Workload, probe: &Probe) -> Option<&Service> {
         let candidates = workload.dependencies.iter().flat_map(|index| &self.workloads[*index].services);

@@ -40,7 +40,7 @@ pub fn find(image: &str) -> Option<&'static Known> {
         .find(|known| tag.contains(&known.tag) && known.names.iter().any(|name| is_repository(path, name)))
 }
 
-/// Whether an image is exactly one of the repositories, or a mirror of one.
+/// Whether an image comes from one of `repositories`, directly or through a mirror.
 pub fn is_one_of(image: &str, repositories: &Words) -> bool {
     repositories.iter().any(|name| is_repository(split(image).0, name))
 }
@@ -62,8 +62,8 @@ pub fn server(program: &str) -> Option<&'static Known> {
     IMAGES.servers.iter().find(|known| known.names.iter().any(|name| name == program))
 }
 
-/// Returns the well-known image that runs `program` as its server. A derived image can thus be recognized by its
-/// program instead of its name.
+/// Returns the well-known image that runs `program` as its server. This recognizes a custom image that is built on a
+/// well-known image.
 pub fn with_server(program: &str) -> Option<&'static Known> {
     IMAGES.images.iter().find(|known| known.runs_arguments() && known.is_started_by(program))
 }

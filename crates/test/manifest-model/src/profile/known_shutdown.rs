@@ -1,5 +1,5 @@
-//! Decides what a container does on its stop signal. The inputs are the user's statements and the container's command,
-//! settings and image.
+//! Decides what a container does on its stop signal. The user may state this with `onSigterm` and `shutdownDelay`.
+//! Otherwise it is inferred from the container's command, settings and image.
 
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ pub struct KnownShutdown {
     pub behavior: Shutdown,
     /// How long the container serves as usual; zero unless the behavior is [`Shutdown::Delay`].
     pub delay: Duration,
-    /// How long the container waits for open requests; `None` if it has no limit of its own.
+    /// How long the container waits for open requests; `None` if only the grace period limits the wait.
     pub timeout: Option<Duration>,
     /// Whether the server closes a keep-alive connection without sending `Connection: close` in its last response.
     pub closes_silently: bool,
@@ -46,7 +46,7 @@ enum Launch<'a> {
     DeafShell,
     /// A shell in an unknown image. The shell either remains PID 1 or replaces itself with its last command.
     UnknownShell,
-    /// A script that handles the signal in an unknown way.
+    /// A script whose reaction to the signal is unknown.
     Script,
 }
 
@@ -75,8 +75,8 @@ impl KnownShutdown {
 
     /// Whether the evidence is strong enough to report an error rather than advice.
     ///
-    /// A measured [`Shutdown::Linger`] (serving open connections until they close) is too weak. It matters only if a
-    /// connection is busy when the signal arrives, and that is rare for a fast app.
+    /// A measured [`Shutdown::Linger`] (serving open connections until they close) is too weak. That behavior matters
+    /// only if a connection is busy when the signal arrives, which is rare for a fast app.
     #[must_use]
     pub fn is_certain(&self) -> bool {
         match self.evidence {
@@ -98,8 +98,8 @@ impl KnownShutdown {
     }
 }
 
-/// Infers the shutdown of a container. `is_first_process` means that the command runs as PID 1, and so may ignore the
-/// signal. The flag is false, for example, if the pod shares one process namespace.
+/// Infers the shutdown of a container. `is_first_process` means that the command runs as PID 1, which ignores a signal
+/// unless it has a handler. The flag is false, for example, if the pod shares one process namespace.
 pub fn infer(
     container: &Container,
     image: Option<&Inspection>,
@@ -275,8 +275,8 @@ fn launch(container: &Container, in_sh: LastCommand) -> Launch<'_> {
             let last_command =
                 if ["ash", "bash"].contains(&base_name(shell)) { LastCommand::ReplacesShell } else { in_sh };
             match script_launch(script, last_command) {
-                // The image's unknown entry point may be an init process. The shell is then not PID 1, and exits on the
-                // signal.
+                // The image's entry point is unknown, and may be an init process. In that case the shell is not PID 1,
+                // and exits on the signal.
                 Launch::DeafShell | Launch::UnknownShell if !has_command && runs_arguments.is_none() => Launch::Script,
                 // Assume Debian's dash. If this well-known image were based on Alpine, its tag would say so.
                 Launch::UnknownShell if runs_arguments.is_some() => Launch::DeafShell,
@@ -298,7 +298,7 @@ fn script_launch(script: &str, last_command: LastCommand) -> Launch<'_> {
     let has_word = |word: &str| script.split(|c: char| c.is_whitespace() || c == ';').any(|other| other == word);
     let Some(last) = statements.last() else { return Launch::Script };
     let is_compound = last.contains(" | ") || last.contains(" & ") || ["done", "wait"].contains(last);
-    // Only the shell's `exec` builtin counts here, not `bundle exec`.
+    // The `exec` builtin replaces the shell, but `bundle exec` does not.
     let replaces_shell = script.split(['\n', ';', '&']).any(first_process::replaces_shell);
     match last_command {
         _ if has_word("trap") => Launch::Script,

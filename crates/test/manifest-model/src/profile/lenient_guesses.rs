@@ -1,5 +1,6 @@
-//! A *lenient guess*, such as "this workload has no users", exempts a workload from requests, checks or rules. This
-//! module lists these guesses, and reverses them so that the opposite can be tested too.
+//! A *lenient guess*, such as "this workload has no users", makes Squall skip some requests, checks or rules for a
+//! workload. This module lists these guesses. It also negates them ("this workload has users"), so that Squall can run
+//! the checks again in case a guess is wrong.
 
 use super::fact::Fact;
 use super::summary::Profile;

@@ -11,8 +11,8 @@
 //! - `users`, `state`, `role`, `protocol`: the facts about a whole app.
 //! - `container_analysis`, `container_roles`: the path of a request through the pod's containers.
 //! - `known_shutdown`: how each container stops.
-//! - `old_version`: uses the previous version of the workload to confirm guesses.
-//! - `lenient_guesses`: the guesses that could hide a failure. Their opposites are tested too.
+//! - `old_version`: evidence for guesses, from the previous version of the workload.
+//! - `lenient_guesses`: the guesses that could hide a failure if they are wrong.
 
 pub(super) mod app;
 pub(super) mod apps;

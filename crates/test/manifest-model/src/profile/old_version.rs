@@ -1,13 +1,13 @@
-//! Uses the old version of a changed workload to confirm guesses about the new version. The old version is assumed to
-//! work in production.
+//! Looks in the old version of a changed workload for evidence that supports the guesses about the new version. The old
+//! version is assumed to work in production.
 
 use super::app::App;
 use super::fact::{Evidence, Fact};
 use super::summary::Profile;
 use crate::hooks::repository_name;
 
-/// Returns a copy of `profile`, with its guesses confirmed by any evidence from the `old` version. Confirms nothing
-/// unless both versions run the same program.
+/// Returns a copy of `profile`, in which the guesses that the `old` version supports have [`Evidence::OldVersion`]. The
+/// old version is evidence only if both versions run the same program.
 pub fn confirmed(new: &App, profile: &Profile, old: &App, old_profile: &Profile) -> Profile {
     let [after, before] = [new.container(), old.container()];
     let mut profile = profile.clone();

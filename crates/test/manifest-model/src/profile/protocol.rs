@@ -18,8 +18,8 @@ enum Hint {
 }
 
 impl Model {
-    /// Returns the protocol in which clients talk to a workload. [`Protocol::Auto`] is returned only for a real
-    /// program.
+    /// Returns the protocol in which clients talk to a workload. [`Protocol::Auto`] is never returned for a simulated
+    /// workload.
     #[must_use]
     pub fn protocol(&self, workload: &Workload) -> Protocol {
         let stated = workload.facts.traffic.protocol.filter(|protocol| *protocol != Protocol::Auto);

@@ -36,7 +36,7 @@ pub enum Singleton {
     DataStore,
     /// The workload has a persistent volume.
     Disk,
-    /// The workload seems to keep state inside the pod. Its strategy still runs two pods during a rollout.
+    /// The workload seems to keep state inside the pod, although its strategy runs two pods during a rollout.
     LocalState,
     /// The workload's strategy never runs two pods at once.
     NoOverlap,

@@ -110,7 +110,7 @@ pub fn intruding_jobs<'a>(
     })
 }
 
-/// Returns the target port number that all selected pods share.
+/// Returns the target port number, to which the Service sends requests on every selected pod.
 ///
 /// Returns `None` for a named port, because the Service then skips the pods that do not declare that name. Also returns
 /// `None` for a headless Service, whose clients choose the pods themselves.
@@ -118,8 +118,8 @@ fn shared_port(service: &Service, port: &ServicePort) -> Option<i32> {
     port.target_port.as_int().filter(|_| port.protocol == "TCP" && !service.is_headless())
 }
 
-/// Whether a word in the name or the command of a workload marks it as a worker. The word does not count if it also
-/// occurs in `server` or in the Service's name.
+/// Whether the name or the command of `workload` has a word such as `worker`. A word is ignored if `server` or the
+/// Service's name has it too.
 fn is_worker_of(workload: &LinkedWorkload, server: &LinkedWorkload, service: &Service) -> bool {
     let mut words_of_worker = NAMES.workers.iter().filter(|word| has_word(workload, word));
     words_of_worker.any(|word| !has_word(server, word) && !words(&service.object.name).any(|one| one == word))

@@ -76,8 +76,8 @@ pub fn read(manifests: &Manifests, links: &Links) -> Vec<Settings> {
     links.workloads.iter().map(|workload| workload_settings(workload, &hosts, &configurations)).collect()
 }
 
-/// Returns the indexes of each workload's dependencies. A workload connects to its dependencies, but they connect to no
-/// other workload.
+/// Returns the indexes of each workload's dependencies. Workload B is a *dependency* of A if A connects to B, and B
+/// connects to no other workload. A DaemonSet is never a dependency.
 pub fn dependencies(links: &Links, all: &[Settings]) -> Vec<Vec<usize>> {
     let direct: Vec<BTreeSet<usize>> = (all.iter().enumerate())
         .map(|(own, settings)| {

@@ -13,7 +13,7 @@ use super::state;
 use super::users;
 use crate::facts::{ContainerRole, Shutdown};
 
-/// What is known or guessed about a workload. It is displayed with one fact on each line.
+/// What is known or guessed about a workload. `Display` prints one fact per line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Profile {
     /// What kind of program it is.
@@ -26,8 +26,8 @@ pub struct Profile {
     pub has_users: Fact<bool>,
     /// Whether the app listens on the port that gets the user traffic; `None` if the app has no users.
     pub listens: Option<Fact<bool>>,
-    /// The containers that run as long as the pod. The containers on the request path come first, in the order of that
-    /// path.
+    /// The containers that run as long as the pod. The containers that a request passes through come first, in the
+    /// order in which the request reaches them.
     pub containers: Vec<ContainerProfile>,
 }
 
@@ -38,7 +38,7 @@ pub struct ContainerProfile {
     pub name: String,
     /// Its role in handling a request, such as proxy or app.
     pub role: Fact<ContainerRole>,
-    /// The time until it listens. If this is `None`, each check uses an assumed time.
+    /// The time from its start until it listens on its port. If this is `None`, each check uses an assumed time.
     pub starts_in: Fact<Option<Duration>>,
     /// What it does on its stop signal.
     pub shutdown: Fact<Shutdown>,

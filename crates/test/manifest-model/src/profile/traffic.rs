@@ -32,11 +32,10 @@ pub struct Entry {
     pub is_exposed: bool,
 }
 
-/// Returns the Service port that most likely serves the workload's users. Exposed ports are preferred, and a headless
-/// Service is the last choice.
+/// Returns the Service port that most likely serves the workload's users. Ports that are [exposed](Entry::is_exposed)
+/// are preferred, and a headless Service is the last choice.
 ///
-/// If every port is ruled out, the error says why. If there are several reasons, the error is the reason with the
-/// weakest evidence.
+/// If no port has users, the error says why. Of several reasons, it gives the one with the weakest evidence.
 pub fn entry(
     services: &[Service],
     workload: &LinkedWorkload,

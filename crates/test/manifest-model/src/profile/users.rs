@@ -14,8 +14,8 @@ use crate::probes::{probe_port, probes};
 pub fn has_users(workload: &App) -> Fact<bool> {
     let is_internal = workload.entry.as_ref().is_some_and(|entry| !entry.is_exposed);
     let doubt = listens(workload).filter(|listens| is_internal && listens.is_guessed());
-    // The image name may suggest an exporter, but that is weak evidence. The test still sends requests to such an app,
-    // and reports its findings only as advice.
+    // An image name that suggests a metrics exporter is weak evidence. The test still sends requests to the app, but
+    // reports the findings only as advice.
     let suffix = NAMES.exporter_suffixes.suffix_of(repository_name(&workload.container().image));
     let suffix = suffix.filter(|_| is_internal && workload.facts.users.is_none());
     let doubt = doubt.or_else(|| suffix.map(|end| Fact::guessed(true, format!("its image name ends with {end}"))));
@@ -46,7 +46,7 @@ fn listens_at(workload: &App, entry: &Entry) -> Fact<bool> {
     } else if is_probed {
         Fact::declared(true, format!("container {name} is probed on port {port}"))
     } else if let Some(word) = worker_word(container).filter(|_| workload.facts.users != Some(true)) {
-        // Chart templates also give every container a port, so a declared port does not prove that a worker listens.
+        // Chart templates give every container a port, so a declared port does not prove that a worker listens.
         Fact::guessed(true, format!("the command of container {name} contains {word}, and nothing probes port {port}"))
     } else if owner.is_some() {
         Fact::declared(true, format!("container {name} declares port {port}"))
@@ -59,7 +59,7 @@ fn listens_at(workload: &App, entry: &Entry) -> Fact<bool> {
     }
 }
 
-/// Returns the word that marks a command as a worker, such as `sidekiq`, `bin/worker.js` or `queue:work`. A worker
+/// Returns the word that identifies a worker's command, as in `sidekiq`, `bin/worker.js` or `queue:work`. A worker
 /// listens on no port.
 fn worker_word(container: &Container) -> Option<&str> {
     let arguments = container.command.iter().chain(&container.args).flat_map(|text| text.split_whitespace());

@@ -29,10 +29,10 @@ const REMOVED: [(&str, u32); 21] = [
     ("flowcontrol.apiserver.k8s.io/v1beta3", 32),
 ];
 
-/// Parts of the names of recent kinds. A cluster may still serve the alpha or beta versions of these kinds.
+/// Substrings that identify recently added kinds. A cluster may still serve the alpha or beta versions of these kinds.
 const RECENT_KINDS: [&str; 4] = ["AdmissionPolicy", "IPAddress", "ServiceCIDR", "VolumeAttributesClass"];
 
-/// Whether a real cluster may serve an `apiVersion` and `kind` that Squall does not serve.
+/// For an `apiVersion` and `kind` that Squall does not serve, whether a real cluster might serve them.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Unserved {
     /// No cluster serves the kind. The message names the replacement.

@@ -35,8 +35,8 @@ pub type Autoscalers = HashMap<[String; 3], Autoscaler>;
 /// Returns the autoscalers in the manifests.
 pub fn by_workload(manifests: &Manifests) -> Autoscalers {
     let mut autoscalers = HashMap::new();
-    // KEDA generates a HorizontalPodAutoscaler from each ScaledObject. The ScaledObject wins here, because `accepted`
-    // lists custom kinds last.
+    // KEDA generates a HorizontalPodAutoscaler from each ScaledObject. If the manifests contain both, the ScaledObject
+    // wins, because `accepted` lists custom kinds last.
     for index in manifests.accepted() {
         let document = manifests.document(index);
         let Some(autoscaler) = Autoscaler::new(index, document) else { continue };

@@ -19,7 +19,7 @@ use super::storage::{Claim, StorageClass, Volume};
 use super::webhooks::Webhook;
 use super::workload::WorkloadFields;
 
-/// The fields in which a custom object may name its generated Secret.
+/// The fields in which a custom object, such as a Certificate, may name the Secret that it generates.
 const GENERATED_NAME_FIELDS: [&str; 5] = [
     "/metadata/name",
     "/spec/destination/name",

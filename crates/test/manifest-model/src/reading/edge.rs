@@ -32,8 +32,8 @@ impl<'a> EdgeObjects<'a> {
         Self { manifests, related: related.map(|document| &document.json).collect() }
     }
 
-    /// Detects the edge settings of a route. `route` is a document index. If it is `None`, detects the settings of the
-    /// Service's load balancer.
+    /// Detects the settings of the edge in front of `service`. `route` is the document index of a route. If `route` is
+    /// `None`, the edge is the Service's load balancer.
     pub fn detect(&self, route: Option<usize>, service: &Object) -> Option<Settings> {
         squall_edge::detect(route.map(|index| &self.manifests.document(index).json), &service.json, &self.related)
     }

@@ -14,7 +14,7 @@ pub enum Unusable {
     Several,
     /// The pods run to completion.
     Job,
-    /// The template is incomplete. A controller merges it into a generated template.
+    /// The template is incomplete. The object's controller generates the rest.
     Partial,
 }
 

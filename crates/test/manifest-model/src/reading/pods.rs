@@ -1,4 +1,4 @@
-//! The pods of an object of any kind.
+//! Reads the pod template of an object of any kind.
 
 use serde_json::Value;
 use squall_api::core::v1::{Container, PodTemplateSpec};

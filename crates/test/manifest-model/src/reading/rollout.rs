@@ -18,7 +18,7 @@ const SERVICE_FIELDS: [&str; 6] = [
     "/pingPong/pingService",
     "/pingPong/pongService",
 ];
-/// The strategy fields that label the pods for a single phase, such as the canary phase.
+/// The strategy fields that add temporary labels to pods, for example while the pods are canaries.
 const PHASE_METADATA: [&str; 4] = ["activeMetadata", "canaryMetadata", "previewMetadata", "stableMetadata"];
 const ANALYSIS_FIELDS: [&str; 3] = ["analysis", "postPromotionAnalysis", "prePromotionAnalysis"];
 

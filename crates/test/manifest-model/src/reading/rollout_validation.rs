@@ -1,4 +1,4 @@
-//! Finds mistakes in the strategy of a Rollout. Argo Rollouts marks such a Rollout as degraded.
+//! Finds the mistakes in a Rollout's strategy that make Argo Rollouts mark the Rollout as degraded.
 //!
 //! The module `stand_in` validates the fields that a Rollout shares with a Deployment. A rule of `squall test` later
 //! checks the references to other objects.

@@ -17,7 +17,7 @@ use crate::custom::{Custom, Dialect, Field};
 use crate::manifests::{MAX_WORKLOADS, Manifests};
 use crate::object::Object;
 
-/// The label for a stand-in's selector. It is used only if the custom object has no selector.
+/// The label by which a stand-in selects its pods if the custom object has no selector.
 const OWNER_LABEL: &str = "squall.test/owner";
 /// The `spec` fields that are copied to the stand-in unchanged.
 const COPIED_FIELDS: [&str; 4] = ["minReadySeconds", "paused", "progressDeadlineSeconds", "replicas"];
@@ -194,8 +194,8 @@ fn selector(dialect: &Dialect, spec: &Value, source: &Document, labels: &Value) 
     }
 }
 
-/// Translates the custom object's strategy into a Deployment strategy with the same pod counts. Returns `None` if those
-/// counts are unknown.
+/// Returns a Deployment strategy that allows as many surge and unavailable pods as the custom object's strategy.
+/// Returns `None` if those numbers are unknown.
 fn strategy(custom: &Custom, document: &Document, spec: &Value) -> Option<Value> {
     let limits = custom.limits_pointer().and_then(|pointer| document.json.pointer(pointer)).unwrap_or(&Value::Null);
     let limit = |name: &str, default: &str| if limits[name].is_null() { json!(default) } else { limits[name].clone() };
@@ -240,7 +240,8 @@ fn complete_pod(pod: &mut Value, spec: &Value) {
     pod["volumes"] = items(pod, "/volumes").cloned().chain(claims).collect();
 }
 
-/// Adds the replicas, the probe and the hook that Knative gives a revision. Returns the port that serves requests.
+/// Imitates a Knative revision: sets the replicas, a readiness probe and a `preStop` sleep. Returns the port that
+/// serves requests.
 fn add_knative_defaults(spec: &mut Value) -> i64 {
     let annotations = &spec["template"]["metadata"]["annotations"];
     let scale = |name| annotations[format!("autoscaling.knative.dev/{name}")].as_str()?.parse::<i32>().ok();

@@ -152,8 +152,8 @@ fn report_duplicates(manifests: &mut Manifests) {
     }
 }
 
-/// Reports a key that occurs twice. Flux rejects duplicate keys, because it runs kustomize on every object except Helm
-/// hooks. Other tools use the last value.
+/// Reports a key that occurs twice. Flux runs kustomize on every object except Helm hooks, and kustomize rejects
+/// duplicate keys. Other tools use the last value.
 fn duplicate_key(document: &Document, tool: DeployTool) -> Option<Problem> {
     let key = document.duplicate_key.as_ref().filter(|_| document.lender.is_none())?;
     let (kind, effect) = if tool.program == Program::Flux && !is_helm_hook(document) {
@@ -318,7 +318,7 @@ fn ambiguous_field(kind: Kind, json: &Value) -> String {
 /// Narrows a problem down to one field, and returns the field's path. At each level, the search tests each child
 /// without its siblings. It descends into the first child that still has the problem.
 ///
-/// If a list item has no `name`, `has_problem` receives the item with its index as the name.
+/// A list item without a `name` gets its index as its name before `has_problem` is called.
 fn innermost_field(json: &Value, has_problem: impl Fn(Value) -> bool) -> String {
     let mut path: Vec<(String, bool)> = Vec::new();
     let mut current = json;
@@ -359,7 +359,8 @@ pub fn without_server_fields(json: &Value) -> Value {
 
 /// Adds a problem of a document to the model.
 pub fn report(manifests: &mut Manifests, index: usize, kind: ProblemKind, rejection: &Rejection) {
-    // Skip an object that belongs to another chart or overlay. The test of that chart or overlay reports its problems.
+    // Skip an object that belongs to another chart or overlay. Its problems are reported when that chart or overlay is
+    // tested.
     let Some(document) = Some(manifests.document(index)).filter(|document| document.lender.is_none()) else { return };
     let location = document.location(&rejection.pointer());
     let problem = Problem { kind, object: document.title(), location, message: rejection.message.clone() };
