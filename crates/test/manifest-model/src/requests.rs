@@ -21,7 +21,7 @@ const MAX_BODY_BYTES: usize = 64 << 10;
 /// The headers that Squall's clients set themselves. The clients also set the headers with the prefix `squall-`.
 const RESERVED_HEADERS: [&str; 5] = ["connection", "content-length", "host", "transfer-encoding", "upgrade"];
 
-/// The requests that the users of an app send. Squall infers what is absent.
+/// The requests that the users of an app send. Squall infers the fields that are not set.
 #[derive(Debug, Clone, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Traffic {
@@ -37,8 +37,8 @@ pub struct Traffic {
     /// The request body. At most 64 KiB.
     #[serde(deserialize_with = "read_body")]
     pub body: Option<String>,
-    /// The HTTP or gRPC status of a real program's healthy response, or a list of them. By default, the status that the
-    /// program returns before any fault is healthy.
+    /// The HTTP or gRPC status of a real program's healthy response, or a list of such statuses. The default is the
+    /// status that the program returns before any fault.
     #[serde(deserialize_with = "read_status")]
     #[schemars(with = "Option<StatusCodes>", skip_serializing_if = "Vec::is_empty")]
     pub status: Vec<u16>,
@@ -46,7 +46,7 @@ pub struct Traffic {
     #[serde(deserialize_with = "read_rate")]
     #[schemars(range(min = 1, max = MAX_RATE))]
     pub rate: Option<u32>,
-    /// The protocol. By default, it follows from the manifests.
+    /// The protocol. By default, Squall infers it from the manifests.
     pub protocol: Option<Protocol>,
     /// Whether clients keep their connections between requests. The default is true.
     pub keep_alive: Option<bool>,
@@ -54,7 +54,7 @@ pub struct Traffic {
     #[serde(deserialize_with = "read_duration")]
     #[schemars(schema_with = "duration_schema", skip_serializing_if = "Option::is_none")]
     pub longest_request: Option<Duration>,
-    /// How long a streamed response lasts that must not be interrupted, such as `10m`. At most 30 minutes.
+    /// How long a streamed response must last without interruption, such as `10m`. At most 30 minutes.
     #[serde(deserialize_with = "read_duration")]
     #[schemars(schema_with = "duration_schema", skip_serializing_if = "Option::is_none")]
     pub stream: Option<Duration>,

@@ -18,8 +18,8 @@ pub struct Rollout {
     pub method: Method,
     /// The other fields of `strategy.canary` or `strategy.blueGreen`.
     pub options: RolloutOptions,
-    /// The steps that affect ordinary requests. A blue-green strategy has at most one step: the wait before its
-    /// promotion.
+    /// The steps, except `setHeaderRoute` and `setMirrorRoute`. A blue-green strategy has at most one step: the wait
+    /// before its promotion.
     pub steps: Vec<CanaryStep>,
 }
 
@@ -43,7 +43,7 @@ pub struct RolloutOptions {
     pub has_experiment: bool,
     /// Whether `antiAffinity` keeps the versions apart.
     pub has_anti_affinity: bool,
-    /// Whether two Services take turns as the stable one.
+    /// Whether `pingPong` is set, so that two Services take turns as the stable Service.
     pub has_ping_pong: bool,
     /// `dynamicStableScale`.
     pub has_dynamic_stable_scale: bool,
@@ -74,9 +74,9 @@ pub enum CanaryStep {
 /// How many pods the new version gets. This number can be independent of its share of the requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CanaryScale {
-    /// This number.
+    /// A fixed number of pods.
     Pods(i32),
-    /// This percentage of the replicas.
+    /// A percentage of the replicas.
     Weight(u64),
     /// The share of the pods equals the share of the requests.
     LikeTraffic,

@@ -20,8 +20,8 @@ use super::reading::routes::ReferenceGrant;
 
 /// The maximum number of unknown Service names to examine.
 const MAX_UNKNOWN_NAMES: usize = 100;
-/// The minimum length of a word that can count as a typo. Shorter words often differ by one letter on purpose, as `api`
-/// and `app` do.
+/// The minimum length of a word in which a one-letter difference counts as a typo. Shorter words often differ by one
+/// letter on purpose, as `api` and `app` do.
 const MIN_TYPO_WORD_LEN: usize = 4;
 
 /// A route backend that refers to a Service of the target. The backend may have a mistake, such as a misspelled name.
@@ -48,8 +48,8 @@ pub struct DanglingBackend {
     pub document: usize,
     /// The backend as it is written.
     pub backend: Backend,
-    /// The index of the Service that the author may have meant. No route refers to that Service. Its name and the name
-    /// in the backend differ only by a prefix or a suffix.
+    /// The index of the Service that the author may have meant. No route refers to that Service, and its name differs
+    /// from the written name only by a prefix or a suffix.
     pub similar: Option<usize>,
 }
 
@@ -69,7 +69,7 @@ pub struct RouteFault {
     /// Whether requests fail for certain. If not, the outcome depends on the controller or on objects outside the
     /// target.
     pub is_certain: bool,
-    /// Whether the route may still work: its controller is unknown, and ingress-nginx would serve the route.
+    /// Whether the route's controller is unknown, and the route would work if the controller is ingress-nginx.
     pub may_be_nginx: bool,
 }
 
@@ -144,7 +144,7 @@ pub fn references(manifests: &Manifests, links: &Links) -> Vec<Reference> {
     let backends =
         rules.iter().flat_map(|(document, rule)| rule.backends.iter().map(move |one| (*document, rule, one)));
     let routed: BTreeSet<usize> = backends.clone().filter_map(|(.., one)| services.get(&key(one)).copied()).collect();
-    // `defined` also includes invalid Services and Services without a selector.
+    // Unlike `services`, `defined` includes invalid Services and Services without a selector.
     let defined: BTreeSet<[&str; 2]> =
         (manifests.target.documents.iter().filter(|document| document.kind() == "Service"))
             .map(|document| [document.namespace_or(&manifests.target.namespace), document.name()])
@@ -245,7 +245,8 @@ fn port_fault(service: &Service, named: &BackendPort) -> FaultKind {
 }
 
 /// Guesses which Service port a wrong backend was meant to name, and returns the port's index. If the backend names a
-/// container port, the guess is the Service port that forwards there. Otherwise the guess is the Service's only port.
+/// container port, the guess is the Service port that forwards there. Otherwise, if the Service has only one port, the
+/// guess is that port.
 fn intended_port(links: &Links, service: &Service, named: &BackendPort) -> Option<usize> {
     let workload = &links.workloads[*service.workloads.first()?];
     let mut declared = workload.running_containers().flat_map(|container| &container.ports);
@@ -268,8 +269,8 @@ fn intended_port(links: &Links, service: &Service, named: &BackendPort) -> Optio
     }
 }
 
-/// Guesses which Service the unknown `name` means. Returns `None` unless exactly one Service has a very similar name.
-/// Also returns `None` if a route already refers to that Service.
+/// Guesses which Service the unknown `name` means. The Service must be the only one with a very similar name, and no
+/// route may already refer to it.
 fn similar_service(links: &Links, [namespace, name]: [&str; 2], routed: &BTreeSet<usize>) -> Option<usize> {
     let mut candidates = links.services.iter().enumerate().filter(|(_, service)| {
         let own = &service.object.name;

@@ -1,5 +1,4 @@
-//! Finds the Services that get requests from outside. Such requests come through a route of any kind, or from the
-//! apiserver.
+//! Finds the Services that get requests from the apiserver, or through a route such as an Ingress.
 
 use std::collections::{HashMap, HashSet};
 
@@ -11,8 +10,8 @@ use super::route_references::Reference;
 pub struct Routes {
     /// The backends of Ingresses, HTTPRoutes and GRPCRoutes, by the index of their Service.
     pub references: HashMap<usize, Vec<Reference>>,
-    /// The Services that may get requests from the apiserver or from other kinds of routes. Each entry is a namespace
-    /// and a name.
+    /// The Services that may get requests from the apiserver or through vendor-specific routes. Each entry is a
+    /// namespace and a name.
     pub mentioned: HashSet<[String; 2]>,
 }
 

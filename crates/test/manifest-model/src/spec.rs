@@ -27,13 +27,13 @@ const LONG_REQUEST: Duration = Duration::from_secs(2);
 /// What the manifests and the user say about a workload.
 #[derive(Debug, Clone)]
 pub struct WorkloadSpec {
-    /// The name in reports, such as `web`. If several workloads share a name, the title is made unique, as in
-    /// `web-shop-3`.
+    /// The name in reports, such as `web`. If several workloads share a name, the namespace and an index are appended,
+    /// as in `web-shop-3`.
     pub title: String,
     /// The kind of `object`.
     pub kind: WorkloadKind,
-    /// The object, with Kubernetes' defaults. For a custom kind, this is the equivalent built-in workload, which Squall
-    /// tests instead.
+    /// The object, with Kubernetes' defaults. For a custom kind such as an Argo Rollout, this is the equivalent
+    /// built-in workload, which Squall tests instead.
     pub object: Object,
     /// How the manifest's custom object maps to `object`; `None` for a built-in kind.
     pub custom: Option<Custom>,
@@ -47,7 +47,7 @@ pub struct WorkloadSpec {
     pub strategy: Strategy,
     /// The other fields of `spec`.
     pub fields: WorkloadFields,
-    /// The facts that the user has stated.
+    /// What the user has stated about the app, such as its response time.
     pub facts: Facts,
     /// The autoscaler that targets the workload.
     pub autoscaler: Option<Autoscaler>,
@@ -110,7 +110,7 @@ impl WorkloadSpec {
         Selector::from_label_selector(selector).is_some_and(|selector| selector.matches(&self.template.metadata.labels))
     }
 
-    /// Returns the names of the claims that all of its pods share.
+    /// Returns the names of the volume claims that all pods of the workload share.
     pub fn claims(&self) -> impl Iterator<Item = &str> {
         let claims =
             self.pod().volumes.iter().filter_map(|volume| volume.volume_source.persistent_volume_claim.as_ref());
@@ -157,7 +157,7 @@ impl WorkloadSpec {
         self.facts.traffic.longest_request.filter(|time| !time.is_zero()).max(usual)
     }
 
-    /// Returns the kind in the manifest.
+    /// Returns the kind as the manifest states it, which may be a custom kind.
     #[must_use]
     pub fn kind_name(&self) -> &str {
         self.custom.as_ref().map_or(self.object.kind_name(), |custom| &custom.kind)

@@ -29,7 +29,8 @@ pub struct Workload {
     pub chain: Chain,
     /// The value of [`Profile::role`].
     pub role: Role,
-    /// The value of [`Profile::is_data_store`]. No check rolls out a broken version of a data store.
+    /// Whether the workload is a third-party data store ([`Profile::is_data_store`]). No check rolls out a broken
+    /// version of a data store.
     pub is_back_end: bool,
 }
 
@@ -65,13 +66,14 @@ impl Workload {
         format!("{}/{}", self.object.namespace, self.object.name)
     }
 
-    /// Whether requests from outside the cluster reach its Service.
+    /// Whether requests from outside the cluster reach the workload's Service.
     #[must_use]
     pub fn is_exposed(&self) -> bool {
         self.entry.as_ref().is_some_and(|entry| entry.is_exposed)
     }
 
-    /// Returns how long a deleted pod still receives new requests. The pod must keep serving for this time.
+    /// Returns how long a deleted pod still receives new requests. The pod must keep serving for this long, for
+    /// example with the help of a `preStop` hook.
     #[must_use]
     pub fn needed_hook(&self) -> Duration {
         let direct = Settings::default().resolve().needed_hook();

@@ -1,7 +1,7 @@
 //! Compares a simulated check with the same check on real containers, and corrects the findings if the two runs
 //! disagree.
 //!
-//! Real runs are noisy, so a difference counts only if a second run repeats it.
+//! Real runs are noisy, so a difference is ignored unless a second real run repeats it.
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -16,7 +16,7 @@ use crate::rule::Property;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Agreement {
-    /// Both fail, or neither does.
+    /// The real containers and the simulation both fail, or both pass.
     Confirmed,
     /// The real containers have a failure that the simulation does not have.
     RealFails,
@@ -38,15 +38,14 @@ pub struct RealRun {
 }
 
 /// Counts the failed requests of two clients. One opens a new connection for each request, and the other goes through
-/// the ingress controller or load balancer. Other clients do not count, because their losses depend on the length of a
+/// the ingress controller or load balancer. Other clients are ignored, because their losses depend on the length of a
 /// request.
 pub fn failed_requests(observation: &Observation) -> usize {
     observation.lost() + observation.clients.get(&ClientKind::Edge).map_or(0, ClientObservation::avoidable)
 }
 
-/// Returns the evidence that the machine was overloaded. Returns `None` unless overload could explain all failures of
-/// the run. Overload can make requests fail through bad timing. It cannot cause an error response, a failed hook or a
-/// stuck rollout.
+/// Returns the evidence that the machine was overloaded, if overload could explain all failures of the run. Overload
+/// can make requests fail through bad timing. It cannot cause an error response, a failed hook or a stuck rollout.
 pub fn explaining_overload(observation: &Observation) -> Option<&str> {
     let is_race = observation.failed_hook.is_none()
         && observation.harmful_job.is_none()
@@ -56,7 +55,7 @@ pub fn explaining_overload(observation: &Observation) -> Option<&str> {
 }
 
 impl RealRun {
-    /// Sets `agreement`. Also drops a finding of the real run if `simulated` already contains that finding.
+    /// Sets `agreement`. Also drops the real run's findings that are already in `simulated`.
     pub fn compared_with(mut self, simulated: &[Finding]) -> Self {
         let has_error = |about_open_requests: bool| {
             let mut errors = simulated.iter().filter(|one| self.concerns(one) && one.severity == Severity::Error);

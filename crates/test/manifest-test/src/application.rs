@@ -20,11 +20,11 @@ pub struct ApplicationResult {
     pub connections: Vec<Connection>,
     /// Maps each workload to the names of its direct and indirect callers.
     pub callers: BTreeMap<ObjectId, Vec<String>>,
-    /// Why the application was not simulated. It is set only if a simulation could have found a problem.
+    /// Why the application was not simulated; `None` if it was simulated, or needed no simulation.
     pub untested: Option<String>,
 }
 
-/// A failure, and where it comes from.
+/// A failure, and whether the old version or the change under test causes it.
 #[derive(Debug)]
 pub struct TracedFailure {
     pub failure: Failure,
@@ -39,8 +39,8 @@ pub enum Origin {
     Unknown,
     /// The old version has the failure too.
     OldVersion,
-    /// The change under test causes the failure. The list has a minimal set of the responsible edits. The list is empty
-    /// if the search for these edits was skipped or gave up. It is also empty for a secret value.
+    /// The change under test causes the failure. The list is a minimal set of edits that cause it. The list is empty if
+    /// the search for these edits was skipped or gave up, or if the changed value is a secret.
     Change(Vec<Cause>),
 }
 
@@ -63,8 +63,8 @@ pub fn events(checks: &[Check]) -> Vec<Event> {
     all.into_iter().filter(|event| checks.contains(&check_of(*event))).collect()
 }
 
-/// Describes what each container of a target does in the checks. If the target is too large to simulate, describes the
-/// exceeded limit instead.
+/// Describes what each container of a target does in the checks. If the target is too large to simulate, says which
+/// limit it exceeds.
 #[must_use]
 pub fn describe(model: &Model, context: &Context) -> Vec<String> {
     let surroundings = Surroundings { context, neighbors: &Neighbors::default(), events: &[] };

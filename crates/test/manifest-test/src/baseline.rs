@@ -73,8 +73,7 @@ impl Baseline {
         let models = outcome.targets.iter().map(|target| &target.model);
         let current: BTreeSet<String> =
             models.flat_map(|model| model.workloads.iter().map(move |it| subject(model, it, repository))).collect();
-        // A line may use a workload's former name (see `is_former_line`). A name counts as former only if no current
-        // workload has it.
+        // A line that names no current workload may refer to a workload by a former name (see `is_former_line`).
         let is_former = |line: &&String| line.split('\t').nth(1).is_some_and(|subject| !current.contains(subject));
         let former = Vec::from_iter(self.lines.iter().filter(is_former));
         for target in &mut outcome.targets {
@@ -115,7 +114,7 @@ fn subject(model: &Model, workload: &Workload, repository: &Repository) -> Strin
     format!("{target}: {} {}/{}", workload.kind_name(), object.namespace, object.name)
 }
 
-/// Whether `line` describes `finding` under its *former names*.
+/// Whether `line` describes `finding`, but uses the *former names* of the chart or overlay and its objects.
 ///
 /// A chart or overlay gets a different name when Squall tests it with the settings of Flux or Argo CD. The settings may
 /// also change the names and namespaces of the objects. The former names are the names before these changes.

@@ -69,7 +69,7 @@ impl Key {
 #[derive(Debug, Clone)]
 pub struct Cache {
     directory: PathBuf,
-    /// The hash of the programs that compute the values.
+    /// The hash of the Squall binary and the simulator, which compute the cached values.
     program: Key,
 }
 
@@ -87,7 +87,7 @@ impl Cache {
     /// Creates the directory in which a shard stores its results. Nothing is ever removed from it.
     ///
     /// # Errors
-    /// If the directory cannot be created, or is in the project.
+    /// If the directory cannot be created, or is inside `boundary`.
     pub fn of_shard(directory: &Path, boundary: &Boundary) -> anyhow::Result<Self> {
         ensure_outside(directory, boundary)?;
         create_directory(directory)?;
@@ -97,7 +97,7 @@ impl Cache {
     /// Opens the shard results that are stored in `directory` and in its subdirectories.
     ///
     /// # Errors
-    /// If the directory cannot be read, or is in the project.
+    /// If the directory cannot be read, or is inside `boundary`.
     pub fn of_shards(directory: &Path, boundary: &Boundary) -> anyhow::Result<Vec<Self>> {
         let mut directories = vec![directory.to_owned()];
         for entry in fs::read_dir(directory).with_context(|| format!("reading {}", directory.display()))? {

@@ -25,8 +25,8 @@ pub struct Cause {
 }
 
 impl Cause {
-    /// Describes `part`. If `part` is one line of a multi-line string, reads the file to find the line number. No file
-    /// is read otherwise.
+    /// Describes `part`, which is one edit. Reads a file only to find the line number of an edit inside a multi-line
+    /// string.
     pub fn of(part: &Part, model: &Model, boundary: &Boundary) -> Self {
         let Part { site, old, new, is_line, removed_item } = part;
         let mut location = locate(model, site);
@@ -44,8 +44,7 @@ impl Cause {
                 value.as_str().filter(|_| *is_line).map_or_else(|| to_inline_yaml(value), |it| it.trim().to_owned())
             })
         });
-        // Hide any value that may contain a password. URLs, connection strings and `key=value` settings are such
-        // values.
+        // Hide any value that may contain a password, such as a URL, a connection string or a `key=value` setting.
         let is_shown = |text: &String| {
             !text.contains(['@', '?', '=', '{'])
                 && !CREDENTIAL_WORDS.iter().any(|word| format!("{subject} {text}").to_lowercase().contains(word))

@@ -38,7 +38,7 @@ macro_rules! checks {
                 match self { $(Self::$variant => $title),* }
             }
 
-            /// Returns the kind of event that the check stands for.
+            /// Returns the kind of event that the check simulates.
             #[must_use]
             pub const fn occasion(self) -> Occasion {
                 match self { $(Self::$variant => Occasion::$occasion),* }
@@ -111,7 +111,7 @@ checks! {
         "All pods of the application are lost at once, and have to start again." }
 }
 
-/// The kind of event that a check stands for. The variants are ordered from the most to the least frequent.
+/// The kind of event that a check simulates. The variants are ordered from the most to the least frequent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Occasion {
     /// A version that works is deployed.
@@ -124,7 +124,7 @@ pub enum Occasion {
     NodeFailure,
     /// A zone fails.
     ZoneFailure,
-    /// The workload lacks something else that it needs, such as quota or a back end.
+    /// The workload lacks something that it needs, such as quota or a database.
     Other,
 }
 
@@ -247,8 +247,8 @@ fn depends_on_room(model: &Model, workload: &Workload) -> bool {
         return workload.needs_surge() && workload.placement.is_full;
     }
     match workload.surge_conflict() {
-        // Run the check even if the strategy can do without a surge pod. A fix may switch to such a strategy, and this
-        // check has to verify that fix.
+        // Run the check even if `maxUnavailable` lets the rollout proceed without a surge pod. A fix may raise
+        // `maxUnavailable`, and this check has to verify that fix.
         Some(_) => workload.limits().is_some_and(|limits| limits.max_surge > 0) && !workload.has_no_spare_domain(),
         // A pod without resource requests fits on a full node.
         None => workload.needs_surge() && workload.placement.requests != Amounts::default(),

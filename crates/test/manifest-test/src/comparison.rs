@@ -19,12 +19,12 @@ const TOLERATED_SECONDS: usize = 2;
 /// A fix is allowed to lengthen an outage by 50%, plus this duration. A longer outage counts as a regression. The
 /// margin covers one period of a readiness probe, which is 10 s by default.
 const TOLERATED_OUTAGE: Duration = Duration::from_secs(12);
-/// A fix is allowed to raise the losses of an additional client from zero to this number. Such small losses count as
-/// chance.
+/// A fix is allowed to raise the losses of an additional client from zero to this number. Such small losses can occur
+/// by chance.
 const TOLERATED_CLIENT_LOSSES: usize = 4;
 
 /// Measures a symptom before and after a fix. Uses the checks that exposed the symptom. A check runs once for each
-/// random seed, and the worst run counts.
+/// random seed, and the worst run is used.
 pub fn symptoms(symptom: Symptom, exposed_by: &[Check], before: &Behavior, after: &Behavior) -> Vec<Comparison> {
     // A failure of a node or of the control plane hits a pod only by chance, so prefer checks without such a failure.
     let is_chance = |check: Check| check.is_node_failure() || check == Check::Failover;
@@ -49,10 +49,10 @@ pub fn symptoms(symptom: Symptom, exposed_by: &[Check], before: &Behavior, after
     checks.into_iter().map(compare).collect()
 }
 
-/// Describes the requests that still fail after the fix. Covers the additional clients, and the failures at another
-/// container. Returns nothing unless `symptom` counts requests.
+/// Describes the requests that still fail after the fix. Covers the additional clients, and the requests that fail
+/// between two containers of a pod. Returns nothing unless `symptom` counts requests.
 ///
-/// Without this text, `6 → 0` would suggest that no request fails anymore.
+/// Without this text, a drop from 6 failed requests to 0 would suggest that no request fails anymore.
 pub fn remaining(symptom: Symptom, compared: &[Comparison], before: &Behavior, after: &Behavior) -> Vec<String> {
     if !symptom.counts_requests() {
         return Vec::new();
@@ -99,8 +99,7 @@ pub fn regressions(before: &Behavior, after: &Behavior) -> Vec<String> {
 
 fn new_problem(check: Check, old: &[Observation], new: &[Observation]) -> Option<String> {
     // Some checks stall by design. The rollout of a broken version never finishes, and the safest strategies wait for
-    // room for a surge pod. A stall in `node-lost` does not count either, because only a pod on the dead node can cause
-    // it.
+    // room for a surge pod. In `node-lost`, only a pod on the dead node can cause a stall.
     let must_finish = !check.has_broken_version() && !matches!(check, Check::NodeLost | Check::NoRoom);
     let problems = [
         (Symptom::Stall, must_finish, "the rollout is stuck"),
@@ -115,7 +114,7 @@ fn new_problem(check: Check, old: &[Observation], new: &[Observation]) -> Option
 }
 
 /// Finds a new cause of lost requests in a routine check. If no check showed that cause before the fix, even one lost
-/// request counts.
+/// request is a regression.
 fn new_cause(check: Check, before: &Behavior, new: &[Observation]) -> Option<String> {
     let old = before.trials(check);
     let is_clean = |trial: &Observation| trial.requests > 0 && trial.lost() == 0 && !is_unfinished(trial);
@@ -159,8 +158,8 @@ fn new_client_losses(old: &[Observation], new: &[Observation]) -> Option<String>
 }
 
 fn longer_outage(check: Check, old: &[Observation], new: &[Observation]) -> Option<String> {
-    // Compare only routine checks, except the drain. In the remaining checks, the length of an outage depends on the
-    // broken version, or on how often a pod happens to be moved.
+    // Skip the drain and the checks that are not routine. There, the length of an outage depends on the broken version,
+    // or on how often a pod happens to be moved.
     let is_comparable = check.is_routine() && check != Check::Drain;
     let longest = |trials: &[Observation]| trials.iter().map(|trial| trial.outage).max().unwrap_or_default();
     let (old, new) = (longest(old), longest(new));
@@ -174,18 +173,18 @@ fn more_losses(check: Check, old: &[Observation], new: &[Observation]) -> Option
     if old.iter().all(|trial| trial.requests == 0 || was_stuck(trial)) {
         return None;
     }
-    // Any fix to the pod template causes the upgrade to replace pods that would otherwise stay. Those old pods lack the
-    // fix, so do not blame the fix for how they shut down.
+    // An upgrade may leave the old pods running, but any fix to the pod template makes it replace them. The old pods
+    // lack the fix, so do not blame the fix for how they shut down.
     if check.has_two_versions() && (check == Check::Rollback || old.iter().all(|trial| trial.surviving_pods > 0)) {
         return None;
     }
     let old_lost = old.iter().map(Observation::lost).max()?;
-    // A broken version gets requests between its first successful probe and the undo. So its losses vary by a whole
-    // probe period.
+    // A broken version gets requests between its first successful probe and the undo. Its losses can therefore vary by
+    // one probe period of traffic.
     let seconds = if check.has_broken_version() { TOLERATED_OUTAGE.as_secs() as usize } else { TOLERATED_SECONDS };
     let noise = seconds * new.first()?.rate as usize;
     let had = |kind| old.iter().any(|trial| trial.lost_to(kind) > 0);
-    // The length of an outage depends on how often a pod happens to be moved, so only a new outage counts.
+    // The length of an outage depends on how often a pod happens to be moved, so only a new outage is a regression.
     let has_new_outage = |trial: &Observation| {
         !had(CauseKind::Gap) && trial.lost_to(CauseKind::Gap) > 0 && trial.lost() > old_lost + noise
     };
@@ -209,8 +208,8 @@ fn more_losses(check: Check, old: &[Observation], new: &[Observation]) -> Option
     };
     let is_worse = |trial: &Observation| has_new_outage(trial) || loses_more(trial);
     let is_regression = match check.is_node_failure() {
-        // A node failure can hit the only pod, or all pods, by chance. So a regression needs two things in every run:
-        // the pods are spread out, and the result is worse.
+        // A node failure can hit the only pod, or all pods, by chance. Report a regression only if every run has its
+        // pods spread out and still gets a worse result.
         true => new.iter().all(|trial| trial.pods > 1 && !trial.is_concentrated && is_worse(trial)),
         false => new.iter().any(is_worse),
     };

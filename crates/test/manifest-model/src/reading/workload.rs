@@ -22,7 +22,7 @@ pub struct WorkloadFields {
     pub min_ready_seconds: i32,
     /// `progressDeadlineSeconds` of a Deployment.
     pub progress_deadline_seconds: Option<i32>,
-    /// Whether `revisionHistoryLimit` keeps an old revision.
+    /// Whether `revisionHistoryLimit` keeps at least one old revision.
     pub keeps_history: bool,
     /// `volumeClaimTemplates` of a StatefulSet.
     pub claim_templates: Vec<Claim>,

@@ -1,4 +1,4 @@
-//! Proposes Helm values that may make a chart render a wanted change.
+//! Proposes Helm values that may produce a wanted change in a chart's rendered objects.
 
 use serde_json::{Map, Value, json};
 use squall_manifest_files::change::{self, Change};
@@ -10,7 +10,7 @@ use super::catalog::Catalog;
 use super::ranking::{Clues, Guess, key_of, stems, words};
 use crate::edit::rendering::{default_of, is_empty};
 
-/// The number of values that are tried for one change.
+/// The maximum number of chart values that are tried for one change.
 const MAX_GUESSES: usize = 5;
 /// The keys that switch a feature on.
 const SWITCHES: [&str; 3] = ["enabled", "create", "enable"];
@@ -35,7 +35,7 @@ pub struct Goal<'a> {
 /// A set of Helm values to try.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Candidate {
-    /// The pointer of the value that is expected to control the field.
+    /// The JSON pointer of the chart value that is expected to produce the change.
     pub pointer: String,
     /// The edits to the chart's values.
     pub changes: Vec<Change>,
@@ -109,8 +109,8 @@ fn for_object(mut clues: Clues<'_>, goal: Goal<'_>, object: &Value) -> Vec<Candi
         for guess in guesses.iter().take(MAX_GUESSES) {
             candidates.extend(Slot::new(catalog, &guess.pointer).for_budget(&object["spec"], pods));
         }
-        // Some charts create a budget automatically. Such a chart may still offer a value for the budget's eviction
-        // policy.
+        // Some charts create a PodDisruptionBudget automatically. Such a chart may still offer a value for the budget's
+        // eviction policy.
         clues.fields.extend(words(EVICTION_POLICY));
         let values = clues.guesses(&["evictionpolicy"], &Value::Null);
         if let Some((guess, policy)) = values.first().zip(object["spec"].get(EVICTION_POLICY)) {
@@ -195,8 +195,8 @@ impl<'a> Slot<'a> {
         }
     }
 
-    /// Returns the candidate values that may produce a budget like `spec`. `pods` is the workload's number of replicas
-    /// before other fixes are applied.
+    /// Returns the candidates that may produce a PodDisruptionBudget like `spec`. `pods` is the workload's number of
+    /// replicas before other fixes are applied.
     fn for_budget(&self, spec: &Value, pods: u64) -> Vec<Candidate> {
         if self.current.is_boolean() {
             return vec![self.candidate(vec![self.set("", true.into())])];
@@ -214,8 +214,8 @@ impl<'a> Slot<'a> {
         variants.map(|changes| self.candidate(changes)).collect()
     }
 
-    /// Translates `inner` into a pointer within this Helm value. `inner` points into the `rendered` list. The item's
-    /// index may differ, because the value may have only some of the items.
+    /// Converts `inner`, a pointer into the `rendered` list, to a pointer into this Helm value. The item's index may
+    /// differ, because the value may have only some of the items.
     fn same_item(&self, rendered: &Value, inner: &str) -> Option<String> {
         let (item, rest) = inner.split_at(inner[1..].find('/').map_or(inner.len(), |end| end + 1));
         let item = rendered.pointer(item)?;

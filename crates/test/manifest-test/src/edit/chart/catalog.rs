@@ -22,7 +22,7 @@ const MAX_POINTER_BYTES: usize = 200;
 pub struct Catalog {
     /// The defaults, merged with the user's values.
     pub values: Value,
-    /// Every known value.
+    /// The JSON pointers of all known values.
     pub pointers: BTreeSet<String>,
     /// The templates, by a path such as `charts/redis/templates/service.yaml`.
     pub templates: BTreeMap<String, Template>,
@@ -37,7 +37,8 @@ pub struct Catalog {
 /// What a template reads.
 #[derive(Debug, Default)]
 pub struct Template {
-    /// Where the chart's values are: `/redis` for the subchart redis, or empty for the root chart.
+    /// The JSON pointer of the values of the template's chart: `/redis` for the subchart redis, or empty for the root
+    /// chart.
     pub scope: String,
     /// The values that the template reads by their full path, such as `.Values.a.b`.
     pub uses: BTreeSet<String>,

@@ -17,7 +17,8 @@ pub enum Destination<'a> {
     UserFile(PathBuf),
     /// The `values.yaml` of a chart in the project.
     Defaults(PathBuf),
-    /// A field of a `HelmRelease` or an `Application`. The JSON pointer is `None` if several fields are possible.
+    /// The values field of a Flux `HelmRelease` or an Argo CD `Application`. The field's JSON pointer is `None` if the
+    /// object installs several charts.
     Release(&'a Document, Option<String>),
     /// The chart is not in the project, and the user has no values file.
     Nowhere,
@@ -125,8 +126,8 @@ impl<'a> Destination<'a> {
                 };
                 Ok(fields.iter().map(field).collect::<Result<Vec<_>>>()?.concat())
             }
-            // A null removes a default only if the null is in a user's values. In the chart's own `values.yaml`, delete
-            // the key instead.
+            // In a user's values, a null removes the chart's default. In the chart's own `values.yaml`, delete the key
+            // instead.
             (_, Value::Null) if matches!(self, Self::Defaults(_)) => {
                 ensure!(!old.is_null(), "only a file of --values can remove a default of a subchart");
                 Ok(vec![Change::Remove { document: 0, pointer: pointer.to_owned() }])

@@ -9,20 +9,20 @@ use squall_objects::pointer::is_within;
 use super::catalog::{Catalog, Template};
 use crate::edit::rendering::is_empty;
 
-/// The points for a value that the object's template reads. `PARENT_USED` applies if the template reads only a parent
-/// of the value.
+/// The points for a value that the rendered object's template reads. `PARENT_USED` applies if the template reads only a
+/// parent of the value.
 const USED: i32 = 8;
 const PARENT_USED: i32 = 3;
-/// The points for a value that equals the rendered field. If the two are different numbers, these points are
-/// subtracted.
+/// The points for a value that equals the rendered field. If the value and the field are different numbers, these
+/// points are subtracted.
 const SAME_VALUE: i32 = 6;
-/// The points for each word of a value's path. `RELATED_WORD` applies if the word occurs in `Clues::names`, and
-/// `UNRELATED_WORD` applies otherwise. Neutral words and the words in `Clues::fields` get no points.
+/// The points for each word of a value's path. A word is related if it occurs in `Clues::names`. The words in
+/// `NEUTRAL_WORDS` and in `Clues::fields` get no points.
 const RELATED_WORD: i32 = 2;
 const UNRELATED_WORD: i32 = -3;
-/// The points for a value of a disabled component.
+/// The points for a value whose parent, at any level, has `enabled: false`.
 const DISABLED: i32 = -10;
-/// The points for a value with a guessed path. The full path appears nowhere in the chart.
+/// The points for a value whose full path is guessed and appears nowhere in the chart.
 const GUESSED: i32 = -4;
 /// The score below which a value is not tried.
 const MIN_SCORE: i32 = -3;
@@ -59,8 +59,8 @@ impl Clues<'_> {
         };
         let catalog = self.catalog;
         let fields: Vec<&String> = catalog.relative_fields.iter().filter(|field| matches(field)).collect();
-        // Leave out a subchart's values unless that subchart, or one nested in it, renders the object. A fix in those
-        // values would be lost if the subchart were disabled or replaced.
+        // Leave out the values of subcharts that do not contain the object's template. A fix in those values would be
+        // lost if the subchart were disabled or replaced.
         let scopes = catalog.templates.values().map(|template| template.scope.as_str());
         let subcharts: BTreeSet<&str> = scopes.filter(|scope| !is_within(self.scope, scope)).collect();
         let is_own = |pointer: &str| {

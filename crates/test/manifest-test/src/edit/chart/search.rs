@@ -1,4 +1,4 @@
-//! Searches for the Helm values that make a chart render a fix.
+//! Searches for the Helm values that apply a fix to a chart's rendered objects.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
@@ -34,11 +34,11 @@ pub struct Solution {
     pub missing: Vec<Change>,
     /// Why the user has to review the values.
     pub caveat: Option<String>,
-    /// Whether the chart's budget lacks [`EVICTION_POLICY`].
+    /// Whether the chart's PodDisruptionBudget lacks [`EVICTION_POLICY`].
     pub lacks_policy: bool,
 }
 
-/// A chart that can be rendered with further values.
+/// The search in one chart. It renders the chart repeatedly, with different values.
 pub struct Search<'a> {
     target: &'a Target,
     input: &'a ChartInput,
@@ -62,12 +62,12 @@ struct Task<'a> {
     change: &'a Change,
     /// The changes that the values must produce, including `change`.
     expected: &'a [Change],
-    /// The values so far.
+    /// The edits to the chart's values that have been found so far.
     values: &'a [Change],
 }
 
 impl<'a> Search<'a> {
-    /// Reads a chart, and renders it once to learn which fields are random.
+    /// Reads a chart, and renders it again with unchanged values to learn which fields are random.
     pub async fn new(target: &'a Target, input: &'a ChartInput, fixes: &[VerifiedFix<'_>]) -> Result<Self> {
         let renderer = ChartRenderer { input, target };
         let settings = settings::parse(&input.options.set);
@@ -99,7 +99,7 @@ impl<'a> Search<'a> {
     }
 
     /// Finds the values for a fix. `workload` is the index of the workload's document. `given` has the values that were
-    /// found for the fix's prerequisites.
+    /// found for the fixes that this fix depends on.
     pub async fn solve(&mut self, fix: &VerifiedFix<'_>, workload: usize, given: &[Change]) -> Result<Solution> {
         let mut solution = Solution::default();
         let mut expected = Vec::new();
@@ -129,7 +129,7 @@ impl<'a> Search<'a> {
         Ok(solution)
     }
 
-    /// Fails unless the values produce exactly the changes.
+    /// Renders the chart with `values`, and fails unless they produce exactly `changes`.
     pub async fn confirm(&mut self, values: &[Change], changes: &[Change]) -> Result<()> {
         let rendering = self.render(values).await?.map_err(|error| anyhow!("helm rejects the values: {error}"))?;
         self.original.confirm(&self.harmonized(changes), &rendering)
@@ -150,10 +150,10 @@ impl<'a> Search<'a> {
         changes.iter().map(|change| change.with_longest_grace_period(&self.all_changes)).collect()
     }
 
-    /// Returns the candidates for a change, each with its caveat.
+    /// Returns the candidates for a change, each with the reason, if any, why the user has to review it.
     ///
-    /// A value with `{{ .Release.Name }}` is tried first. It works only if the chart expands it, so the same value with
-    /// the literal release name comes next.
+    /// A value with `{{ .Release.Name }}` is tried first. Not every chart expands templates in its values, so the next
+    /// candidate has the literal release name.
     fn candidates(
         &self,
         index: usize,
@@ -188,7 +188,7 @@ impl<'a> Search<'a> {
         candidates: Vec<(Candidate, Option<String>)>,
     ) -> Result<Option<Solution>> {
         // First try without a new value, because many charts add a PodDisruptionBudget as soon as there are two
-        // replicas. That budget may lack the eviction policy. Another candidate then wins only if it sets the policy.
+        // replicas. If that budget lacks the eviction policy, keep looking for a candidate that sets the policy.
         let nothing = Candidate { pointer: String::new(), changes: Vec::new(), is_preset: false };
         let mut best: Option<Solution> = None;
         let mut tried = vec![json!({})];
