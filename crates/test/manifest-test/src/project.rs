@@ -54,7 +54,8 @@ pub struct Project {
     #[serde(default, deserialize_with = "or_default")]
     #[schemars(with = "Option<ClusterShape>")]
     pub cluster: ClusterShape,
-    /// The Pod Security level of namespaces that the manifests do not label, by name or `*` for all others.
+    /// The Pod Security level of namespaces that the manifests do not label. Each key is a namespace, or `*` for all
+    /// others.
     #[serde(default, deserialize_with = "or_default")]
     #[schemars(with = "Option<BTreeMap<String, String>>")]
     #[schemars(extend("additionalProperties" = {"type": "string", "pattern": POD_SECURITY_PATTERN}))]
@@ -67,7 +68,8 @@ pub struct Project {
     #[serde(default, deserialize_with = "or_default")]
     #[schemars(with = "Option<BTreeMap<String, Facts>>")]
     pub apps: BTreeMap<String, Facts>,
-    /// The real images to use: `true` to run all, patterns of those to run, or `run`, `facts` and `sources`.
+    /// The real images to use: `true` to run all, a list of image patterns to run, or a mapping with `run`, `facts` and
+    /// `sources`.
     #[serde(default, deserialize_with = "RealImages::read")]
     #[schemars(schema_with = "RealImages::schema")]
     pub real_images: RealImages,
@@ -89,7 +91,7 @@ struct TargetEntry {
     path: PathBuf,
     /// A shell command that prints the manifests. It runs in the directory `path`, and only with `--allow-commands`.
     command: Option<String>,
-    /// Distinguishes several entries for one path.
+    /// A name that distinguishes this entry from other entries with the same path.
     name: Option<String>,
     /// The namespace for Helm releases and for objects without a namespace.
     namespace: Option<String>,
@@ -114,7 +116,7 @@ struct TargetEntry {
     variables: BTreeMap<String, String>,
     /// The tool that deploys the manifests; without it, the tool is inferred.
     deploy_tool: Option<DeployTool>,
-    /// Whether the tested change adds the entry.
+    /// Whether the old version of the project file lacks this entry.
     #[serde(skip)]
     is_new: bool,
 }
@@ -152,7 +154,7 @@ impl Project {
         Ok(())
     }
 
-    /// Parses a project file. Returns `None` if the file is really a manifest or a scenario.
+    /// Parses a project file. Returns `None` if the file is really a Kubernetes manifest or a Squall scenario.
     fn parse(text: &str, name: &str) -> anyhow::Result<Option<Self>> {
         let documents = manifest::documents(text);
         match documents.as_ref().map(|documents| documents.first()) {
@@ -189,14 +191,14 @@ impl Project {
         Ok(old)
     }
 
-    /// Returns the project for rendering the old files. Also marks the entries that `old` lacks as new.
+    /// Returns the project for rendering the old manifests. Also sets `is_new` on the `targets` entries that `old`
+    /// lacks.
     ///
-    /// If both versions have an entry for a target, the old files are rendered with the old entry.
+    /// If both project files have an entry, the old manifests are rendered with its old settings. An added entry is
+    /// used for both versions, because adding an entry changes only the test, not the deployment.
     ///
-    /// The returned project also keeps each old entry whose path no longer exists. A new entry is used for both
-    /// versions. Adding an entry changes only the test, not the deployment.
-    ///
-    /// The second result lists the removed entries whose paths still exist. Each is described by its path and name.
+    /// A removed entry stays in the returned project if its path was deleted too. Otherwise the second result lists the
+    /// entry, by path and name.
     #[must_use]
     pub fn pair_with(&mut self, old: &Self) -> (Self, Vec<String>) {
         let mut old = old.targets.clone();
@@ -204,8 +206,8 @@ impl Project {
             let is_same = |other: &TargetEntry| other.path == entry.path && other.name == entry.name && is_match(other);
             old.iter().position(is_same).map(|index| old.remove(index))
         };
-        // Two entries for one path may differ only in their values files. So first pair the entries that have the same
-        // files.
+        // Two entries for one path may differ only in their values files. So first pair the old and new entries whose
+        // values files match.
         let exact: Vec<_> = self.targets.iter().map(|entry| take(entry, &|old| old.values == entry.values)).collect();
         let mut targets = Vec::new();
         for (entry, exact) in self.targets.iter_mut().zip(exact) {
@@ -257,8 +259,8 @@ impl Project {
         requests
     }
 
-    /// Describes the project file's unknown workloads, namespaces and labels. They appear in none of the `models`, so
-    /// they are probably misspelled.
+    /// Lists the project file's workloads, namespaces and labels that appear in none of the `models`. They are probably
+    /// misspelled.
     #[must_use]
     pub fn unknown_names(&self, models: &[Model]) -> Vec<String> {
         let objects = models.iter().flat_map(|model| &model.objects);

@@ -26,8 +26,7 @@ pub const WORKLOAD_ANNOTATION: &str = "squall.test/workload";
 const SPARE_PORT: i32 = 29_000;
 /// If a container lists the same port number twice, the repeated entries get new numbers, starting at this one.
 const REPEATED_PORT: i32 = 29_500;
-/// The minimum time before a probe may kill a container. It applies only if the user has not stated the app's start
-/// time.
+/// If the user has not stated an app's start time, no probe may kill its container for at least this long.
 const START_ALLOWANCE: Duration = Duration::from_secs(10);
 /// The minimum time between a container's assumed start and the first probe that may kill it.
 const START_MARGIN: Duration = Duration::from_secs(2);
@@ -133,7 +132,7 @@ fn remove_repeated_entries(pod: &mut PodSpec, workload: &Workload) {
 /// Prepares a container that gets its requests from another container of the pod.
 ///
 /// A real proxy may forward its probe to this container, but a simulated proxy does not. To make up for that, the
-/// container gets its own probe with the same timing.
+/// container gets a readiness probe with the timing of the proxy's probe.
 fn receive_forwarded_requests(container: &mut Container, workload: &Workload, hop: usize) {
     let port = i32::from(images::hop_port(hop));
     add_ports(container, &[port].into());
@@ -208,8 +207,8 @@ fn sleep_hook(time: Duration) -> Box<Lifecycle> {
     Box::new(Lifecycle { pre_stop: Some(hook), ..Lifecycle::default() })
 }
 
-/// Returns the time during which no probe may kill a container. This allowance is needed because the start time is
-/// assumed, or was not measured on the user's nodes.
+/// Returns the time during which no probe may kill a container. A start time that Squall assumed or measured may not
+/// hold on the user's nodes, so it must not cause a restart.
 fn start_allowance(workload: &Workload, hop: Option<usize>) -> Duration {
     match hop.map(|hop| &workload.chain.path[hop]) {
         Some(member) if member.starts_in.is_some() => Duration::ZERO,
@@ -253,8 +252,8 @@ fn declare_probed_ports(container: &mut Container, workload: &Workload, index: u
     add_ports(container, &missing);
 }
 
-/// Makes each probe succeed when the container listens. A probe that connects to a dependency succeeds when that
-/// dependency listens.
+/// Makes each probe succeed when the container listens. A probe that connects to another workload instead succeeds when
+/// that workload listens.
 fn simulate_probes(container: &mut Container, model: &Model, workload: &Workload, allowance: Duration) {
     let own_port =
         container.ports.iter().find(|port| port.protocol == "TCP").map_or(SPARE_PORT, |port| port.container_port);
@@ -272,8 +271,7 @@ fn simulate_probes(container: &mut Container, model: &Model, workload: &Workload
         probe.initial_delay_seconds = timing::capped_delay(workload, probe.initial_delay_seconds);
         probe.period_seconds = timing::capped_delay(workload, probe.period_seconds);
     }
-    // If the app's start time is only assumed, delay these probes so that they cannot kill the container while it
-    // starts.
+    // Delay the liveness and startup probes, so that they cannot kill the container before `allowance` has passed.
     let killers =
         [&mut container.liveness_probe, &mut container.startup_probe].into_iter().filter_map(Option::as_deref_mut);
     let allowance = i32::try_from(allowance.as_secs()).unwrap_or(i32::MAX);

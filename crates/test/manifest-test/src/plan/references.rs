@@ -8,7 +8,7 @@ use squall_api::core::v1::PodSpec;
 use squall_api::manifest;
 use squall_objects::{ObjectId, Usage, pod_references};
 
-/// The kinds that matter only to real programs.
+/// The kinds that matter only if pods run real code instead of simulated containers.
 pub const PROGRAM_KINDS: [&str; 8] =
     ["ClusterRole", "ClusterRoleBinding", "CronJob", "CustomResourceDefinition", "Job", "Pod", "Role", "RoleBinding"];
 /// The objects that every namespace gets from its controllers.

@@ -44,10 +44,10 @@ pub struct Plan {
     pub real_secrets: BTreeSet<String>,
     /// For each workload under test, the arm that sends it requests and rolls it out.
     pub workloads: Vec<WorkloadArm>,
-    /// The arms of the additional clients.
+    /// The arms that send further requests, besides those of `workloads`.
     pub clients: Vec<ClientArm>,
-    /// The number of namespace arms, which come first in the scenario. These arms deploy the objects and inject the
-    /// faults.
+    /// The number of arms that deploy the objects and inject the faults. There is one for each namespace, and they come
+    /// first in the scenario.
     pub namespace_arms: usize,
 }
 

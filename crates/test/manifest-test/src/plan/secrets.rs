@@ -1,5 +1,5 @@
 //! Replaces the values of Secrets by placeholders, to keep the real values out of a run's files and cluster. A Secret
-//! keeps its values only if a real container can read it.
+//! keeps its values only if a real (not simulated) container can read it.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,8 @@ use squall_objects::ObjectId;
 
 use super::references::{PLACEHOLDER, PROGRAM_KINDS};
 
-/// The only Secret annotation that Kubernetes reads. Deploy tools keep a copy of the whole object in other annotations.
+/// The only Secret annotation that Kubernetes reads. Other annotations can leak values, because deploy tools store a
+/// copy of the whole object there.
 const ACCOUNT_ANNOTATION: &str = "kubernetes.io/service-account.name";
 const LAST_APPLIED_ANNOTATION: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// The fields with the values of a Secret.
@@ -47,7 +48,7 @@ impl NeededSecrets {
 
     /// Removes from a Secret the values that the run does not need. Any other object stays as it is.
     ///
-    /// `successor` is the same Secret in the new version, with its real values.
+    /// If `object` belongs to the old version, `successor` is its new version, with the real values.
     ///
     /// If a value differs between the versions, its placeholders differ too, so that the upgrade still changes the
     /// Secret. A hash is not used, because it would allow guessing the value.
@@ -80,8 +81,8 @@ fn placeholder(key: &str, word: &str) -> String {
     }
 }
 
-/// Returns the objects that may run real code: workloads with a real container, and all of `PROGRAM_KINDS`, such as
-/// Jobs.
+/// Returns the objects that may run real code: workloads with a real container, and any object of the `PROGRAM_KINDS`,
+/// such as a Job.
 fn objects_with_real_pods(model: &Model) -> impl Iterator<Item = &Object> {
     let has_program = |object: &Object| images(&object.json).any(|image| Program::from_image(image).is_some());
     let workloads = model.workloads.iter().filter(move |workload| workload.is_real() || has_program(&workload.object));
@@ -89,8 +90,8 @@ fn objects_with_real_pods(model: &Model) -> impl Iterator<Item = &Object> {
     workloads.map(|workload| &workload.object).chain(tasks)
 }
 
-/// Whether the spec in `value` lets a container read the Secret `name`. An optional reference counts, but an image pull
-/// Secret does not.
+/// Whether the spec in `value` lets a container read the Secret `name`. Optional references are included, but
+/// `imagePullSecrets` are not.
 fn names_secret(value: &Value, name: &str) -> bool {
     match value {
         Value::Array(items) => items.iter().any(|item| names_secret(item, name)),

@@ -1,8 +1,8 @@
 //! A *shape* describes what the test cluster would run for one workload in one check. It omits the details that cannot
 //! affect a simulated container. Workloads with the same shape behave alike, so only one of them is simulated.
 //!
-//! A shape is built from the objects, steps and images of the workload's scenario. This module lists the fields to
-//! remove, and keeps all others. Workloads that differ in a kept field get different shapes.
+//! A shape is built from the objects, steps and images that the check would use for the workload. This module lists the
+//! fields to remove, and keeps all others. Workloads that differ in a kept field get different shapes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
@@ -126,7 +126,7 @@ fn competes_for_nodes(model: &Model, workload: &Workload) -> bool {
     workload.host_port().is_some() || (model.cluster.is_stated() && workload.placement.requests != Amounts::default())
 }
 
-/// Whether the workload's names or environment variables may matter for its result or its messages. A shape leaves out
+/// Whether the workload's names or environment variables may affect its result or the report's text. A shape leaves out
 /// names and variables, so such a workload must be simulated itself.
 fn depends_on_names(workload: &Workload) -> bool {
     let pod = workload.pod();
@@ -158,8 +158,8 @@ fn objects_shape(workload: &Workload, mut objects: Vec<Value>, images: &[&str]) 
             "StorageClass" | "LimitRange" => {}
             _ => return None,
         }
-        // Requests go to only one Service. If several Services have different settings, a shape could not tell which
-        // settings apply, so the workload gets no shape.
+        // Requests go to only one Service, and a shape does not record which. If the Services have different settings,
+        // the workload therefore gets no shape.
         if kind != "Service" || (entry.is_some() && !shapes.contains(&object)) {
             shapes.push(object);
         }
@@ -190,7 +190,7 @@ fn has_configuration(workload: &Value, objects: &[Value]) -> bool {
 
 fn reduce_pod(pod: &mut Value, workload: &Workload, listeners: &Listeners, images: &[&str]) -> Option<()> {
     remove(pod, &POD_INPUTS);
-    // A volume can keep a pod waiting only if the volume is a mounted claim.
+    // Only a mounted PersistentVolumeClaim can keep a pod waiting, so ignore all other volumes.
     let claims = items(pod, "/volumes").filter(|volume| volume.get("persistentVolumeClaim").is_some());
     let templates = workload.fields.claim_templates.iter().map(|claim| json!(claim.name));
     let claims: Vec<Value> = claims.map(|volume| volume["name"].clone()).chain(templates).collect();
@@ -283,7 +283,7 @@ fn step_shape(step: &Step) -> Value {
             let flags = command.args.iter().filter(|argument| argument.starts_with("--"));
             command.args.iter().take(1).chain(flags).map(String::as_str).collect()
         }
-        // Keep the names in this step, because the nodes have the same names in every cluster.
+        // This step applies only nodes. Keep their names, which are the same in every test cluster.
         Step::Apply(_) => json!(step),
         _ => without_names(json!(step)),
     }

@@ -24,8 +24,8 @@ pub fn tested_replicas(workload: &Workload) -> i32 {
 
 /// Returns the largest size with which a workload is tested.
 ///
-/// If each node or zone can hold only one pod, this size leaves one node or zone free. If the user's cluster is known
-/// to have no free node or zone, the test cluster has none either.
+/// If each node or zone can hold only one pod, the size normally leaves one node or zone free. It leaves none free if
+/// the workload is known to fill the user's cluster.
 pub fn capacity(workload: &Workload) -> i32 {
     let Some(Domains { real, tested }) = workload.domains() else { return MAX_REPLICAS };
     let fits_twice = real.is_none_or(|real| real / 2 >= workload.replicas);

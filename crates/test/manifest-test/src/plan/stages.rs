@@ -1,4 +1,4 @@
-//! Splits a scenario into three stages: start an empty cluster, start the workloads, and run the check.
+//! Splits the scenario of a check into three stages: start an empty cluster, start the workloads, and run the check.
 //!
 //! The first two stages contain nothing specific to a check, so checks can share them. Each check continues from a copy
 //! of the paused simulation, called a *checkpoint*.

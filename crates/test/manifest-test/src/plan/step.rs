@@ -17,14 +17,14 @@ use super::batch::calls_dependencies;
 use super::{images, timing};
 use crate::check::Check;
 
-/// The name of Argo Rollouts in commands.
+/// The resource name of an Argo Rollout in kubectl-style commands.
 const ARGO_RESOURCE: &str = "rollouts.argoproj.io";
 /// How long an Argo Rollout stays aborted before its manifest is reverted, in seconds.
 const ABORTED_SECONDS: u64 = 10;
 /// The barrier after which all objects have been applied.
 pub const DEPLOYED: &str = "all is deployed";
-/// The barrier after which all workloads run. Where possible, all checks should have the same steps before this
-/// barrier. The checks can then share one simulation of those steps.
+/// The barrier after which all workloads run. Where possible, the steps before this barrier should not depend on the
+/// check. Checks can then share one simulation of those steps.
 pub const STARTED: &str = "all has started";
 
 /// Returns an arm whose failed requests do not fail the scenario.
@@ -63,7 +63,7 @@ pub fn apply_objects(objects: impl IntoIterator<Item = Value>) -> Step {
     Step::Apply(Apply { objects: Objects::Many(objects.collect()) })
 }
 
-/// Returns the name of a workload's kind in commands.
+/// Returns the resource name of a workload in kubectl-style commands, such as `deployment`.
 pub fn resource(workload: &Workload) -> &'static str {
     if workload.rollout().is_some() { ARGO_RESOURCE } else { workload.object.kind.info().singular }
 }
@@ -104,8 +104,8 @@ pub fn barrier_after(check: Check) -> Step {
     barrier(&format!("{check} is over"))
 }
 
-/// Returns the barrier that ends a check for a workload and its clients. If nothing else in the check can affect the
-/// workload, the barrier does not wait for other workloads.
+/// Returns the barrier that ends a check for a workload and its clients. It waits for the other workloads only if the
+/// rest of the check can affect this workload.
 pub fn barrier_after_workload(model: &Model, workload: &Workload, check: Check) -> Step {
     match check.changes_only_workloads() && !calls_dependencies(model, workload) {
         true => barrier(&format!("{check} of {} is over", workload.title)),
@@ -135,7 +135,7 @@ pub fn started(workload: &Workload) -> Step {
 }
 
 /// Returns the condition that all pods of a workload are available. If `image` is given, the pods also have to run it.
-/// For an Argo Rollout, the waiting step also promotes the Rollout whenever the Rollout pauses.
+/// A step that waits for this condition also promotes an Argo Rollout whenever the Rollout pauses.
 pub fn rolled_out(workload: &Workload, image: Option<String>) -> Condition {
     let name = workload.object.name.clone();
     match workload.rollout() {

@@ -36,7 +36,8 @@ const BLOCKED_DRAIN_TIMEOUT: Duration = Duration::from_secs(6);
 pub const AFTERMATH_SECONDS: u64 = 2;
 /// The time after which Kubernetes has certainly marked a dead node as not ready, in seconds.
 const DETECTION_SECONDS: u64 = 60;
-/// How long the check `node-dies` keeps a node down, in seconds. The leader outages in `failover` are shorter.
+/// How long the check `node-dies` keeps a node down, in seconds. The check `failover` adds this time to its timeout
+/// too, so its leader outages must be shorter.
 const NODE_OUTAGE_SECONDS: u64 = 70;
 /// The name of the fault that the check `node-lost` injects.
 const LOST_NODE: &str = "lost-node";
@@ -49,7 +50,7 @@ pub struct Script<'a> {
     pub batch: &'a Batch,
     pub check: Check,
     pub setup: Setup,
-    /// The number of requests per second to each observed workload.
+    /// The number of requests per second to each workload under test.
     pub rate: u32,
     pub deployment: &'a ClusterManifests,
 }
@@ -85,7 +86,7 @@ impl Script<'_> {
     }
 
     /// Clears the `managedFields` of the workloads, because updating them takes a tenth of a simulation's CPU time.
-    /// Only the check `autoscaler` needs these fields, because it applies a workload again.
+    /// Only the check `autoscaler` keeps these fields, because it applies a workload a second time.
     fn forget_field_owners(&self, namespace: &str) -> Option<Step> {
         let workloads = self.batch.workloads(self.model);
         let names: Vec<String> = (workloads.filter(|workload| workload.object.namespace == namespace))
@@ -177,8 +178,8 @@ impl Script<'_> {
             steps.extend(workload_steps(check, workload, self.setup.backend));
         }
         steps.push(barrier_after_workload(self.model, workload, check));
-        // These checks need no final wait for the rollout. Their result is already known, and the cluster is not
-        // reused.
+        // The checks listed below need no final wait for the rollout. Their result is known by now, and the cluster is
+        // not reused.
         let is_decided =
             matches!(check, Check::Rollout | Check::NoRoom | Check::Failover | Check::Webhook | Check::Quota);
         if applies && is_observed {
@@ -215,8 +216,8 @@ fn has_ready_pod(image: String) -> Condition {
 
 /// Waits for a fault-free rollout to end.
 pub fn finish(workload: &Workload, finished: Condition, within: Duration) -> Step {
-    // Do not give up on an unschedulable pod that may only be waiting for room. An old pod may still be removed, or the
-    // rollout of another workload may free the room.
+    // Do not give up on an unschedulable pod if room may still become free. That can happen when an old pod is removed,
+    // or when another workload rolls out.
     let is_limited = workload.placement.capacity.is_some();
     let may_queue = match workload.needs_surge() {
         true => is_limited && !workload.placement.is_full,

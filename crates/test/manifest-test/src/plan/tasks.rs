@@ -1,4 +1,5 @@
-//! Runs the Jobs and hook Pods that have real images. Both are called *tasks*. Tasks run in the deploy tool's order.
+//! Runs the *tasks* that have real images, in the order in which the deploy tool would run them. A task is a Job, or a
+//! Pod that is a *hook* of the deploy tool, such as a Helm `pre-upgrade` hook.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -30,7 +31,7 @@ pub struct Task<'a> {
     pub document: &'a Document,
 }
 
-/// The test cluster installs the first version in rounds. Each object is created in one of these rounds.
+/// The test cluster installs the manifests in rounds before a check starts. Each object is created in one round.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Round {
     /// The configuration and the data stores, which already exist in the user's cluster.
@@ -52,12 +53,12 @@ impl<'a> Task<'a> {
         })
     }
 
-    /// Returns the tasks that run in a test cluster of this model.
+    /// Returns the tasks that the test cluster runs for `model`.
     pub fn running(model: &'a Model) -> Vec<Self> {
         if model.runs_images() { Self::all(model).filter(Self::is_real).collect() } else { Vec::new() }
     }
 
-    /// Whether all of the task's images may run.
+    /// Whether all of the task's images are available and selected to run.
     pub fn is_real(&self) -> bool {
         let selected = |name| self.model.images.as_ref()?.get(name);
         images(&self.object.json).all(|name| matches!(selected(name), Some(SelectedImage::Run(_))))
@@ -88,8 +89,8 @@ impl<'a> Task<'a> {
         jobs.find(|job| job.name == self.name() && job.namespace == self.object.namespace)
     }
 
-    /// Whether this task and `other` have the same purpose. `other` belongs to a different version of the manifests.
-    /// The last part of the name may differ, because the name of a Job often contains its version.
+    /// Whether `other` is this task's counterpart in another version of the manifests. The last part of their names may
+    /// differ, because the name of a Job often contains its version.
     pub fn resembles(&self, other: &Task<'_>) -> bool {
         let stem = |task: &Task<'_>| task.name().rsplit_once('-').map(|(stem, _)| stem.to_owned());
         let is_renamed = Task::all(other.model).all(|task| task.name() != self.name())
@@ -106,8 +107,8 @@ impl<'a> Task<'a> {
         installed.map(Round::Installation).or_else(|| self.stage().map(Round::Upgrade))
     }
 
-    /// Whether the task may need a workload. Any task may need a data store. A task may need any other workload only if
-    /// the task mentions that workload's Service address.
+    /// Whether the task may need `workload`. This is assumed if `workload` is a data store, or if the task mentions the
+    /// URL of a Service of `workload`.
     fn may_need(&self, workload: &Workload) -> bool {
         let job = self.job();
         let containers = items(&job, "/spec/template/spec/containers");
@@ -144,7 +145,7 @@ impl<'a> Task<'a> {
 /// Returns the steps that start `tasks` together and wait for them. Helm hooks instead run one by one, in the order of
 /// their names.
 ///
-/// If a task fails, the later steps still run. `deployed` lists the workloads of the earlier stages.
+/// If a task fails, the later steps still run. `deployed` lists the workloads that are deployed before `tasks`.
 pub fn run(
     tasks: &[Task<'_>],
     deployed: &[&Workload],

@@ -12,16 +12,16 @@ use super::size::{ADDED_REPLICAS, tested_replicas};
 
 /// The test runs at most this many steps of an Argo Rollout. Each step costs simulated time.
 pub const MAX_STEPS: usize = 40;
-/// The extra time that [`scale_down_delay`] allows after the old pods have finished their requests.
+/// How long the test may keep the old pods of an Argo Rollout after they have finished their requests.
 const SCALE_DOWN_MARGIN: Duration = Duration::from_secs(30);
 /// The limit for each delay of a simulated pod, in seconds.
 ///
-/// It applies to hooks, the grace period, the readiness delay, the readiness period and `minReadySeconds`. Every
-/// simulated second costs CPU, so the test must not wait for an absurdly long delay.
+/// It applies to `preStop` hooks, the grace period, the readiness delay, the readiness period and `minReadySeconds`.
+/// Every simulated second costs CPU, so the test must not wait for an absurdly long delay.
 pub const MAX_DELAY_SECONDS: i32 = 600;
 /// [`MAX_DELAY_SECONDS`] as a duration.
 pub const MAX_DELAY: Duration = Duration::from_secs(MAX_DELAY_SECONDS.unsigned_abs() as u64);
-/// If the cluster runs in real time, a pod's toleration of a dead node is shortened to this.
+/// A pod's toleration of a dead node is shortened to this if the cluster runs in real time instead of being simulated.
 pub const SHORT_TOLERATION: Duration = Duration::from_secs(5);
 /// How long Kubernetes leaves a pod on a dead node by default.
 const DEFAULT_TOLERATION: Duration = Duration::from_secs(300);
@@ -43,7 +43,7 @@ pub fn capped_delay(workload: &Workload, seconds: i32) -> i32 {
     if workload.is_real() { seconds } else { seconds.min(MAX_DELAY_SECONDS) }
 }
 
-/// Whether the test shortens one of the workload's delays. A long grace period counts only if the pod ignores the stop
+/// Whether the test shortens one of the workload's delays. A long grace period delays only a pod that ignores the stop
 /// signal.
 pub fn is_capped(workload: &Workload) -> bool {
     let has_long_delay = workload.running_containers().any(|container| {
@@ -97,7 +97,8 @@ fn longest_stop_time(workload: &Workload) -> Duration {
 }
 
 /// Returns how long the first new pod may have to wait for an old pod to exit. If an app's shutdown behavior is
-/// unknown, the simulated app exits promptly. Only the check `rollout` tries other behaviors.
+/// unknown, the simulated app exits promptly. Only the check `rollout` also tries other shutdown behaviors, and it does
+/// not use this time.
 fn first_stop_time(workload: &Workload) -> Duration {
     let is_prompt = !workload.is_real()
         && workload.running_containers().count() == 1
@@ -114,8 +115,8 @@ pub fn min_ready_time(workload: &Workload) -> Duration {
     seconds(capped_delay(workload, workload.fields.min_ready_seconds).into())
 }
 
-/// Returns how long to wait until all pods of a workload have been replaced, one at a time. This includes the pods that
-/// a check may add.
+/// Returns how long to wait until all pods of a workload have been replaced, one at a time. The timeout allows for the
+/// pods that a check may add by scaling up.
 pub fn rollout_timeout(workload: &Workload) -> Duration {
     let one_pod =
         start_time(workload).saturating_add(longest_stop_time(workload)).saturating_add(min_ready_time(workload));

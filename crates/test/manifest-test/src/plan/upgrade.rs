@@ -1,8 +1,8 @@
 //! Plans the checks `upgrade` and `rollback`. A plan consists of [`Arm`]s, which are lists of steps that run in
 //! parallel.
 //!
-//! The arm of each namespace imitates the deploy tool: it installs the old version, and applies the new one in stages.
-//! The arm of each workload sends requests meanwhile, and waits for the new pods.
+//! Each namespace has an arm that imitates the deploy tool, such as Helm. This arm installs the old version, and
+//! applies the new one in stages. Each workload has an arm that sends requests meanwhile, and waits for the new pods.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +29,7 @@ use super::{clients, timing};
 use crate::check::Check;
 use crate::upgrade::{Fate, Transition};
 
-/// How long a hook is assumed to run, in seconds.
+/// How long a hook of the deploy tool is assumed to run, in seconds.
 const HOOK_SECONDS: u64 = 10;
 /// How long an autoscaler may take to notice that its workload has too few pods, in seconds.
 const AUTOSCALER_SECONDS: u64 = 15;
@@ -116,7 +116,7 @@ impl Builder<'_> {
     fn apply<'a>(&mut self, name: &str, objects: impl Iterator<Item = &'a Adapted>) -> Vec<Step> {
         let [services, others] = [".services", ""].map(|part| format!("{}.{name}{part}.yaml", self.check));
         // With an Argo Rollout, apply Services client-side. Server-side apply replaces a selector as a whole, and would
-        // drop the hash that the Rollout has added.
+        // drop the pod template hash that the Rollout has added to it.
         let has_rollout = self.deploys[0].transition.new.model.workloads.iter().any(|one| one.rollout().is_some());
         for object in objects {
             let file = if has_rollout && object.origin.is("Service") { &services } else { &others };
@@ -142,7 +142,7 @@ impl Builder<'_> {
                     || in_namespace(deploy.to, namespace).filter(|object| deploy.update_stage(object) == Some(stage));
                 let recreated = updates().filter(|object| deploy.transition.recreated.contains(&object.origin));
                 // Update a Service in place instead of recreating it, where possible. A recreated Service gets a new
-                // address. Real clients would look it up, but the test's clients would keep the old address.
+                // address. Real clients would look that address up, but the test's clients would keep the old address.
                 let keeps_service = |new: &Adapted| {
                     let is_alike = |old: &Adapted| old.json["spec"]["clusterIP"] == new.json["spec"]["clusterIP"];
                     new.origin.is("Service") && deploy.from.iter().any(|old| old.origin == new.origin && is_alike(old))
@@ -241,7 +241,7 @@ impl Deploy<'_> {
             && !transition.recreated.contains(&object.origin);
         let stage = match transition.new.get(&object.origin) {
             _ if is_unchanged || transition.rejections.contains_key(&object.origin) => return None,
-            // With real programs, this Job or Pod already ran during the installation, and cannot be updated.
+            // If pods run real programs, this Job or Pod already ran during the installation, and cannot be updated.
             Some(item) if item.is_task() && self.from.iter().any(|old| old.origin == object.origin) => return None,
             Some(item) if transition.tool.only_creates(item) && transition.old.get(&item.key).is_some() => return None,
             Some(item) => self.stage_of(item)?,
@@ -254,8 +254,8 @@ impl Deploy<'_> {
     fn deletion_stage(&self, object: &Adapted) -> Option<Stage> {
         let transition = self.transition;
         let item = transition.old.get(&object.origin).filter(|item| transition.fate(item) == Fate::Deleted)?;
-        // The new version may refer to this object without defining it. Squall then adds a placeholder, so keep the
-        // object. The rules decide whether the real object is still needed.
+        // If the new version refers to this object without defining it, a placeholder takes the object's place and must
+        // not be deleted. Whether the deletion would do harm is left to Squall's static rules.
         let is_replaced = self.to.iter().any(|new| new.key() == object.key());
         let stage = transition.tool.deletion_stage(item);
         (!is_replaced && transition.failing_stage().is_none_or(|failing| stage < failing)).then_some(stage)

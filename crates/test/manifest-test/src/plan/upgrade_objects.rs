@@ -1,4 +1,4 @@
-//! The objects of both versions of a target, adapted for the test cluster.
+//! The objects of the old and the new version of the manifests, adapted for the test cluster.
 
 use std::collections::BTreeSet;
 
@@ -127,8 +127,8 @@ impl Versions {
         }
     }
 
-    /// Copies immutable fields from the old version. Such a field may be equal in both manifests, but differ in the
-    /// adapted objects.
+    /// Copies immutable fields from the old version. Adapting the objects can make such a field differ between the
+    /// versions, although it is equal in the manifests.
     fn keep_immutable_fields(&mut self) {
         for new in &mut self.new {
             let Some(old) = self.old.iter().find(|old| old.origin == new.origin) else { continue };
@@ -167,8 +167,8 @@ fn adapt(release: &Release<'_>, batch: &Batch, check: Check) -> Vec<Adapted> {
         others.into_iter().map(|json| Adapted { origin: ObjectId::of(&json, ""), json }).collect();
     objects.retain(|object| !AUTOMATIC.contains(&[&object.origin.kind, &object.origin.name]));
     for object in objects.iter_mut().filter(|object| object.origin.is("Secret") || object.origin.is("ConfigMap")) {
-        // One version may have only a placeholder for this object. Remove `type` and `immutable`, so that the
-        // placeholder and the real object can replace each other.
+        // If one version lacks this object, Squall may have made up a placeholder for it. Remove `type` and
+        // `immutable`, so that the placeholder and the real object can replace each other.
         object
             .json
             .as_object_mut()
@@ -205,8 +205,8 @@ fn mark_as_old(image: &mut Value) {
     }
 }
 
-/// Returns a pod that imitates a running hook. The pod refuses all requests. Returns `None` if no Service would send
-/// requests to the hook.
+/// Returns a pod that imitates a running hook of the deploy tool, such as a Helm hook. The pod refuses all requests.
+/// Returns `None` if no Service would send requests to the hook.
 pub fn hook_pod(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Value> {
     let labels = hook.pod_labels()?;
     let mut services = transition.old.model.services.iter().chain(&transition.new.model.services);

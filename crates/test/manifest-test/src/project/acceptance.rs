@@ -23,7 +23,8 @@ pub struct Ignore {
     pub reason: String,
 }
 
-/// Marks a finding as ignored if the project file accepts it. `behaviors` has one entry for each workload.
+/// Marks a finding as ignored if the project file accepts it. `behaviors` holds what the checks observed, by workload
+/// index.
 pub fn accept(ignores: &[Ignore], model: &Model, behaviors: &[Behavior], findings: &mut [Finding]) {
     for finding in findings {
         let is_named = |name: &String| finding.workload.is_some_and(|index| model.workloads[index].is_named(name));

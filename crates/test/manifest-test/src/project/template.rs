@@ -51,7 +51,8 @@ pub fn template(request: &Request, targets: &[Target]) -> String {
     text + &availability(targets) + include_str!("template.yaml")
 }
 
-/// Proposes entries of `availability`. They are commented out, because only the user knows which workloads may be down.
+/// Proposes entries for the key `availability`. They are commented out, because only the user knows which workloads may
+/// be down.
 fn availability(targets: &[Target]) -> String {
     let models = Vec::from_iter(targets.iter().map(|target| Model::new(target.clone(), &Context::default())));
     let proposal = |reason: &str, setting: &str, is_selected: fn(&Workload) -> bool| {

@@ -1,4 +1,4 @@
-//! Decides whether a real container failed because of a mistake, or because of a limit of the test cluster.
+//! Decides whether a real container failed because of the user's mistake, or because of a limit of the test cluster.
 
 use squall_lab::runner::measurement::{FailedJob, Failure};
 use squall_manifest_files::deploy_order::Phase;
@@ -7,7 +7,7 @@ use squall_manifest_model::{Model, Workload};
 
 use crate::plan::{Task, limits_for_real_containers, placeholders};
 
-/// A failed Job or hook Pod. The deploy tool waits for it, so the failure would fail the deploy.
+/// A failed Job or Pod that the deploy tool waits for, such as a Helm hook. Its failure would fail the deploy.
 pub struct FailedHook<'a> {
     pub task: Task<'a>,
     pub failure: &'a FailedJob,

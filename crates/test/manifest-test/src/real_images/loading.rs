@@ -1,4 +1,4 @@
-//! Gets the selected images from their sources, the cache, a local engine or a registry.
+//! Gets the selected images from an [`ImageSource`], the cache, a local container engine or a registry.
 
 use std::collections::BTreeMap;
 
@@ -44,8 +44,8 @@ pub struct LoadedImages {
 }
 
 impl UsedImages {
-    /// Lists the workload images and Job images of both versions. Jobs are included because an app may depend on their
-    /// work.
+    /// Lists the images of the workloads and Jobs, including those of an upgrade's old version. Jobs are included
+    /// because an app may depend on their work.
     #[must_use]
     pub fn of(models: &[Model]) -> Self {
         let mut used = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! Which images are real: `realImages` in the project file, or the flags that replace it.
+//! Which real images a test uses: `realImages` in `squall.yaml`, or the flags that replace it.
 
 use std::convert::Infallible;
 use std::path::PathBuf;
@@ -17,11 +17,13 @@ pub struct RealImages {
     #[serde(default, deserialize_with = "read_selection")]
     #[schemars(schema_with = "selection_schema")]
     pub run: Selection,
-    /// The images whose configuration and files are read, but which do not run: `true` for all others, or patterns.
+    /// The images whose configuration and files are read, but which do not run: patterns, or `true` for all that `run`
+    /// does not name.
     #[serde(default, deserialize_with = "read_selection")]
     #[schemars(schema_with = "selection_schema")]
     pub facts: Selection,
-    /// Archives and OCI layouts that provide images. Without `run`, these images run.
+    /// Archives and OCI layouts that provide images. If `run` is not set, these images run, except those that `facts`
+    /// selects.
     #[serde(default)]
     pub sources: Vec<ImageSource>,
 }
@@ -32,8 +34,8 @@ pub struct RealImages {
 pub struct ImageSource {
     /// The file or the directory.
     pub path: PathBuf,
-    /// The name, or a pattern for the names, by which the manifests refer to its only image. Without it, the names in
-    /// the source apply.
+    /// The name by which the manifests refer to the image, or a pattern. If it is set, `path` must hold exactly one
+    /// image. By default, the names stored in `path` apply.
     pub image: Option<String>,
 }
 
