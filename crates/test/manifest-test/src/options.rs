@@ -17,8 +17,8 @@ use crate::project::Ignore;
 pub struct Options {
     /// The selected checks. Each runs only on the workloads that it applies to.
     pub checks: Vec<Check>,
-    /// Whether the test clusters are simulated or run as real processes. A target (such as a chart) with real programs
-    /// always uses real processes.
+    /// Whether the test clusters are simulated or run as real processes. A target (such as a chart) whose pods run the
+    /// user's real code always uses real processes.
     pub backend: Backend,
     /// The first seed of each simulated check.
     pub seed: u64,
@@ -36,13 +36,13 @@ pub struct Options {
     ///
     /// - simulates each workload, even if it behaves like another one (see `plan::shape`);
     /// - uses several seeds, even for pods that are always spread evenly;
-    /// - runs every check for each single fix.
+    /// - verifies each fix on its own, instead of first trying all fixes at once.
     pub is_exhaustive: bool,
     /// Whether to keep the timeline of each run for an HTML report.
     pub keeps_timelines: bool,
-    /// The settings that were used to build the models of the manifests.
+    /// What the user states about the apps and the cluster outside the manifests, such as in `squall.yaml`.
     pub context: Context,
-    /// The objects of all targets, including those in other shards.
+    /// The objects of all targets, including the targets that other machines test (see [`Sharding`]).
     pub neighbors: Neighbors,
     /// The files that may be read.
     pub boundary: Boundary,

@@ -35,8 +35,9 @@ pub struct Behavior {
     pub with_retries: BTreeMap<Check, Observation>,
     /// What happened in the `rollout` check with each of [`Shutdown::ALTERNATIVES`], if the app's shutdown is unknown.
     pub by_shutdown: BTreeMap<Shutdown, Observation>,
-    /// Some of Squall's guesses exempt the workload from requests, checks or rules. These are the errors that the
-    /// workload would have without those guesses, with one message per rule. See `engine::guesses`.
+    /// Squall guesses facts such as "this workload has no users", which exempt it from requests, checks or rules. These
+    /// are the errors that the workload would have if the guesses were wrong, with one message per rule. See
+    /// `engine::guesses`.
     pub errors_without_guesses: BTreeMap<&'static str, String>,
 }
 
@@ -45,7 +46,7 @@ pub struct Behavior {
 pub enum StartFailure {
     /// The pods did not become ready.
     NotReady(Obstacle),
-    /// The real program is ready, but its Service does not respond.
+    /// The pods run the user's real code and are ready, but their Service does not respond.
     NoResponse(String),
 }
 
@@ -68,7 +69,7 @@ pub struct Observation {
     pub is_plain_tcp: bool,
     /// The HTTP status that a real program returned before the check. During the check, this status counts as healthy.
     pub healthy_status: Option<u16>,
-    /// What kept a step from finishing.
+    /// What kept a step of the check from finishing.
     pub stall: Option<Obstacle>,
     /// Whether a single-node drain timed out while evicting one of the workload's pods.
     pub eviction_rejected: bool,
@@ -88,8 +89,8 @@ pub struct Observation {
     pub restarts: usize,
     /// Evidence of an overloaded machine or app in a run with real images. The text is a clause for use in messages.
     pub overload: Option<String>,
-    /// The name of the first real Job that seems to break the workload. A Job is suspected if most requests fail right
-    /// after it.
+    /// The name of the first Job that ran its real image and seems to have broken the workload: most requests failed
+    /// right after the Job.
     pub harmful_job: Option<String>,
     /// The kubelet's message about a `preStop` hook that failed in a real image.
     pub failed_hook: Option<String>,
@@ -122,7 +123,7 @@ pub struct Cause {
     pub first: String,
     /// The error that the client saw for the first failure.
     pub error: String,
-    /// The container that failed the first request, if it is not the one that received the request.
+    /// For the first failure, the container that another container of the same pod could not reach.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub container: Option<String>,
     /// The time of the first failure, from the start of the run.
@@ -197,7 +198,7 @@ impl Behavior {
         }
     }
 
-    /// Returns this behavior without the requests that failed between the containers of a pod.
+    /// Returns this behavior without the requests that failed because one container of a pod could not reach another.
     #[must_use]
     pub fn without_container_losses(mut self) -> Self {
         let is_kept = |cause: &Cause| !matches!(cause.breaker, CauseKind::ContainerEnded | CauseKind::ContainerLate);
@@ -231,7 +232,7 @@ impl Observation {
         check.has_two_versions() && self.ends_in_outage && !self.outage.is_zero()
     }
 
-    /// Whether a request failed or something did not finish.
+    /// Whether a request failed, a step stalled or an eviction was rejected.
     #[must_use]
     pub fn has_failure(&self) -> bool {
         self.lost() > 0 || self.lost_by_clients() > 0 || self.stall.is_some() || self.eviction_rejected
@@ -280,7 +281,7 @@ impl ClientObservation {
         self.causes.iter().find(|cause| cause.breaker == cause_kind).map_or(0, |cause| cause.lost)
     }
 
-    /// Returns the number of avoidable failures. A failure does not count if the server closed an idle connection just
+    /// Returns the number of avoidable failures. A failure is unavoidable if the server closed an idle connection just
     /// as the client reused it. No server can prevent that race, and HTTP clients retry after it.
     #[must_use]
     pub fn avoidable(&self) -> usize {

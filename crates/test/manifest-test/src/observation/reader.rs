@@ -20,8 +20,8 @@ use crate::check::Check;
 use crate::plan::{ClientArm, Plan, Task, Window, WorkloadArm, skipped_toleration};
 use crate::timeline::{PodState, Timeline};
 
-/// The shortest series of failures that counts as an outage while the Service has ready pods. A shorter series can
-/// happen by chance if only some pods are broken.
+/// While the Service has ready pods, a series of failures must last this long to count as an outage. A shorter series
+/// can happen by chance if only some pods are broken.
 const MIN_OUTAGE: Duration = Duration::from_secs(5);
 /// The minimum number of failed requests in an outage, while the Service has ready pods.
 const MIN_OUTAGE_REQUESTS: usize = 20;
@@ -34,8 +34,8 @@ const LOG_LINES: usize = 8;
 
 /// Extracts the result from the record of run number `run`.
 ///
-/// Simulation results are cached with `plan` as the key. For a simulation, this function must therefore use only the
-/// parts of `model` that are also in `plan`.
+/// Simulation results are cached with `plan` as the key, so they must not depend on any part of `model` that is missing
+/// from `plan`.
 #[must_use]
 pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResult {
     let inconclusive = record.verdict.reasons.iter().filter(|reason| reason.outcome == Outcome::Inconclusive);
@@ -59,8 +59,8 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
         if must_lose_pod && observation.as_ref().is_some_and(|observation| observation.surviving_pods > 0) {
             result.warnings.push(format!("node-lost missed {}: its pod ran on another node", workload.title));
         }
-        // Compute how long the Service took to respond. A barrier is a step at which the arms wait for each other.
-        // Subtract the time at every barrier but the first, because that time is spent only on other workloads.
+        // Compute how long the Service took to respond. A barrier is a step at which the arms wait for each other. At
+        // every barrier but the first, this arm only waits for other workloads, so subtract that time.
         let setup = plan.scenario.arms[workload_arm.arm].steps.iter().zip(&arm.steps).take(workload_arm.setup_steps);
         let barriers = setup.filter(|(step, _)| matches!(step, Step::Barrier(_))).skip(1);
         let waited: Duration = barriers.map(|(_, step)| step.to.saturating_sub(step.from)).sum();
@@ -72,7 +72,7 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
                 result.warnings.push(format!("some checks did not run for {}: {problem}", workload.title));
             }
             // An upgrade or a rollback starts from the old version. If that version does not start, do not blame the
-            // new one. The report then lists the check as missing.
+            // new one: the report lists the check as missing instead.
             own.start_failure.take_if(|_| plan.check.has_two_versions());
         }
         result.workloads.insert(workload_arm.workload, own);
@@ -80,11 +80,11 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
     result
 }
 
-/// The steps that an upgrade runs for one real Job.
+/// The steps of an upgrade for one Job that runs its real image.
 struct JobSteps<'a> {
     name: &'a str,
     wait: &'a StepRecord,
-    /// The pause before the next stage.
+    /// The pause between the Job and the next stage of the upgrade.
     pause: &'a StepRecord,
 }
 
@@ -106,7 +106,8 @@ fn jobs_of_upgrade<'a>(plan: &'a Plan, record: &'a Record) -> Vec<JobSteps<'a>> 
     jobs
 }
 
-/// Describes a hook that succeeded while the images were measured, but failed in this run.
+/// Describes a deploy hook (such as a Helm hook) that failed in this run, although it succeeded in the earlier run that
+/// measured the real images.
 fn unexpected_hook_failure(model: &Model, plan: &Plan, record: &Record) -> Option<String> {
     jobs_of_upgrade(plan, record).into_iter().find_map(|job| {
         let problem = job.wait.missed.as_ref()?;
@@ -116,7 +117,7 @@ fn unexpected_hook_failure(model: &Model, plan: &Plan, record: &Record) -> Optio
     })
 }
 
-/// Returns why a workload did not start. Returns `None` if the cause cannot be in its manifests or its program.
+/// Returns why a workload did not start. Returns `None` if neither its manifests nor its program can be to blame.
 fn start_failure(workload: &Workload, workload_arm: &WorkloadArm, arm: &ArmRecord) -> Option<StartFailure> {
     let last = arm.steps.last().filter(|_| arm.steps.len() <= workload_arm.setup_steps)?;
     let is_real = workload.is_real();
@@ -306,8 +307,8 @@ impl Reader<'_> {
         longest_outage(failures, self.rate()) + skipped
     }
 
-    /// Whether a drain timed out because it could not evict one of the workload's pods. A pod that was evicted, but
-    /// shuts down slowly, does not count.
+    /// Whether a drain timed out because it could not evict one of the workload's pods, rather than because an evicted
+    /// pod shut down slowly.
     fn is_eviction_rejected(&self, span: &Range<Duration>) -> bool {
         let arms = self.plan.scenario.arms.iter().zip(&self.record.arms).take(self.plan.namespace_arms);
         let namespace_arms = arms.filter(|(_, arm)| arm.namespace() == self.arm.namespace());

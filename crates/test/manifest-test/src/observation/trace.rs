@@ -58,7 +58,7 @@ pub struct Stream {
 pub struct LostRequest {
     pub at: Duration,
     pub cause: CauseKind,
-    /// The revision of the store at that time.
+    /// The revision of the cluster's store when the request failed.
     pub revision: u64,
 }
 
@@ -87,8 +87,8 @@ impl Trace {
         let mut pods = Vec::from_iter(pods.into_values());
         pods.retain(|pod| pod.phases.iter().all(|(at, phase)| *phase != Phase::Gone || *at > span.start));
         pods.sort_by_key(|pod| pod.phases.first().map(|(at, _)| *at));
-        // Estimate the start of the run from each change: its timestamp minus its offset in the run. A delay in
-        // recording makes an estimate too early, so use the latest estimate.
+        // Each change gives an estimate of the run's start: the time of the write, minus the time into the run at which
+        // it was recorded. A delay in recording makes an estimate too early, so use the latest one.
         let starts = history.changes.iter().filter_map(|change| {
             let written = history.authors.get(&change.revision)?.time_ms;
             Duration::from_millis(written.try_into().ok()?).checked_sub(change.at)
@@ -131,8 +131,8 @@ impl Stream {
             .map(|(period, count)| (Self::PERIOD * period, *count))
     }
 
-    /// Finds the largest burst of failures, and returns its last request. Only failures with one of `causes` count. In
-    /// a tie, the earliest burst wins.
+    /// Finds the largest burst of failures that have one of `causes`, and returns its last request. In a tie, the
+    /// earliest burst wins.
     #[must_use]
     pub fn worst_moment(&self, causes: &[CauseKind]) -> Option<LostRequest> {
         let own = Vec::from_iter(self.failed.iter().filter(|request| causes.contains(&request.cause)));

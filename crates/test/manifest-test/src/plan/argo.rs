@@ -123,7 +123,7 @@ fn own_stable_service<'a>(model: &Model, workload: &'a Workload) -> Option<&'a s
     workload.rollout()?.stable_service().filter(|name| *name == entry.name)
 }
 
-/// Returns a valid Service name. Both versions of the manifests get the same name.
+/// Returns a name that is valid for a Service. The name does not change between the old and the new manifests.
 fn generated_name(workload: &Workload, role: &str) -> String {
     let name = &workload.object.name;
     let checksum = name.bytes().fold(0_u32, |sum, byte| sum.wrapping_mul(31).wrapping_add(byte.into()));

@@ -9,8 +9,7 @@ use squall_lab::scenario::Arm;
 
 use super::clients::ClientArm;
 
-/// The parts of a plan that are built differently for one version and for two. Most checks deploy one version, but a
-/// check such as `upgrade` deploys two.
+/// The parts of a plan that depend on whether the check deploys one version of the manifests, or two as `upgrade` does.
 pub struct Parts {
     pub arms: Vec<Arm>,
     pub namespace_arms: usize,
@@ -39,7 +38,7 @@ pub struct WorkloadArm {
 /// The range of steps in a [`WorkloadArm`] that belongs to the check. `start` and `end` are step indexes.
 #[derive(Debug, Clone, Copy)]
 pub struct Window {
-    /// The barrier step after which the check starts.
+    /// The step at which the arms wait for each other. The check starts after it.
     pub start: usize,
     /// The last step, after the workload has recovered.
     pub end: usize,

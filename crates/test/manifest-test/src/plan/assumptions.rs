@@ -13,7 +13,7 @@ use super::references::{AUTOMATIC, References, collect_references};
 use super::size::tested_replicas;
 use super::timing::{self, MAX_DELAY_SECONDS};
 
-/// With these behaviors, a container still accepts connections after its stop signal.
+/// The shutdown behaviors with which a container still accepts connections after its stop signal.
 const KEEPS_SERVING: [Shutdown; 3] = [Shutdown::Delay, Shutdown::Drain, Shutdown::Ignore];
 
 /// Returns the assumptions that the test makes about a target, one sentence each.
@@ -172,8 +172,8 @@ fn path_assumption(workload: &Workload) -> Option<String> {
     (!parts.is_empty()).then(|| parts.join(", and "))
 }
 
-/// Returns the assumption about a mesh proxy that is not simulated. A simulated proxy needs none here, because each
-/// finding about it states its own assumption.
+/// Returns the assumption about a mesh proxy that is not simulated. For a simulated proxy, the findings state the
+/// assumptions instead.
 fn mesh_assumption(workload: &Workload) -> Option<String> {
     let mesh = workload.chain.mesh.as_ref().filter(|mesh| !mesh.is_simulated && workload.role == Role::Server)?;
     Some(format!("the injected {}, which is not simulated here, loses no request", mesh.kind.container_name()))

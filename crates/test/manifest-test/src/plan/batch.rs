@@ -6,7 +6,7 @@ use squall_manifest_model::{Model, Workload, probes};
 
 use crate::check::Check;
 
-/// The maximum number of workloads under test on one cluster. Their dependencies do not count.
+/// The maximum number of workloads under test on one cluster, not including their dependencies.
 pub const BATCH_SIZE: usize = 12;
 
 /// A group of workloads that share a test cluster. All of them belong to one target.
@@ -14,12 +14,12 @@ pub const BATCH_SIZE: usize = 12;
 pub struct Batch {
     /// The indexes of the workloads under test.
     pub observed: BTreeSet<usize>,
-    /// The indexes of all deployed workloads. These are the observed workloads and the workloads that affect them.
+    /// The indexes of all deployed workloads. These are the workloads under test and the workloads that affect them.
     pub deployed: BTreeSet<usize>,
 }
 
-/// Splits the workloads of a model into batches. A model with real programs is not split, because a real program may
-/// need any other workload.
+/// Splits the workloads of a model into batches. If any pod runs the user's real code, there is only one batch, because
+/// that code may need any other workload.
 #[must_use]
 pub fn batches(model: &Model) -> Vec<Batch> {
     let indexes: Vec<usize> = (0..model.workloads.len()).collect();

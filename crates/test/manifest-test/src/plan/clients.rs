@@ -42,7 +42,8 @@ const KEPT_PAUSE: Duration = Duration::from_millis(5);
 /// How long a keep-alive client pauses between requests to a real image. The pause is longer than [`KEPT_PAUSE`] to
 /// avoid overloading the machine. Fewer requests are enough, because the image's shutdown has already been measured.
 const KEPT_IMAGE_PAUSE: Duration = Duration::from_millis(250);
-/// A long request is sent at [`REDUCED_RATE`] if it takes at most this long. Otherwise it is sent once per second.
+/// The [`ClientKind::Long`] client sends requests at [`REDUCED_RATE`] if each takes at most this long. Otherwise it
+/// sends one per second.
 const FREQUENT_LONG_REQUEST: Duration = Duration::from_secs(60);
 /// The least number of concurrent streams.
 const MIN_STREAMS: i32 = 4;
@@ -72,7 +73,7 @@ pub struct ClientArm {
     pub kind: ClientKind,
     /// The index of the arm in the scenario.
     pub arm: usize,
-    /// The index of the barrier step after which the check starts. The check ends with the arm.
+    /// The index of the step at which the arms wait for each other. The check starts after it, and ends with the arm.
     pub start: usize,
 }
 
@@ -150,7 +151,7 @@ fn start_steps(workload: &Workload, load: Load, kind: ClientKind) -> Vec<Step> {
         Some(edge) if edge.has_readiness_gates => {
             vec![deployed, Step::Load(StartLoad { load, within: within + timeout }), started, barrier(STARTED)]
         }
-        // The first response shows only that one pod is registered, so wait for the other pods too.
+        // The first response proves only that the edge has registered one pod, so wait for the other pods too.
         Some(_) => {
             vec![deployed, started, Step::Load(StartLoad { load, within }), Step::sleep(registration), barrier(STARTED)]
         }
@@ -165,7 +166,7 @@ fn final_steps(workload: &Workload, check: Check) -> Vec<Step> {
     if check != Check::Rollout {
         return vec![wait(rolled_out(workload, None), timing::rollout_timeout(workload)), aftermath];
     }
-    // The rollout is over by now. If it has stalled, the old pods stay, and this step ends the arm.
+    // By now, the rollout has either finished or stalled. After a stall the old pods never exit, so end the arm here.
     let condition = rolled_out(workload, Some(images::for_check(workload, check)));
     let finished = Step::Await(Await { condition, within: RESPONSE_MARGIN, optional: false, fail_fast: false });
     let gone = Condition::Gone { image: images::name(workload, images::CURRENT) };
@@ -174,7 +175,7 @@ fn final_steps(workload: &Workload, check: Check) -> Vec<Step> {
 
 /// Returns the load of a client; `None` if the workload has no such client in the check.
 fn client_load(model: &Model, workload: &Workload, check: Check, kind: ClientKind) -> Option<Load> {
-    // The clients of data stores and singletons must cope with lost connections anyway.
+    // Leave out data stores and singletons, because their clients must cope with lost connections anyway.
     let is_rolled_server = check == Check::Rollout && workload.role == Role::Server && !workload.is_back_end;
     // Only a simulated app can be told how long to take.
     let can_hold = is_rolled_server && !workload.is_real();
@@ -242,7 +243,7 @@ fn kept_load(workload: &Workload, protocol: Protocol, base: Load) -> Load {
     let clients = pods.saturating_mul(KEPT_CLIENTS_PER_POD).min(MAX_KEPT_CLIENTS);
     let kept = Load { connections: Connections::Kept, clients, ..base };
     match protocol {
-        // Without requests, a client only waits for its connection to be closed.
+        // A plain TCP client sends no requests. It only waits for its connection to be closed.
         Protocol::Tcp => Load { pause: KEPT_HOLD, ..with_protocol(kept, protocol) },
         _ if workload.runs_images => Load { clients: KEPT_PROGRAM_CLIENTS, pause: KEPT_IMAGE_PAUSE, ..kept },
         _ if workload.is_real() => Load { clients: KEPT_PROGRAM_CLIENTS, pause: KEPT_PAUSE, ..kept },
@@ -303,8 +304,8 @@ fn held(load: Load, hold: Duration) -> Load {
 
 /// Returns the simulated duration of a request that really takes `time`.
 ///
-/// The simulation shortens a long grace period to [`MAX_DELAY`]. The request is shortened by the same amount. The
-/// result is at most slightly longer than [`MAX_DELAY`].
+/// The simulation shortens a long grace period to [`MAX_DELAY`]. The skipped time is subtracted from the request too,
+/// and the result is capped slightly above [`MAX_DELAY`].
 fn simulated_hold(workload: &Workload, time: Duration) -> Duration {
     let skipped = grace_period(workload).saturating_sub(MAX_DELAY);
     time.saturating_sub(skipped).clamp(KEPT_HOLD, MAX_DELAY + FREQUENT_LONG_REQUEST)

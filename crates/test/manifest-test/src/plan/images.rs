@@ -27,18 +27,19 @@ pub const CURRENT: &str = "current";
 /// The assumed startup time of an app, in seconds.
 const START_SECONDS: u64 = 1;
 /// The assumed startup time of a new version without a readiness probe. It is longer than the endpoint propagation
-/// delay. With equal times, the loss of requests would depend on the seed.
+/// delay. If the two were equal, requests would fail with some seeds but not with others.
 const UNPROBED_START_SECONDS: u64 = 3;
-/// The startup time of the slow version, in seconds.
+/// In the check `slow-start`, the new version takes at least this many seconds to start.
 pub const SLOW_START_SECONDS: u64 = 40;
-/// How long the crashing version runs, in seconds.
+/// In the check `crash`, the new version exits after this many seconds.
 const CRASH_SECONDS: u64 = 8;
 /// The duration of the first image pull on a node, in seconds.
 const PULL_SECONDS: u64 = 3;
-/// The port for forwarded requests to the first container of a path. Later containers use the next port numbers.
+/// The port on which the first container of a path receives forwarded requests. Later containers use the next port
+/// numbers.
 const FIRST_HOP_PORT: u16 = 28_900;
-/// If an app without a probe is behind a proxy, the proxy's probe period is added to the app's assumed startup time. At
-/// most this many seconds are added.
+/// An app without a probe is assumed to start more slowly than the proxy in front of it. The app's startup time
+/// therefore grows by the proxy's probe period, up to this many seconds.
 const MAX_OUTLASTED_PERIOD_SECONDS: i32 = 10;
 /// How much later each container of a path stops than the previous one, given equally long preStop hooks.
 ///
@@ -115,12 +116,12 @@ pub fn start_time(workload: &Workload, member: &Member, check: Option<Check>) ->
     member.starts_in.or(measured).unwrap_or(Duration::from_secs(assumed))
 }
 
-/// Returns the entries of the image catalog. `assumed` is the shutdown behavior for each app or proxy whose real
-/// behavior is unknown.
+/// Returns the entries of the image catalog, which tells the test cluster how each image behaves. `assumed` is the
+/// shutdown behavior for each app or proxy whose real behavior is unknown.
 pub fn catalog(model: &Model, batch: &Batch, check: Check, assumed: Shutdown) -> Vec<Map<String, Value>> {
     let mut entries = vec![json!({"name": SIDECAR}), json!({"name": TASK, "nature": "shell"})];
-    // Add an entry for each `process:` image. The program policy has already allowed these programs, but the runtime
-    // applies stricter rules to an image that has no catalog entry.
+    // Add an entry for each `process:` image. Such an image names a local program, which Squall has already allowed to
+    // run. Without an entry, the container runtime would apply stricter rules to it.
     let named: BTreeSet<&str> = model
         .objects_and_stand_ins()
         .filter(|_| !model.programs.is_empty())
@@ -157,7 +158,7 @@ fn job_entries(model: &Model) -> impl Iterator<Item = Value> {
     })
 }
 
-/// Returns the entry for a simulated container of the path.
+/// Returns the catalog entry for a simulated container of the path.
 fn server_entry(image: String, workload: &Workload, hop: usize, check: Option<Check>, assumed: Shutdown) -> Value {
     let path = &workload.chain.path;
     let member = &path[hop];

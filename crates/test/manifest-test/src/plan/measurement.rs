@@ -1,8 +1,8 @@
-//! Plans the run that measures real containers.
+//! Plans the run that measures how real containers start and stop.
 //!
-//! The run deploys the whole target (such as a chart), with as little waiting as possible. If *tasks* (Jobs and hook
-//! Pods) run their real images, the run installs the old version first and then upgrades it. Migrations then find the
-//! old data.
+//! The run deploys the whole target (such as a chart), with as little waiting as possible. If *tasks* (Jobs, and Pods
+//! that are deploy hooks) run their real images, the run installs the old version first and then upgrades it.
+//! Migrations then find the old data.
 
 use std::time::Duration;
 
@@ -22,12 +22,13 @@ use crate::check::Check;
 use crate::redaction::SecretValues;
 use crate::upgrade::Transition;
 
-/// The margin on top of the expected start time. The expected time is the longer of `startsIn` and the probes' delay.
+/// The margin on top of a workload's expected start time, which is the longer of the user's `startsIn` setting and the
+/// probes' delay.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long to wait for a ready pod's first good response. Used only if the old version started.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
-/// The new version may take this many times as long to start as the old version did. A slow machine therefore gets more
-/// time. `START_TIMEOUT` or `RESPONSE_TIMEOUT` is added on top.
+/// The new version may take this many times as long to start as the old version did. The timeouts thus grow on a slow
+/// machine. `START_TIMEOUT` or `RESPONSE_TIMEOUT` is added on top.
 const OLD_START_FACTOR: u32 = 4;
 /// The longest time that the probes add to [`START_TIMEOUT`], in seconds.
 const MAX_PROBE_SECONDS: i32 = 240;
@@ -62,8 +63,8 @@ impl MeasurementPlan {
         real.workloads.iter_mut().map(Workload::spec_mut).for_each(remove_delays);
         let old = real.old_version_mut().into_iter().flat_map(|old| &mut old.workloads);
         old.map(Workload::spec_mut).for_each(remove_delays);
-        // A plan needs a check, even if it only deploys. Use `undo`, which changes no object. It adds no steps either,
-        // because this batch has no workload under test.
+        // A plan needs a check, even if it only deploys. Unless an upgrade is needed, use `undo`, which changes no
+        // object. It adds no steps either, because this batch has no workload under test.
         let check = if needs_upgrade(&real) { Check::Upgrade } else { Check::Undo };
         let setup = Setup { backend: Backend::Processes, ..Setup::default() };
         let mut plan = Plan::new(&real, &Batch::of(&real, [].into()), check, setup);
@@ -93,7 +94,7 @@ impl MeasurementPlan {
         let subjects = std::mem::take(&mut self.subjects);
         self.workloads.clear();
         for arm in self.plan.scenario.arms.iter_mut().filter(|arm| subjects.iter().any(|it| it.arm == arm.name)) {
-            // Remove the optional waits. The wait for the old version to start is required, and stays.
+            // The wait for the old version to start is not optional, so it stays.
             arm.steps.retain(|step| !matches!(step, Step::Await(wait) if wait.optional));
         }
     }
@@ -169,7 +170,7 @@ fn remove_delays(workload: &mut WorkloadSpec) {
     for container in pod.containers.iter_mut().chain(&mut pod.init_containers) {
         container.lifecycle.iter_mut().for_each(|lifecycle| lifecycle.pre_stop = None);
         // Use the liveness probe as the startup probe, so that it is certain to run. The later `rollout` check with
-        // real containers covers the original startup probe, but may end before a liveness probe runs.
+        // real containers may end before a liveness probe runs. That check does run the original startup probe.
         if let Some(liveness) = container.liveness_probe.take() {
             let startup = container.startup_probe.replace(liveness);
             let as_readiness = |probe: Box<Probe>| Box::new(Probe { termination_grace_period_seconds: None, ..*probe });

@@ -12,7 +12,7 @@
 //! - `argo` rebuilds the strategy of an Argo Rollout.
 //! - `objects` chooses what to deploy.
 //! - `references` adds the objects that the manifests expect to exist.
-//! - `tasks` runs real Jobs and hooks in order.
+//! - `tasks` runs the Jobs and deploy hooks that have real images, in order.
 //! - `secrets` replaces the values of Secrets.
 //! - `assumptions` lists these changes for the report.
 //!

@@ -14,7 +14,7 @@ pub fn may_avoid_each_other(first: &Workload, second: &Workload) -> bool {
         || is_placed_by(second, first)
 }
 
-/// Whether an affinity or a spread constraint of `workload` counts the pods of `other`.
+/// Whether an affinity or a spread constraint of `workload` selects the pods of `other`.
 fn is_placed_by(workload: &Workload, other: &Workload) -> bool {
     fn selects(value: &Value, other: &Workload) -> bool {
         match value {

@@ -2,8 +2,8 @@
 //!
 //! Routes (such as Ingresses) are not deployed. Instead, each workload gets its own *edge*: a proxy that imitates the
 //! ingress controller or load balancer. The edge has the route's settings, but sends every request to the workload's
-//! Service. A route's redirects, authentication, TLS and other backends therefore cannot fail a request, or name a host
-//! outside the test. An edge also cannot affect the pods of another workload.
+//! Service. A route's redirects, authentication, TLS and other backends are left out, so they can neither fail a
+//! request nor send it to a host outside the test. An edge also cannot affect the pods of another workload.
 //!
 //! NetworkPolicies are not deployed either, because the edge has no namespace or address that they could match. Squall
 //! evaluates the policies from the manifests instead.

@@ -17,7 +17,7 @@ use crate::check::Check;
 
 /// The Node annotation from which Squall's scheduler takes the node's allocatable resources.
 const ALLOCATABLE_ANNOTATION: &str = "squall.dev/allocatable";
-/// The Node annotation for the resource requests of pods that run only in the user's cluster. The scheduler counts
+/// The Node annotation for the resource requests of pods that run only in the user's cluster. The scheduler includes
 /// these requests when it scores the node.
 const BACKGROUND_ANNOTATION: &str = "squall.dev/background-requests";
 /// The capacity of a node if the user does not state one: 448 CPUs and 24 TiB, like the largest cloud machines.

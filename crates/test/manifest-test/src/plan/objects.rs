@@ -36,7 +36,8 @@ pub struct ClusterManifests {
     pub files: BTreeMap<String, String>,
     /// The namespaces that have a file.
     pub namespaces: BTreeSet<String>,
-    /// The steps that deploy each namespace in order. Empty unless Jobs or hooks run their real images.
+    /// For each namespace, the steps that deploy its objects in order. Empty unless Jobs or deploy hooks run their real
+    /// images.
     pub installations: BTreeMap<String, Vec<Step>>,
     /// The Secrets whose real values are in the files.
     pub real_secrets: BTreeSet<String>,
@@ -99,8 +100,8 @@ impl ClusterManifests {
     }
 }
 
-/// Returns one representative for all checks that deploy the same objects. Such checks can continue from one
-/// *checkpoint*, a paused simulation in which the objects are already deployed.
+/// Groups the checks that deploy identical objects, and returns the check that stands for the group of `check`. The
+/// checks of a group can continue from one *checkpoint*, a paused simulation in which the objects are already deployed.
 pub const fn deploys_like(check: Check) -> Check {
     match check {
         Check::Rollout | Check::Drain | Check::NoRoom | Check::NodeLost | Check::Zone => check,
@@ -125,7 +126,7 @@ pub fn all(model: &Model, batch: &Batch, check: Check, backend: Backend) -> Vec<
     let mut objects = supporting_objects(model, batch, &workloads, placement::storage_objects(model, batch, check));
     objects.extend(network::objects(model, batch, check));
     // Deploy PodDisruptionBudgets only for the check `drain`, because no other check evicts pods. Kubernetes refuses to
-    // evict a pod that has several budgets, so deploy only the first. A rule reports that mistake separately.
+    // evict a pod that has several budgets, so deploy only the first. Squall reports overlapping budgets separately.
     let budgets: BTreeSet<usize> =
         batch.workloads(model).flat_map(|workload| workload.budgets.iter().copied()).collect();
     let budgets = budgets.iter().filter(|_| check == Check::Drain).map(|index| (index, &model.budgets[*index]));
@@ -181,7 +182,8 @@ pub fn supporting_objects(model: &Model, batch: &Batch, workloads: &[Value], sto
 }
 
 /// Returns a copy of an object. If it is a Namespace, the copy has no Pod Security labels. Those labels could reject
-/// simulated pods, which lack the user's security contexts. A rule checks the original pod templates instead.
+/// simulated pods, which lack the user's security contexts. Squall checks the original pod templates against the labels
+/// instead.
 fn without_pod_security(object: &Object) -> Value {
     let mut json = object.json.clone();
     let labels = json.pointer_mut("/metadata/labels").and_then(Value::as_object_mut);

@@ -1,7 +1,7 @@
 //! Adapts a pod to the nodes and the storage of the test cluster.
 //!
 //! By default, Squall assumes that the test nodes meet the requirements of every pod. If the user describes the nodes,
-//! the pod keeps its selectors, tolerations and requests.
+//! the pod keeps its selectors and tolerations. For its requests, see `keeps_resources`.
 //!
 //! A volume keeps its PersistentVolumeClaim in two cases: the claim can affect where or whether the pod runs, or a real
 //! program stores data in the volume. Any other volume becomes an `emptyDir`, which costs nothing. The user's
@@ -90,7 +90,8 @@ pub fn room_resource(workload: &Workload) -> String {
     format!("squall.test/room-{}", workload.object.document)
 }
 
-/// Removes the fields that depend on a controller, a class or another workload. The test cluster may lack those.
+/// Removes the fields that need something that the test cluster may lack, such as a controller, a PriorityClass or
+/// another workload.
 fn remove_cluster_features(pod: &mut PodSpec) {
     // Turn required pod affinity into a preference, because the pods that it refers to may not be deployed.
     if let Some(pods) = pod.affinity.as_mut().and_then(|affinity| affinity.pod_affinity.as_mut()) {
@@ -145,8 +146,8 @@ fn select_nodes(model: &Model, workload: &Workload, check: Check, pod: &mut PodS
 
 /// Adapts an anti-affinity term that uses a label to tell releases apart.
 ///
-/// The user's label is the same in all simulated versions. Only the controller's hash label differs, so this function
-/// adds that label to the term.
+/// Squall's simulated versions all have one value for the user's label. Only the hash label (such as
+/// `pod-template-hash`) tells them apart, so this function adds it to the term.
 fn separate_versions(workload: &Workload, pod: &mut PodSpec) {
     let hash = if workload.kind == WorkloadKind::Deployment { "pod-template-hash" } else { "controller-revision-hash" };
     let hash = workload.template_hash_label().unwrap_or(hash);
@@ -172,8 +173,8 @@ fn keeps_resources(model: &Model, workload: &Workload, check: Check) -> bool {
         || has_impossible_request(workload)
 }
 
-/// Removes extended resources, such as GPUs. If `keeps_standard` is false, also removes the standard resources. Only
-/// the limits in `kept_limits` then remain.
+/// Removes extended resources, such as GPUs. If `keeps_standard` is false, also removes the standard resources, except
+/// for the limits in `kept_limits`.
 fn reduce_resources(resources: &mut ResourceRequirements, keeps_standard: bool, kept_limits: &[&str]) {
     let is_standard = |name: &str| ["cpu", "memory", "ephemeral-storage"].contains(&name);
     resources.claims.clear();
@@ -204,8 +205,8 @@ fn limit_to_exact_room(model: &Model, workload: &Workload, pod: &mut PodSpec) {
     }
 }
 
-/// Steers each pod away from the other pods of its workload. Otherwise the new pod could land on the volume's node by
-/// chance, and the rollout would pass. Kubernetes does not prefer that node.
+/// Steers each pod away from the other pods of its workload. Otherwise the new pod could land on the node where its
+/// volume is attached, and the rollout would pass by luck: Kubernetes does not prefer that node.
 fn prefer_another_node(workload: &Workload, pod: &mut PodSpec) {
     let pod_affinity_term = PodAffinityTerm {
         label_selector: Some(workload.fields.selector.clone()),
@@ -284,10 +285,11 @@ pub fn storage_objects(model: &Model, batch: &Batch, check: Check) -> Vec<Value>
 /// Returns the class of a disk in the test cluster; `None` if the disk needs no claim of its own.
 fn class(model: &Model, workload: &Workload, check: Check, disk: &Disk) -> Option<Class> {
     let is_real = workload.is_real();
-    // If several pods compete for one disk, only the check `rollout` reproduces the conflict. Other checks deploy these
-    // pods as dependencies. In those checks the pods get no claim, so that they can start.
+    // If several pods compete for one disk, only the check `rollout` reproduces the conflict. Other checks need these
+    // pods only as dependencies, so the pods get no claim and can all start.
     let must_start = check != Check::Rollout && workload.hang() == Some(Hang::SeveralPodsOnDisk);
-    // Real programs that share a claim must see the same data, so they keep the default class and share a node.
+    // Real programs that share a claim must see the same data, so they use one claim of the default StorageClass, and
+    // share a node.
     if check == Check::NoRoom || must_start || (is_real && disk.other_user.is_some()) {
         return None;
     }
