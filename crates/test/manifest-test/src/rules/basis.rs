@@ -42,8 +42,8 @@ pub fn shutdown(case: &Case<'_>, symptom: Symptom) -> String {
     )
 }
 
-/// Returns the shutdown behaviors for which `shows` is true. If an app's behavior is unknown, the test repeats the
-/// rollout with each behavior.
+/// If an app's shutdown behavior is unknown, the test repeats the rollout with each possible behavior. Returns the
+/// behaviors whose rollout satisfies `shows`.
 pub fn affected(case: &Case<'_>, shows: impl Fn(&Observation) -> bool) -> Vec<Shutdown> {
     let alternatives = case.behavior.by_shutdown.iter();
     alternatives.filter(|(_, observation)| shows(observation)).map(|(shutdown, _)| *shutdown).collect()

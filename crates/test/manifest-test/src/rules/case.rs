@@ -36,10 +36,10 @@ impl Case<'_> {
         Some(checks.iter().copied().filter(shows).collect::<Vec<_>>()).filter(|checks| !checks.is_empty())
     }
 
-    /// Returns the symptom of an outage, and those of `checks` that showed it.
+    /// Looks for an outage in `checks`. Returns its symptom, and the checks that showed it.
     ///
-    /// If the app's startup time is only assumed, a period without a ready pod counts as an outage too. In the
-    /// simulation, terminating pods may serve all requests during that period. The real app may start more slowly.
+    /// If the app's startup time is only assumed, a period without a ready pod counts as an outage even if no request
+    /// fails. Terminating pods may bridge that period in the simulation, but the real app may start more slowly.
     pub fn outage(&self, checks: &[Check]) -> Option<(Symptom, Vec<Check>)> {
         let gap = Symptom::Lost(CauseKind::Gap);
         self.checks_showing(gap, checks).map(|checks| (gap, checks)).or_else(|| {
@@ -148,8 +148,8 @@ impl Case<'_> {
         self.workload.role == Role::Singleton(Singleton::LocalState) && self.workload.profile.role.is_guessed()
     }
 
-    /// Whether a rollout runs a new pod alongside the old one. Only then can probes and hooks prevent all lost
-    /// requests.
+    /// Whether a rollout runs a new pod alongside the old one. Only then can probes and `preStop` hooks prevent all
+    /// lost requests.
     pub fn overlaps_during_rollout(&self) -> bool {
         self.is_server() || self.workload.role == Role::Singleton(Singleton::LocalState)
     }
@@ -163,8 +163,8 @@ impl Case<'_> {
         self.model.kubernetes_minor.is_none_or(|cluster_minor| cluster_minor >= minor)
     }
 
-    /// Whether the workload may have a volume that only one node can mount. A claim counts unless the manifests show
-    /// that it can be shared.
+    /// Whether the workload may have a volume that only one node can mount. Any claim may be such a volume, unless the
+    /// manifests show that it can be shared.
     pub fn has_exclusive_volume(&self) -> bool {
         self.workload.has_inline_disk()
             || self.workload.claims().any(|claim| self.model.is_claim_shareable(self.workload, claim) != Some(true))

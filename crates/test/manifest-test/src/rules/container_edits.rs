@@ -1,7 +1,8 @@
-//! Shared code for the rules about containers. It finds the evidence for these rules, and computes how long each
+//! Shared code for the rules about containers. It finds the checks in which requests failed, and computes how long each
 //! container has to keep serving. It also builds the changes that delay a container's exit.
 //!
-//! The *request path* is the containers that a request passes through: the proxies, the app, and the app's back ends.
+//! The *request path* is the containers that a request passes through: the proxies, the app, and the app's back ends in
+//! the same pod, such as a database proxy.
 
 use std::time::Duration;
 
@@ -44,15 +45,15 @@ pub struct Deadline<'a> {
 
 /// Returns the deadline of each container on the request path.
 ///
-/// A container that stops too soon will get a longer hook. The proposed times of the later containers allow for that
-/// hook.
+/// The fix gives a longer `preStop` hook to a container that stops too soon. The containers behind it must outlive that
+/// hook, so their proposed times are longer too.
 pub fn deadlines<'a>(case: &Case<'a>) -> Vec<Deadline<'a>> {
     let needed = case.workload.needed_hook();
     let mut next = [needed; 2];
     let deadline = |member: &'a Member| {
         let [last_request, proposed] = next;
-        // Back ends do not forward requests to each other. They all get the same deadline, which depends on how long
-        // the app serves.
+        // Back ends do not forward requests to each other. They share one deadline, which depends on how long the app
+        // serves.
         if member.role != ContainerRole::Backend {
             let serves_for = member.serves_for();
             let fixed = if serves_for < last_request { proposed } else { serves_for };
@@ -92,8 +93,7 @@ pub fn evidence(case: &Case<'_>, symptoms: &[Symptom], checks: &[Check]) -> Opti
     symptoms.find_map(|symptom| Some(Evidence { symptom, checks: case.checks_showing(symptom, checks)? }))
 }
 
-/// Whether the container `member` caused a failed request. Only causes of the given `kind` count, such as an early
-/// exit.
+/// Whether the container `member` made a request fail in the way that `kind` names, such as by exiting early.
 pub fn is_blamed(case: &Case<'_>, member: &Member, kind: CauseKind) -> bool {
     let trials = case.behavior.observations.keys().flat_map(|check| case.behavior.trials(*check));
     let mut causes = trials.flat_map(|trial| trial.all_causes());
@@ -116,14 +116,13 @@ pub fn path_basis(case: &Case<'_>, member: &Member) -> Option<String> {
         .then(|| format!("requests need container {}{}", member.name, otherwise(case, member, "role: bystander")))
 }
 
-/// Returns the last clause of a message. The clause tells the user how to state `fact` for the container `member` in
-/// `squall.yaml`.
+/// Returns a clause that tells the user how to state `fact` for the container `member` in `squall.yaml`.
 pub fn otherwise(case: &Case<'_>, member: &Member, fact: &str) -> String {
     let (app, container) = (&case.workload.object.name, &member.name);
     format!("; otherwise set `apps: {{{app}: {{containers: {{{container}: {{{fact}}}}}}}}}` in squall.yaml")
 }
 
-/// Returns the basis of a finding that depends on some assumptions.
+/// Joins the assumptions of a finding into the text that reports show after `basis:`.
 pub fn assumes(clauses: &[String]) -> String {
     format!("assumes that {}", clauses.join(". It also assumes that "))
 }

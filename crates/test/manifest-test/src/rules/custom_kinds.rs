@@ -1,5 +1,5 @@
 //! Adjusts the findings about a workload of a custom kind. The rules treat such a workload like a built-in kind, such
-//! as a Deployment. For the real kind, a finding or its remedy may not apply.
+//! as a Deployment. A finding or its remedy might not apply to the custom kind.
 
 use squall_manifest_files::change::Change;
 use squall_manifest_model::{Custom, Dialect, Method};
@@ -9,8 +9,8 @@ use super::{budget, min_ready, replicas, strategy};
 use crate::finding::{Finding, Remedy, Severity};
 use crate::rule::{Property, Rule};
 
-/// Replaces a proposed change with instructions if the custom kind may not support the change. Also lowers an error to
-/// advice if the kind's controller may prevent the problem.
+/// Replaces a proposed change with instructions, unless the custom kind is known to support the change. Also lowers an
+/// error to advice if the kind's controller may prevent the problem.
 pub fn qualify(case: &Case<'_>, mut finding: Finding) -> Finding {
     let Some(custom) = case.workload.custom.as_ref().filter(|_| finding.severity != Severity::Note) else {
         return finding;

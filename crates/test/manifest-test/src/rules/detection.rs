@@ -17,7 +17,8 @@ use crate::upgrade::Transition;
 pub struct Detection(pub &'static [&'static [Detector]]);
 
 impl Detection {
-    /// Returns the findings about one version of a target. `behaviors` has one entry for each workload.
+    /// Returns the findings about one version of a chart, an overlay or a group of manifests. `behaviors` has one entry
+    /// for each workload.
     pub fn of_target(&self, model: &Model, behaviors: &[Behavior]) -> Vec<Finding> {
         let mut findings = Vec::new();
         for detector in self.detectors() {
@@ -107,7 +108,7 @@ fn conclude(findings: Vec<Finding>, others: &[Finding]) -> Vec<Finding> {
 }
 
 fn supersedes(finding: &Finding, other: &Finding) -> bool {
-    // A rollback has the same problems as its upgrade, so a finding in either check covers both.
+    // A rollback has the same problems as its upgrade, so treat these two checks as one.
     let covers = |check: &Check| {
         finding.checks.iter().any(|own| own == check || (own.has_two_versions() && check.has_two_versions()))
     };

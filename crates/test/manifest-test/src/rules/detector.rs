@@ -9,13 +9,14 @@ use crate::finding::Finding;
 /// A pure function that derives findings. The variants differ in the input that the function needs.
 #[derive(Clone, Copy)]
 pub enum Detector {
-    /// Looks at all objects of a target.
+    /// Looks at all objects of a *target*: a chart, an overlay or a group of manifests.
     Target(fn(&Model) -> Vec<Finding>),
     /// Looks at one workload and at what the checks showed.
     Workload(fn(&Case<'_>) -> Option<Finding>),
     /// Looks at one workload, and can report each of its containers.
     Containers(fn(&Case<'_>) -> Vec<Finding>),
-    /// Reports a workload's unexplained problems. The second argument has the findings of the earlier rules.
+    /// Reports those problems of a workload that no earlier rule explains. The second argument has the findings of the
+    /// earlier rules.
     Unexplained(fn(&Case<'_>, &[Finding]) -> Vec<Finding>),
     /// Looks at the upgrade of a target from the old version to the new one.
     Upgrade(fn(&UpgradeCase<'_>) -> Vec<Finding>),

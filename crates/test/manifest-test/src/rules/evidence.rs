@@ -4,8 +4,8 @@ use super::case::Case;
 use crate::finding::{Finding, Guess, Severity};
 use crate::rule::Property;
 
-/// Records what a finding depends on, according to the properties of its rule. For example, a `NeedsUsers` finding may
-/// depend on the guess that the app serves requests.
+/// Records the guesses and assumptions that a finding depends on. For example, if its rule has the property
+/// `NeedsUsers`, the finding may depend on the guess that the app serves requests.
 pub fn add_declared(case: &Case<'_>, mut finding: Finding) -> Finding {
     let profile = &case.workload.profile;
     let is_observed = !finding.checks.is_empty();

@@ -1,4 +1,4 @@
-//! Tests the advice about hooks, about certificates, and about objects that Helm does not own. No simulation runs.
+//! Tests the advice about Helm hooks, about certificates, and about objects that Helm does not own. No simulation runs.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use squall_manifest_files::deploy_tool::DeployTool;

@@ -1,7 +1,7 @@
 //! Shared code for the rules about a container's real image.
 //!
-//! These rules propose no verified fix. A simulation cannot verify their changes, and each change has a consequence
-//! that only the user can judge.
+//! These rules propose no verified fix. A simulation cannot verify the changes that they suggest, and each change has a
+//! consequence that only the user can judge.
 
 use squall_api::core::v1::Container;
 use squall_manifest_model::Defect;
@@ -10,7 +10,8 @@ use super::case::{Case, POD};
 use crate::finding::Finding;
 use crate::rule::Rule;
 
-/// Returns the basis of a finding that comes from inspecting the image of `container`, without running it.
+/// Returns the report's `basis:` text for a problem that was found by inspecting the image of `container`, without
+/// running it.
 pub fn basis(container: &Container) -> String {
     format!("the configuration and the files of the image {}", container.image)
 }

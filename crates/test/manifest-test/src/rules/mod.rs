@@ -1,7 +1,7 @@
 //! The rules, which derive findings from the manifests (the [`Model`]) and from what the checks observed. Every
 //! function here is pure.
 //!
-//! Each rule is a directory with its declaration, detection, fix, manual page and cases, and has one line in the
+//! Each rule is a directory with its declaration, detection, fix, manual page and test cases, and has one line in the
 //! registry below. The other files in this directory hold code that several rules share. `CONTRIBUTING.md` shows how to
 //! add a rule.
 
@@ -157,8 +157,8 @@ pub fn find(model: &Model, behaviors: &[Behavior]) -> Vec<Finding> {
     DETECTION.of_target(model, behaviors)
 }
 
-/// Returns the findings that are specific to an upgrade or a rollback. Only the selected `checks` count. `behaviors`
-/// has an entry for each new workload, and `others` are the findings about the new version alone.
+/// Returns the findings that are specific to an upgrade or a rollback. Leaves out the findings that name none of
+/// `checks`. `behaviors` has an entry for each new workload, and `others` are the findings about the new version alone.
 pub fn find_in_upgrade(
     transition: &Transition<'_>,
     behaviors: &[Behavior],

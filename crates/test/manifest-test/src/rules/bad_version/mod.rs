@@ -26,7 +26,8 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(bad_version)];
 
-/// Describes how many users the broken version reached in the check `errors`; `None` if that check did not run.
+/// Describes how many users a version that returns errors would reach. The check `errors` rolls out such a version;
+/// returns `None` if that check did not run.
 fn describe_exposure(case: &Case<'_>, rollout: &Rollout) -> Option<String> {
     let lost = case.behavior.observations.get(&Check::Errors)?.lost_to(CauseKind::ErrorResponse);
     let Some(Exposure { percent, gate }) = rollout.exposure_after(Duration::from_secs(BROKEN_VERSION_SECONDS)) else {

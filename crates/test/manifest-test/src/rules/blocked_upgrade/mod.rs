@@ -46,7 +46,7 @@ fn refusal(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports each hook that cannot finish. Also reports each workload that blocks its sync wave.
+/// Reports each Helm or Argo CD hook that cannot finish, and each workload that blocks its Argo CD sync wave.
 fn stages(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let tool = transition.tool;
@@ -77,8 +77,8 @@ impl Awaited<'_> {
 
     fn obstacle(&self, deploy: &Deploy) -> Option<Finding> {
         let (transition, key) = (self.case.transition, &self.item.key);
-        // With server-side apply, Helm tries to update an old hook. If the cluster rejects that update in the first
-        // upgrade, `immutable-field` reports it.
+        // With server-side apply, Helm tries to update a hook that is still in the cluster. The rule `immutable-field`
+        // reports a rejected update, but only for the first upgrade after the installation.
         let is_reported = transition.rejections.contains_key(key) && transition.old.get(key).is_some();
         if deploy.rejections.contains_key(key) && !is_reported && transition.tool.is_hook(self.item) {
             return Some(self.name_taken());
@@ -141,8 +141,8 @@ impl Awaited<'_> {
             Some(_) => "is in a later wave",
         };
         finding.details.push(format!("{object} {reason}"));
-        // With Helm, the finding counts as new even if the old version has it too. With Argo CD, such a finding is not
-        // new, because users may have synced the old version's objects one by one.
+        // `recurring` blames the tested change even if the old version has the same mistake. That is right only for
+        // Helm. With Argo CD, users may have worked around the mistake by syncing the objects one by one.
         Some(if tool.is_helm() { finding.recurring() } else { finding })
     }
 

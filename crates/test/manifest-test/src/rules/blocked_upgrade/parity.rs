@@ -1,5 +1,5 @@
-//! Compares a hook with the workloads of its release. Charts often pass a setting to every workload, but forget the
-//! hook.
+//! Compares a Helm or Argo CD hook with the workloads of its release. Charts often pass a setting to every workload,
+//! but forget the hook.
 
 use std::collections::BTreeSet;
 
@@ -22,8 +22,8 @@ pub fn missing_pull_secret(transition: &Transition<'_>, hook: &Item<'_>) -> Opti
 
 /// Finds a Secret that a hook is probably missing.
 ///
-/// The hook is compared with the workloads that run the same image. Some Secret references are common to all of these
-/// workloads. A missing reference is reported only if the hook already has at least half of the common references.
+/// The workloads that run the hook's image may have Secret references in common. If the hook has at least half of these
+/// references, it probably needs the rest too.
 pub fn missing_input(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let lacking = |release: &Release<'_>, hook: &Item<'_>| {
         let image = |item: &Item<'_>| item.containers().next().map(|it| it.image.clone());
@@ -35,7 +35,7 @@ pub fn missing_input(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Sus
             Vec::from_iter(release.items().filter(|it| !it.is_task() && image(it) == image(hook)).map(Item::needs));
         let mut common = peers.first().cloned().unwrap_or_default();
         common.retain(|it| it.object.is("Secret") && !it.is_optional && peers.iter().all(|peer| has(peer, it)));
-        // A hook may have its own copy of a Secret, so the same key in another object counts too.
+        // A hook may have its own copy of a Secret, so accept a reference to the same key in another object.
         let (shared, missing): (Vec<_>, Vec<_>) = common
             .into_iter()
             .partition(|need| has(&own, need) || own.iter().any(|it| it.key.is_some() && it.key == need.key));
@@ -56,8 +56,8 @@ pub fn missing_input(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Sus
 
 /// Finds a cluster-specific setting, such as a toleration, that every workload has but the hook lacks.
 ///
-/// A setting is ignored if the old hook ran without it during the installation. The cluster evidently does not need
-/// that setting.
+/// If the old hook ran without the setting during the installation, the cluster evidently does not need it, and the
+/// setting is not reported.
 pub fn missing_adaptation(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let tool = transition.tool;
     tool.stage(hook).filter(|_| hook.is_task())?;

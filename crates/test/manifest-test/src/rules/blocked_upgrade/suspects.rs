@@ -1,5 +1,5 @@
-//! Finds hooks that probably run at the wrong time. The harm depends on what their programs do, or on `--wait`, so each
-//! finding is advice.
+//! Finds Helm or Argo CD hooks that probably run at the wrong time. The harm depends on what their programs do, or on
+//! `helm upgrade --wait`, so the findings are only advice, not errors.
 
 use squall_manifest_files::deploy_order::{Cleanup, Phase, Stage};
 use squall_manifest_model::knowledge::COMMANDS;
@@ -40,8 +40,8 @@ pub fn hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports the first hook whose deletion policy covers only success. After one failure, such a hook stays and blocks
-/// later upgrades.
+/// Reports the first hook that Helm deletes only if it succeeds. After one failure, the hook stays in the cluster and
+/// blocks later upgrades.
 pub fn leftovers(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let (transition, tool) = (case.transition, case.transition.tool);
     let stays = |hook: &&Item<'_>| {
@@ -58,7 +58,7 @@ pub fn leftovers(case: &UpgradeCase<'_>) -> Vec<Finding> {
     }))
 }
 
-/// Returns the workloads that get new pods. A workload counts even if Squall does not serve its API version.
+/// Returns the workloads that get new pods, including those with an API version that Squall does not serve.
 fn rolled<'t>(transition: &'t Transition<'_>) -> impl Iterator<Item = &'t Item<'t>> {
     let is_workload = |it: &&Item<'_>| !it.is_task() && !it.key.is("CronJob") && !transition.tool.is_hook(it);
     transition.applied().filter(is_workload).filter(|new| {
@@ -96,8 +96,7 @@ fn awaited_by_pods(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspi
     })
 }
 
-/// Finds a hook that does not create its output in time. The new pods need an object or a key from the hook. However,
-/// the hook runs too late, or only in an installation.
+/// Finds a hook that creates an object or a key for the new pods, but runs too late or only in an installation.
 fn late_product(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let Transition { old, new, tool, .. } = transition;
     let problem = match tool.stage(hook).map(|stage| stage.phase) {
@@ -139,8 +138,8 @@ fn never_applied(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspici
     let image = |item: &Item<'_>| item.containers().next().map(|it| repository_name(&it.image).to_owned());
     let is_missed = match hook.is_task() {
         true => !transition.applied().chain(transition.old.items()).any(|it| it.is_task() && image(it) == image(hook)),
-        // Skip the object if a pod refers to it, or if it may belong to a new Job or Pod. Other findings cover those
-        // cases.
+        // Other findings cover a hook that a pod refers to. They also cover a hook that may belong to a new, skipped
+        // Job or Pod.
         false => {
             tool.leaves_in_place(hook)
                 && !transition.new.items().any(|it| it.is_task() && is_skipped(it))

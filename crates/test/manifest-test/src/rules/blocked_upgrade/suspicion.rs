@@ -1,4 +1,4 @@
-//! A suspected problem of a hook, which is reported as advice.
+//! A suspected problem of a Helm or Argo CD hook. It is reported as advice, not as an error.
 
 /// What may be wrong with a hook.
 pub struct Suspicion {

@@ -62,8 +62,7 @@ fn blocking(case: &Case<'_>) -> Option<Finding> {
 }
 
 /// Reports a budget that also selects the pods of a Job, a CronJob or a DaemonSet. These kinds have no replica count.
-/// Without that count, the disruption controller allows no eviction. The exception is a budget with a plain number in
-/// `minAvailable`.
+/// The disruption controller needs that count for `maxUnavailable` or a percentage, and allows no eviction without it.
 fn uncountable(case: &Case<'_>) -> Option<Finding> {
     let (model, budget) = (case.model, &case.model.budgets[*case.workload.budgets.first()?]);
     let is_percentage = budget.spec.min_available.as_ref().is_some_and(|amount| amount.as_str().is_some());

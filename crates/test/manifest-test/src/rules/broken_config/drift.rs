@@ -17,12 +17,12 @@ use crate::rules::upgrade_case::UpgradeCase;
 use crate::upgrade::Transition;
 use crate::upgrade::release::{Item, Key, Release};
 
-/// The number of changes that the finding lists.
+/// The maximum number of changes that the finding lists.
 const MAX_LISTED: usize = 10;
-/// A finding does not quote a longer value.
+/// The length of the longest value that a finding quotes.
 const MAX_QUOTED_LEN: usize = 100;
-/// A removed setting counts as renamed if an added setting has the same value, of at least this length. Shorter values
-/// may be equal by chance.
+/// A removed setting counts as renamed if its value reappears in an added setting. The value must be at least this
+/// long, because shorter values may be equal by chance.
 const MIN_DISTINCT_LEN: usize = 6;
 
 /// One configuration value of a program.
@@ -30,7 +30,7 @@ const MIN_DISTINCT_LEN: usize = 6;
 struct Setting {
     /// The variable, the flag or the path in a file.
     name: String,
-    /// `None` if it is generated, or comes from outside the manifests.
+    /// `None` if the value is generated, or comes from outside the manifests.
     value: Option<String>,
     pointer: String,
     is_secret: bool,
@@ -128,7 +128,7 @@ fn changes<'t>(transition: &'t Transition<'t>) -> Vec<Change<'t>> {
     all
 }
 
-/// Whether a value really changes. A new version number does not count, and neither do added lines.
+/// Whether a value changes, apart from version numbers and added lines.
 fn is_replaced(old: &str, new: &str) -> bool {
     let is_version = |word: &&str| {
         let parts = word.trim_start_matches('v').split('.');
@@ -229,7 +229,7 @@ impl Setting {
     }
 
     /// Whether the setting ties the app to something that outlives the upgrade, such as a host or a path. Only the last
-    /// two words of the name count, because they say what the value is.
+    /// two words of the name are checked, because they say what the value is.
     fn is_binding(&self) -> bool {
         self.words().iter().rev().take(2).any(|word| COMMANDS.binding_words.contains(word))
     }

@@ -21,10 +21,10 @@ use crate::upgrade::difference::is_unchanged;
 
 pub const DETECTORS: &[Detector] = &[Detector::Upgrade(lost_values), Detector::Upgrade(damaged)];
 
-/// The number of problems that a finding lists besides the first.
+/// The maximum number of problems that a finding lists besides the first.
 const MAX_FURTHER: usize = 4;
 
-/// Reports the values that the new chart ignores. They share one finding.
+/// Reports the user's Helm values that the new chart ignores, all in one finding.
 fn lost_values(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let Some((first, others)) = case.transition.new.model.target.lost_values.split_first() else { return Vec::new() };
     let describe = |LostValue { path, object, .. }: &LostValue| match object {
@@ -89,7 +89,7 @@ fn empty_in_upgrade(secret: &Item<'_>, key: &str) -> Damage {
     Damage { pointer: secret.data_pointer(key), subject: format!("`{key}`"), problem: problem.to_owned() }
 }
 
-/// Finds a credential that changes together with the version of its chart. Such a change is probably unintended.
+/// Finds a credential that changes in an upgrade to a new chart version. Such a change is probably unintended.
 fn changed_credential(old: &Item<'_>, new: &Item<'_>) -> Option<Damage> {
     let [before, after] = [old, new].map(|item| &item.content.metadata.labels);
     let is_new_chart =

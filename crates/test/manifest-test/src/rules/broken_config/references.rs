@@ -83,8 +83,7 @@ fn repeated_variables(item: &Item<'_>) -> BTreeMap<String, Damage> {
     all
 }
 
-/// Finds an undefined variable in a file's new `${NAME}` references. The variable is undefined if none of the file's
-/// readers sets it. A reader is a pod that uses the file.
+/// Finds a new `${NAME}` in a file of a ConfigMap or Secret, if none of the pods that use the file sets `NAME`.
 fn undefined_variable(transition: &Transition<'_>, new: &Item<'_>) -> Option<Damage> {
     let before = transition.counterpart(new).filter(|old| !old.data().is_empty())?.data();
     let reads_it = |item: &&Item<'_>| item.needs().iter().any(|need| need.object == new.key);

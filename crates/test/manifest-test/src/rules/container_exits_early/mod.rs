@@ -58,8 +58,8 @@ struct Repair {
 
 /// Reports the containers that exit while requests still need them.
 ///
-/// If the first container on the request path exits early, no request reaches the others. The failed requests then show
-/// up as `Misrouted`, so that symptom counts as evidence too.
+/// If the container that accepts the pod's connections exits early, no request reaches the other containers. The failed
+/// requests then show up as `Misrouted`, so this rule looks for that symptom too.
 fn exits_early(case: &Case<'_>) -> Option<Finding> {
     let deadlines = container_edits::deadlines(case);
     let early: Vec<&Deadline<'_>> = deadlines.iter().filter(|deadline| is_early(case, deadline)).collect();
@@ -94,8 +94,8 @@ fn exits_early(case: &Case<'_>) -> Option<Finding> {
 
 /// Records the guesses that `finding` depends on, such as whether requests need the container `member`.
 ///
-/// If a database proxy waits for its open connections, requests fail only if the app opens a new connection. An app
-/// with a connection pool may not do that.
+/// Some database proxies keep serving their open connections after SIGTERM. Requests then fail only if the app opens a
+/// new connection, and an app with a connection pool might never need one.
 fn resting_on_use(case: &Case<'_>, member: &Member, finding: Finding) -> Finding {
     let mut finding = container_edits::resting_on_path(case, member, finding);
     if member.is_database_proxy && member.behavior() == Some(Shutdown::Linger) {
@@ -105,11 +105,10 @@ fn resting_on_use(case: &Case<'_>, member: &Member, finding: Finding) -> Finding
     finding
 }
 
-/// Turns a finding into a finding of the rule `pre-stop`. This applies when the main container is behind the proxy of a
-/// service mesh.
+/// Reassigns `finding` to the rule `pre-stop`, for a main container that exits early behind a service mesh's proxy.
 ///
-/// The mistake is the same as without the mesh. The finding therefore gets the same rule and cause, so that baselines
-/// and `ignore` entries match it in both cases.
+/// Without a mesh, `pre-stop` reports this mistake. Reusing its rule and cause lets baselines and `ignore` entries
+/// match the finding with or without a mesh.
 fn as_pre_stop(case: &Case<'_>, member: &Member, finding: Finding) -> Finding {
     let is_marginal =
         member.serves_for() >= MARGINAL_HOOK && case.workload.needed_hook().as_secs() <= ENDPOINT_PROPAGATION_SECONDS;
@@ -124,8 +123,8 @@ fn as_pre_stop(case: &Case<'_>, member: &Member, finding: Finding) -> Finding {
 fn is_early(case: &Case<'_>, deadline: &Deadline<'_>) -> bool {
     let member = deadline.member;
     let is_reported_elsewhere = member.hook_fails() || (member.is_main && !case.workload.chain.explains_early_exit());
-    // Meeting the deadline may not be enough. The app needs its back ends until it has exited, in order to finish open
-    // requests. Also, a container that exits at once cuts its open requests.
+    // Serving until the last request arrives may not be enough, because open requests must still finish. They fail if a
+    // back end, such as a database proxy, exits before the app, or if their container exits at once.
     let is_needed_longer = member.role == ContainerRole::Backend
         || (member.behavior() == Some(Shutdown::Immediate) && member.serves_for() <= deadline.last_request);
     !member.is_sidecar()
@@ -174,8 +173,8 @@ fn shutdown_basis(case: &Case<'_>, member: &Member) -> Option<String> {
     member.shutdown.is_none().then_some(clause)
 }
 
-/// Reports a container that serves long enough for new connections, but not for keep-alive connections. The proxy in
-/// front still has such connections open when the container exits.
+/// Reports a container that serves long enough for new connections, but not for keep-alive connections. A proxy in the
+/// same pod still has such connections open when the container exits.
 fn outlived(case: &Case<'_>) -> Option<Finding> {
     let evidence = container_edits::stop_evidence(case, &[ENDED])?;
     let path = &case.workload.chain.path;

@@ -39,8 +39,8 @@ const HANDLERS: [&str; 4] = ["exec", "grpc", "httpGet", "tcpSocket"];
 
 /// Reports the containers that no probe waits for. The pod gets requests before these containers listen.
 ///
-/// If the first container on the request path starts late, no request reaches the app. The failed requests then show up
-/// as `EarlyStart`, so that cause counts as evidence too.
+/// If the container that accepts the pod's connections starts late, no request reaches the app. The failed requests
+/// then show up as `EarlyStart`, so this rule looks for that cause too.
 fn starts_late(case: &Case<'_>) -> Option<Finding> {
     let chain = &case.workload.chain;
     // Skip the container that accepts the pod's connections, because the rule `readiness` reports it.
@@ -126,7 +126,7 @@ fn liveness_handler(case: &Case<'_>, member: &Member) -> Option<Value> {
 /// Reports an injected proxy that the app does not wait for.
 ///
 /// No requests arrive until the proxy passes its own probe, so only the app's outgoing calls fail. A simulated app
-/// makes no such calls, so the finding is advice.
+/// makes no such calls, so the test cannot show the failure, and the finding is only advice.
 fn mesh_advice(case: &Case<'_>) -> Option<Finding> {
     let mesh = case.workload.chain.mesh.as_ref().filter(|_| !case.workload.dependencies.is_empty())?;
     // By default, Linkerd delays the app until its proxy is ready. Other meshes do so only with a native sidecar.

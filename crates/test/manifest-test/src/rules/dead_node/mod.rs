@@ -30,8 +30,8 @@ const DEFAULT_TOLERATION_SECONDS: i64 = 300;
 fn dead_node(case: &Case<'_>) -> Option<Finding> {
     let (index, seconds) = case.workload.dead_node_toleration()?;
     let is_long = seconds.is_none_or(|seconds| seconds > DEFAULT_TOLERATION_SECONDS);
-    // Skip a workload that cannot run two pods at once. Its old pod may still be running on the dead node. Also skip
-    // StatefulSets, which never replace such a pod.
+    // Skip a workload that must not run two pods at once. Replacing its pod is unsafe, because the pod may still be
+    // running on the unreachable node. Also skip StatefulSets, which never replace a pod on a dead node.
     let is_replaceable =
         case.workload.kind == WorkloadKind::Deployment && !matches!(case.workload.role, Role::Singleton(_));
     let checks = case.checks_showing(Symptom::Stall, &[Check::NodeLost]).filter(|_| is_long && is_replaceable)?;

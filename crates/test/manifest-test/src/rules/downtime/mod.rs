@@ -37,8 +37,8 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Containers(in_one_version), Detector::BothDirections(in_upgrade)];
 
-/// Reports each exceeded downtime limit. The limits come from the project file. The finding names the first check that
-/// exceeds the limit.
+/// Reports each downtime limit in `squall.yaml` that the workload exceeds. The finding names the first check in which
+/// the limit was exceeded.
 fn in_one_version(case: &Case<'_>) -> Vec<Finding> {
     let mut occasions = BTreeSet::new();
     let checks = RULE.checks.iter().filter(|check| !check.has_two_versions());

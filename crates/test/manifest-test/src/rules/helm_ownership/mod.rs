@@ -23,8 +23,8 @@ pub const DETECTORS: &[Detector] = &[
     Detector::Upgrade(suspects::removed_apis),
 ];
 
-/// Reports the objects that Helm refuses to take over. Such an object used to be a hook or in the directory `crds`, and
-/// becomes an ordinary object of the release. All of these objects share one finding.
+/// Reports the objects that Helm refuses to take over. In the old chart, such an object is a Helm hook or is in the
+/// directory `crds`. In the new chart, it is an ordinary object. All of these objects share one finding.
 fn foreign_objects(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let later = || Some(case.if_upgraded_before(foreign(case, &case.transition.after_earlier_upgrade())?));
     Vec::from_iter(foreign(case, case.transition).or_else(later))
@@ -85,7 +85,8 @@ fn same_release(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Whether the target may consist of several releases. An earlier release may then install a missing CRD.
+/// Whether the manifests may belong to several Helm releases, as with helmfile. One release may then install the CRD
+/// that a later release needs.
 fn has_several_releases(case: &UpgradeCase<'_>) -> bool {
     matches!(case.transition.new.model.target.input, Input::Generated)
 }

@@ -1,5 +1,5 @@
-//! Finds placeholders that a program fills in after the installation. Helm patches the live object with every field of
-//! the manifest, so an upgrade restores the placeholder.
+//! Finds placeholders in a chart, such as an empty `caBundle`, that a program fills in after the installation. Helm
+//! patches the live object with every field of the manifest, so an upgrade restores the placeholder.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +20,8 @@ struct Placeholder {
     writer: String,
 }
 
-/// Reports each kind of placeholder once. The finding is advice, because the program may fill the field in again.
+/// Reports the placeholders that the upgrade restores, once for each field name. The finding is only advice, because
+/// the program may fill the field in again.
 pub fn overwritten(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let (transition, tool) = (case.transition, case.transition.tool);
     let mut seen = BTreeSet::new();
@@ -39,7 +40,8 @@ pub fn overwritten(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Finds an empty `caBundle`. The apiserver cannot call the Service without a CA, so some program must fill it in.
+/// Finds an empty `caBundle`. The apiserver needs a CA to call the Service of a webhook or an API, so some program must
+/// fill the field in.
 fn ca_bundle(item: &Item<'_>) -> Option<Placeholder> {
     let texts = item.group().ends_with(".k8s.io").then(|| config::texts(item))?;
     let (_, bundle) = texts.iter().find(|(path, text)| {

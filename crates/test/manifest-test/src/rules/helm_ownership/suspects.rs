@@ -1,5 +1,5 @@
 //! Finds problems that depend on the state of the cluster. That state can only be guessed from the old manifests, so
-//! each finding is advice.
+//! the findings are only advice, not errors.
 
 use std::collections::BTreeMap;
 

@@ -28,7 +28,8 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(hook_program)];
 
-/// The symptoms of a failed `preStop` hook. The container's place on the request path decides which symptom occurs.
+/// The symptoms of a failed `preStop` hook. `Misrouted` occurs if the hook's container accepts the pod's connections,
+/// and `ContainerEnded` if that container is behind another one.
 const SYMPTOMS: [Symptom; 2] = [Symptom::Misrouted, Symptom::LostByAny(CauseKind::ContainerEnded)];
 
 /// Reports hooks that cannot run. Either the hook has a malformed `sleep`, or its program is missing from the
@@ -88,7 +89,7 @@ fn hook_program(case: &Case<'_>) -> Option<Finding> {
 }
 
 /// Returns the changes that replace the `broken` hooks with `sleep` actions; `None` if a hook does more than sleep. If
-/// `loses_requests` is set, the `preStop` hooks on the request path are also made long enough.
+/// `loses_requests` is set, a replaced `preStop` hook is also extended if its container would exit too soon.
 fn sleep_actions(case: &Case<'_>, broken: &[(&Member, &MissingProgram)], loses_requests: bool) -> Option<Vec<Change>> {
     if !case.has_kubernetes(SLEEP_ACTION_SINCE) || case.workload.grace_seconds() == 0 {
         return None;

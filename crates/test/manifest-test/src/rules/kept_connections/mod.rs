@@ -134,7 +134,8 @@ fn depends_on_shell(case: &Case<'_>) -> Option<Finding> {
 /// If the app's shutdown behavior is unknown, notes which behaviors would lose requests.
 fn depends_on_app(case: &Case<'_>) -> Option<Finding> {
     let mut affected = basis::affected(case, |observation| cut_requests(case, observation) > 0);
-    // Leave out `Delay`. Squall chooses the length of the simulated delay, which may happen to exceed the grace period.
+    // Leave out `Delay`, whose losses may be an artifact: Squall chooses the length of the simulated delay, and that
+    // length may exceed the grace period.
     affected.retain(|shutdown| *shutdown != Shutdown::Delay);
     (!affected.is_empty()).then(|| case.note(RULE, condition(case, "kept connections lose requests", &affected)))
 }

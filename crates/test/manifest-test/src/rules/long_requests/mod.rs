@@ -31,7 +31,7 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(long_requests)];
 /// A fix gives the app this many seconds to exit after its longest request.
 const EXIT_SECONDS: u64 = 5;
 
-/// Reports long requests or streams that outlive the hook, the app's shutdown timeout or the grace period.
+/// Reports long requests or streams that outlive the `preStop` hook, the app's shutdown timeout or the grace period.
 fn long_requests(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let rollout = case.behavior.observations.get(&Check::Rollout).filter(|_| has_strict_users(case))?;
@@ -71,8 +71,8 @@ fn long_requests(case: &Case<'_>) -> Option<Finding> {
     ))
 }
 
-/// Reports an app that exits by itself during a long request. The request takes `seconds`. A longer grace period alone
-/// cannot help such an app.
+/// Reports an app that exits by itself during a request that takes `seconds`. A longer grace period alone cannot help
+/// such an app.
 fn cut_before_grace_period(case: &Case<'_>, subject: &str, seconds: u64, grace: u64) -> Option<Finding> {
     let serving = StopTimes::of(case).serving();
     let (timeout, known) = known_shutdowns(case).find_map(|known| {

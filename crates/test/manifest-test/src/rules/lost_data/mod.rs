@@ -34,7 +34,7 @@ pub const DETECTORS: &[Detector] = &[
 ];
 
 const CLAIM: &str = "PersistentVolumeClaim";
-/// The number of further objects that a finding lists.
+/// The maximum number of objects that a finding lists besides the first.
 const MAX_LISTED: usize = 5;
 
 /// Reports the deletion of claims, Namespaces and CRDs. All CRDs share one finding.
@@ -72,8 +72,8 @@ fn deletion(case: &UpgradeCase<'_>, old: &Item<'_>, workload: Option<usize>, wha
     case.if_deleted(old, finding).caused_by(old.key.to_string()).with_decision(text, Vec::new())
 }
 
-/// Reports the objects that lose their owner, for example when a `Kustomization` is removed. Flux or Argo CD deletes
-/// such objects. If only workloads are deleted, the finding is advice.
+/// Reports the objects that Flux or Argo CD deletes because their owner, such as a `Kustomization`, changes or is
+/// removed. If only workloads are deleted, the finding is advice.
 fn disowned(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let mut by_cause: BTreeMap<&Deletion, Vec<&Item<'_>>> = BTreeMap::new();
     let rank = |old: &Item<'_>| ["CustomResourceDefinition", "Namespace", CLAIM].iter().position(|it| old.key.is(it));
@@ -153,7 +153,7 @@ fn detached(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports a claim that is annotated as a hook. The deploy tool deletes such a claim in each upgrade.
+/// Reports a claim that is a Helm or Argo CD hook, if the deploy tool deletes and recreates it in each upgrade.
 fn deleted_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let tool = case.transition.tool.title();
     let findings = transition_findings::needed_hooks(case, RULE, |hook, name| {

@@ -20,8 +20,8 @@ use crate::rules::{kept_connections, network_policy, route};
 pub const DETECTORS: &[Detector] =
     &[Detector::Unexplained(lost_requests), Detector::BothDirections(upgrade::lost_requests)];
 
-/// Reports failed requests that none of the workload's `findings` explains. Covers every client in the routine checks,
-/// such as a rollout or a drain.
+/// Reports failed requests that none of the workload's `findings` explains. Looks at the requests of all test clients
+/// during routine operations, such as a rollout or a drain.
 fn lost_requests(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
     let mut found: Vec<(Option<CauseKind>, Finding)> = Vec::new();
     let observations = case.behavior.observations.iter();
@@ -47,7 +47,7 @@ fn unexplained_in(
 ) -> Option<(Option<CauseKind>, Finding)> {
     let rules: Vec<Rule> =
         findings.iter().filter(|finding| finding.checks.contains(&check)).map(|finding| finding.rule).collect();
-    // A rule about in-flight requests explains only some of the losses in a check, so the other losses still count.
+    // A rule about in-flight requests explains only some of the losses in a check, so report the rest here.
     let is_partial = |rule: &Rule| rule.has(Property::AboutOpenRequests);
     if !rules.iter().all(is_partial) || (observation.stall.is_some() && !case.runs_real_program()) {
         return None;
@@ -148,8 +148,8 @@ fn suspect(case: &Case<'_>, check: Check, client: Option<ClientKind>, cause: &Ca
     Some(Suspect::Field(pointer))
 }
 
-/// Reports an additional test client that never got a healthy response, and so tested nothing. The keep-alive client is
-/// one of the additional clients.
+/// Reports a special-purpose test client, such as the keep-alive client, that never got a healthy response and so
+/// tested nothing.
 fn silent_client(case: &Case<'_>, check: Check, observation: &Observation) -> Option<Finding> {
     let (kind, failure) =
         observation.clients.iter().find_map(|(kind, client)| Some((kind, client.failure.clone()?)))?;

@@ -38,7 +38,7 @@ pub fn lost_requests(case: &UpgradeCase<'_>, index: usize, old: &Workload, new: 
         finding.details.extend(quote_log(&cause.log));
         Some(finding)
     } else {
-        // The old pods lack a hook or a probe. The new version cannot change that, so this is only a note.
+        // The old pods lack a `preStop` hook or a probe. The new version cannot change that, so this is only a note.
         let note = finding(format!("{} requests fail in this {check}: {why}", cause.lost));
         Some(Finding { severity: Severity::Note, details: Vec::new(), ..note })
     }

@@ -41,7 +41,8 @@ fn min_ready(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let tested = tested_replicas(workload);
     let unavailable = match workload.kind {
-        // Another rule may propose `maxUnavailable: 1`. Both fixes are verified together, so assume that value.
+        // Another rule may propose `maxUnavailable: 1`. That fix is verified together with this rule's fix, so assume
+        // that it is applied.
         WorkloadKind::Deployment if may_allow_unavailable_pod(workload) => 1,
         WorkloadKind::Deployment => workload.limits()?.max_unavailable,
         WorkloadKind::DaemonSet => rounded_up(&workload.fields.update.max_unavailable, tested),

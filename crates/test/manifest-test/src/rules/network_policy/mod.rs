@@ -94,8 +94,8 @@ fn pointer_of_port(policy: &NetworkPolicy, number: i32, name: &str) -> Option<St
 /// Returns a policy that allows only the edge to reach `port` of the workload; `None` if the edge's namespace is
 /// unknown.
 fn allowing_policy(case: &Case<'_>, edge: &Edge, port: i32) -> Option<Value> {
-    // In the charts of these controllers, the namespace and the value of the name label both equal the controller's
-    // name.
+    // The usual installations of ingress-nginx and Traefik use the controller's name as the namespace, and as the value
+    // of the label `app.kubernetes.io/name`.
     let usual = matches!(edge.profile.name, ProfileName::IngressNginx | ProfileName::Traefik);
     let usual = usual.then(|| edge.profile.name.to_string());
     let namespace = edge.settings.namespace.as_ref().or(usual.as_ref())?;
