@@ -1,5 +1,5 @@
-//! Finds the values of Secrets in text that Squall copies into its output. Such text comes from the logs of real
-//! containers, the quoted fields in a finding, and the lines around an edit.
+//! Redacts the values of Secrets in text that Squall copies into its output. Such text comes from the logs of real
+//! containers, the fields that a finding quotes, and the context lines of a fix's diff.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -67,7 +67,7 @@ impl SecretValues {
         texts.into_iter().for_each(|text| self.redact(text));
     }
 
-    /// Redacts the measurements wherever they may quote a container's output.
+    /// Redacts the logs and error messages in the measurements of real containers.
     pub fn redact_measurements(&self, measurements: &mut Measurements) {
         let failures = measurements.workloads.iter_mut().filter_map(|result| result.as_mut().err());
         let texts = failures.flat_map(|failure| failure.log.iter_mut().chain([&mut failure.reason]));

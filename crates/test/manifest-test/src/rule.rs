@@ -15,8 +15,8 @@ pub struct Rule(pub(crate) &'static Declaration);
 /// The declaration of a rule.
 #[derive(Debug)]
 pub struct Declaration {
-    /// The identifier in reports, baselines and project files. The rule's directory has the same name, with `_` instead
-    /// of `-`.
+    /// The identifier in reports, baseline files and `squall.yaml`. The rule's directory has the same name, with `_`
+    /// instead of `-`.
     pub id: &'static str,
     /// The problem that the rule finds, as a sentence.
     pub problem: &'static str,
@@ -26,12 +26,12 @@ pub struct Declaration {
     pub page: &'static str,
     /// The checks that can expose the problem; empty if the rule needs no particular check.
     pub checks: &'static [Check],
-    /// The kind of evidence that decides the rule.
+    /// The kind of evidence that the rule needs to report a finding.
     pub proof: Proof,
     /// The identifiers of the rules that this rule supersedes, because it explains the problem better.
     ///
-    /// A finding of this rule hides the findings of those rules for the same workload. If this rule lists `checks`,
-    /// there is a further condition: this rule's finding names every check that the hidden finding names.
+    /// A finding of this rule hides the findings of those rules for the same workload. If this rule lists `checks`, a
+    /// finding stays visible when it occurred in a check that this rule's finding does not cover.
     pub supersedes: &'static [&'static str],
     /// Whether the rule is still being tried out. Such a rule reports advice instead of errors, so it never fails a test.
     pub is_preview: bool,
@@ -44,10 +44,10 @@ pub struct Declaration {
     pub overwrites: &'static [&'static str],
 }
 
-/// The kind of evidence that decides a rule.
+/// The kind of evidence that a rule needs to report a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Proof {
-    /// The manifests show the problem. A run at most measures it.
+    /// The manifests alone show the problem. A run may still measure its effect.
     Manifests,
     /// The real image of a container shows the problem.
     Image,
@@ -76,24 +76,24 @@ pub enum Harm {
 /// An optional attribute of a rule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Property {
-    /// The findings do the given harm, which cannot be measured in failed requests. `mayBeDown` does not accept such
-    /// findings.
+    /// The problem does the given harm, which cannot be measured in failed requests. The user cannot accept it with
+    /// `mayBeDown` in `squall.yaml`.
     Harms(Harm),
     /// If the same workload also has a finding of the named rule, reports show this rule's finding as a consequence of
     /// that finding.
     FollowsFrom(&'static str),
-    /// Many teams accept the problem. Reports show it last, and suggest a line for the project file to accept it.
+    /// Many teams accept the problem. Reports show it last, and suggest a line for `squall.yaml` to accept it.
     OftenIntended,
     /// A finding is about all failed requests of a check, even if other findings already explain some of the failures.
     CountsAllLosses,
-    /// A finding from a check matters only if the workload has users, that is, if the workload serves requests.
+    /// A finding from a check matters only if the workload serves requests.
     NeedsUsers,
     /// The findings depend on the nodes and the storage classes of the cluster.
     DependsOnCluster,
     /// The findings depend on how an app starts and stops, so a run with real containers can refute them.
     Refutable,
-    /// The fix also guards against a broken future version. Some checks deploy such a version. A successful real run of
-    /// the current version does not refute the findings of those checks.
+    /// The fix also guards against a broken future version of the app, which checks such as `crash` simulate. The
+    /// findings of those checks stand even if the current version passes with real containers.
     GuardsBrokenVersions,
     /// The rule explains only one kind of loss: requests that are in flight when a pod stops. A real app may respond
     /// too quickly to show that loss.
@@ -101,7 +101,7 @@ pub enum Property {
     /// The findings depend on how pods are replaced, and the controller of a custom kind may replace them differently.
     DependsOnStrategy,
     /// The findings depend on which nodes the pods happen to get. The fix is verified on a cluster with an additional
-    /// tainted node.
+    /// tainted node, because a wrong spread constraint does harm only there.
     DependsOnPlacement,
     /// The problem blocks every rollout, including the rollout of an unrelated change.
     BlocksRollout,
@@ -110,13 +110,11 @@ pub enum Property {
     /// A fix for one container may merely move the failures to the next container in the pod. That container then needs
     /// its own fix.
     FixMovesLoss,
-    /// If the same workload also needs the named rule's fix, this rule's fix may be applied only together with that
-    /// fix.
+    /// This rule's fix must be applied together with the named rule's fix, if the workload needs both.
     FixNeeds(&'static str),
     /// In some charts, this rule's fix takes effect only if the values also contain the named rule's fix.
     ChartNeeds(&'static str),
-    /// The given outcome, such as `PodsStart`, is expected when all workloads run together. The rule reports a
-    /// violation of that outcome.
+    /// The rule reports violations of the given requirement, such as `PodsStart`, when all workloads run together.
     Reports(squall_application::Outcome),
     /// If one of the named rules has a finding for the same object, this rule's finding is merged into that finding.
     ExplainedBy(&'static [&'static str]),
@@ -142,7 +140,7 @@ impl Declaration {
 }
 
 impl Rule {
-    /// Returns the identifier of the rule in reports, baselines and project files.
+    /// Returns the identifier of the rule in reports, baseline files and `squall.yaml`.
     #[must_use]
     pub const fn id(self) -> &'static str {
         self.0.id

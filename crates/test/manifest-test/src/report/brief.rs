@@ -165,13 +165,13 @@ fn advice_line(page: &mut Page, report: &Report, advice: &[Problem<'_>]) {
         1 => "it".to_owned(),
         count => format!("all {count} findings"),
     };
-    // Advice about the tested change or about lasting harm may matter more than any error.
+    // Advice may matter more than any error if it is about the tested change, or about harm that lasts.
     let is_urgent = |it: &FindingReport| report.change.is_some() || it.impact.harm <= Harm::StuckRelease;
     let rules = outline(advice.iter().map(|problem| problem.first).collect(), is_urgent);
     remark(page, YELLOW, "ADVICE", &format!("{rules}; --verbose explains {all}"));
 }
 
-/// Lists the rules of `findings`. If the first finding is urgent, its message is included too.
+/// Lists the rules that reported `findings`. Includes the first finding's message if `is_urgent` is true for it.
 fn outline(mut findings: Vec<&FindingReport>, is_urgent: impl Fn(&FindingReport) -> bool) -> String {
     let mut seen = BTreeSet::new();
     findings.retain(|finding| seen.insert(finding.rule));

@@ -29,7 +29,7 @@ use crate::observation::Behavior;
 use crate::plan;
 use crate::rule::Property;
 
-/// A fix lists at most this many successful comparisons, such as `rollout 23 → 0`.
+/// A fix's description names at most this many checks in which the fix removed the problem.
 const MAX_COMPARISONS: usize = 2;
 
 impl Report {

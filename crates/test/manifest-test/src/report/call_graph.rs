@@ -26,8 +26,8 @@ struct Place {
     top: usize,
 }
 
-/// Returns a finding's failing connections, and all connections upstream of them. For example, if `api` cannot reach
-/// `db`, the connection from `web` to `api` is included too.
+/// Returns a finding's failing connections, and all connections upstream of them. For example, if `web` calls `api` and
+/// `api` cannot reach `db`, both connections are returned.
 pub fn around<'a>(finding: &FindingReport, all: &'a [Connection]) -> Vec<&'a Connection> {
     let is_subject = |peer: &Peer| match peer {
         Peer::Object(id) => finding.impact.workload.as_ref() == Some(id) || finding.object == id.to_string(),

@@ -41,16 +41,15 @@ pub fn change_report(outcome: &Outcome, skipped_inputs: &[Skipped]) -> Option<Ch
             objects: deploy.survivors.iter().map(|key| visible(&key.to_string())).collect(),
         }));
     }
-    // In a comparison with a live cluster, a skipped workload may well be unchanged. Such a workload therefore counts
-    // as an untested change only if no target was tested at all.
+    // A comparison with a live cluster cannot tell whether a skipped workload has changed. If at least one chart or
+    // other target was tested, assume that the skipped workloads are unchanged.
     if !(base.is_cluster && outcome.targets.iter().any(is_tested)) {
         report.untested = Vec::from_iter(untested.iter().map(skipped_report).collect::<BTreeSet<_>>());
     }
     Some(report)
 }
 
-/// Whether the change affects no workload, so that nothing had to be tested. Returns `false` for a path without
-/// manifests.
+/// Whether the change leaves every workload unaffected. Returns `false` if no manifests were found at all.
 pub fn needs_no_test(outcome: &Outcome) -> bool {
     let models = || outcome.targets.iter().map(|target| &target.model);
     let has_others = outcome.base.as_ref().is_some_and(|base| !base.unchanged.is_empty() || !base.tolerated.is_empty());
@@ -76,7 +75,7 @@ fn removed_workloads<'t, 'a>(transition: &'t Transition<'a>) -> impl Iterator<It
     })
 }
 
-/// Returns the skipped workloads that the change affects. Jobs and pods have no rollout to test, so they do not count.
+/// Returns the skipped workloads that the change affects. Jobs and pods are left out, as they have no rollout to test.
 fn changed_but_skipped(model: &Model) -> Vec<&Skipped> {
     let transition = Transition::of(model);
     let has_changed = |document: &Document| {

@@ -10,9 +10,9 @@ use crate::check::Check;
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ContainerReport {
-    /// The name of the target.
+    /// The name of the chart, overlay or group of manifests.
     pub target: String,
-    /// The title of the workload.
+    /// The workload's name in the report.
     pub workload: String,
     /// The name of the container.
     pub name: String,
@@ -24,7 +24,7 @@ pub struct ContainerReport {
     pub image_id: Option<String>,
     /// How the container was tested.
     pub mode: ContainerMode,
-    /// What was measured or read, and why the container did not run.
+    /// The container's measured behavior if it ran. Otherwise, why or how it was simulated.
     pub about: String,
     /// The end of the log, if the container's pod did not work in the test cluster.
     pub log: Vec<String>,
@@ -46,14 +46,14 @@ pub enum ContainerMode {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RealRunReport {
-    /// The name of the target.
+    /// The name of the chart, overlay or group of manifests.
     pub target: String,
-    /// The title of the workload.
+    /// The workload's name in the report.
     pub workload: String,
     /// The check.
     pub check: Check,
-    /// How the two results compare. If they differ, the check's row shows the real one.
+    /// Whether the simulated and the real result agree. If they differ, the workload's `rows` show the real result.
     pub agreement: Agreement,
-    /// Both results.
+    /// A sentence that describes the real and the simulated result.
     pub about: String,
 }

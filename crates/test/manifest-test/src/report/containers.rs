@@ -13,8 +13,8 @@ use crate::observation::{ClientKind, Observation};
 use crate::plan::{Task, limits_for_real_containers};
 use crate::rules::explains_failed_start;
 
-/// One sentence about a container or a real run. The text, Markdown, HTML and JUnit outputs print these sentences,
-/// whereas JSON and SARIF have separate fields.
+/// One sentence about a container, or about a check that was repeated with real containers. The text, Markdown, HTML
+/// and JUnit outputs print these sentences, whereas JSON and SARIF have separate fields.
 pub struct Remark<'a> {
     /// Whether the real container could not run, or contradicts the simulation.
     pub is_shortfall: bool,
@@ -30,7 +30,7 @@ impl Remark<'_> {
     }
 }
 
-/// Returns a remark for each container and for each real run.
+/// Returns a remark for each container, and for each check that was repeated with real containers.
 pub fn remarks(report: &Report) -> impl Iterator<Item = Remark<'_>> {
     let containers = report.containers.iter().map(|container| {
         let ContainerReport { target, workload, name, image, about, log, .. } = container;
@@ -59,8 +59,8 @@ pub fn summarize(report: &Report) -> Option<String> {
     new().next().map(|_| format!("{real} of {} real", count(new().count(), "container")))
 }
 
-/// Describes the Jobs that did not do their work in a test with real containers. Such a Job either did not run its
-/// image, or failed. A failed Job is left out if the deploy tool waits for it.
+/// Describes the Jobs that failed or did not run their image in a test with real containers. A Job whose failure fails
+/// the whole deploy, such as a Helm hook, is not listed as failed here.
 pub fn failed_jobs(model: &Model) -> Vec<String> {
     let describe = |task: Task<'_>| match (task.failure(), task.is_awaited()) {
         (Some(job), false) => {
@@ -72,7 +72,7 @@ pub fn failed_jobs(model: &Model) -> Vec<String> {
     Task::all(model).filter(|_| was_measured(model)).filter_map(describe).collect()
 }
 
-/// Whether the Job or the hook Pod named by `title` ran its real images.
+/// Whether the Job or the Pod (such as a Helm hook) named by `title` ran its real images.
 pub fn ran_real_task(model: &Model, title: &str) -> bool {
     was_measured(model) && Task::all(model).any(|task| task.is_real() && task.document.title() == title)
 }
@@ -81,7 +81,7 @@ fn was_measured(model: &Model) -> bool {
     model.workloads.iter().any(|workload| workload.measurement.is_some())
 }
 
-/// Describes a target's old and new containers. The list is empty unless the user asked for real images.
+/// Describes the containers in the old and new manifests. The list is empty unless the user asked for real images.
 pub fn container_reports(new: &Model) -> Vec<ContainerReport> {
     let mut reports = Vec::new();
     let versions = new.old_version().map(|old| (old, true)).into_iter().chain([(new, false)]);

@@ -24,7 +24,7 @@ pub struct Report {
     pub sentence: String,
     /// The change that was tested, if the manifests were compared with an old version.
     pub change: Option<ChangeReport>,
-    /// The targets that have objects.
+    /// The targets (charts, overlays and groups of plain manifests) that contain at least one object.
     pub targets: Vec<TargetReport>,
     /// Each workload that was deployed.
     #[serde(rename = "apps")]
@@ -35,16 +35,16 @@ pub struct Report {
     pub skipped: Vec<SkippedReport>,
     /// Everything that was not tested, including the entries of `skipped`, one sentence each.
     pub untested: Vec<String>,
-    /// The entries of `untested` that the default output may merge.
+    /// The entries of `untested` that the default output merges into one sentence if they have the same reason.
     #[serde(skip)]
     pub(super) omissions: Vec<Omission>,
     /// The files that look like manifests but cannot change a cluster, one sentence for each reason.
     pub no_effect: Vec<String>,
-    /// Each file that looks like a manifest. In a test of a change, each changed file instead.
+    /// Each file that looks like a manifest. A test of a change lists each changed file instead.
     pub files: Vec<FileReport>,
-    /// How the checks ran, one sentence for each backend.
+    /// Sentences that say how the checks ran: in the simulation or as real processes.
     pub method: Vec<String>,
-    /// The first seed of each simulated check.
+    /// The random seed that each simulated check uses for its first run.
     pub seed: u64,
     /// The real programs that ran.
     pub programs: Vec<String>,
@@ -62,7 +62,7 @@ pub struct Report {
     /// The findings with a fix, in the format of earlier releases.
     #[serde(rename = "mends")]
     pub fixes: Vec<FixSummary>,
-    /// The notes and decisions, in the format of earlier releases.
+    /// The notes, and the choices that the user has to make, in the format of earlier releases.
     #[serde(rename = "keeps")]
     pub notes: Vec<NoteSummary>,
     /// The location and message of each rejected file or object, in the format of earlier releases.
@@ -76,11 +76,11 @@ pub struct Report {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Verdict {
-    /// Workloads were tested, and there is no new error.
+    /// There is no new error. Workloads were tested, or the tested change affects none.
     Pass,
     /// There is a new error.
     Fail,
-    /// No workload was tested, a part of the change was not, or the test machine could not run the test.
+    /// No workload was tested, a part of the change remained untested, or the test machine could not run the test.
     #[default]
     Inconclusive,
 }
@@ -93,7 +93,7 @@ pub struct TargetReport {
     pub name: String,
     /// The kind of target and its number of objects.
     pub about: String,
-    /// The backend that ran its checks.
+    /// Whether its checks ran in the simulation or as real processes.
     pub backend: Backend,
     /// The workloads and Jobs that ran together in the check `application` or `cold-start`.
     pub application: Vec<String>,
@@ -106,7 +106,7 @@ pub struct TargetReport {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WorkloadReport {
-    /// The title of the workload, unique within its target.
+    /// The workload's name in the report, unique within its target.
     pub title: String,
     /// The name of the workload's target.
     pub target: String,
@@ -136,7 +136,7 @@ pub struct FileReport {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum FileStatus {
-    /// It is an input of a tested workload, or has an error.
+    /// A tested workload is built from the file, or the file has an error.
     Tested,
     /// It cannot change a cluster.
     NoEffect,
@@ -154,11 +154,11 @@ pub struct ChangeReport {
     pub unchanged: Vec<String>,
     /// The objects that the change adds, changes or removes, such as `k8s: Service web`.
     pub objects: Vec<String>,
-    /// The workloads among them that the change removes, such as `Deployment web`.
+    /// The workloads that the change removes, such as `Deployment web`.
     pub removed: Vec<String>,
-    /// The entries of `skipped` that the change touches. With any of them, the test cannot pass.
+    /// The entries of the report's `skipped` list that the change touches. The test can pass only if there are none.
     pub untested: Vec<SkippedReport>,
-    /// What the deploy tool does with each changed target.
+    /// What the deploy tool, such as Helm or kubectl, does with each changed target.
     pub deploys: Vec<DeployReport>,
 }
 
@@ -170,7 +170,7 @@ pub struct DeployReport {
     pub target: String,
     /// `upgrade`, or `rollback` after an upgrade that succeeds.
     pub operation: &'static str,
-    /// Whether the tool reports success, provided that the programs in its hooks do.
+    /// Whether the tool reports success, assuming that the programs in its hooks (such as Helm hooks) succeed.
     pub succeeds: bool,
     /// The objects of either version that exist afterwards, such as `Secret web`.
     pub objects: Vec<String>,
@@ -208,7 +208,8 @@ impl Report {
         self.targets.iter().map(|target| target.application.len()).sum()
     }
 
-    /// Returns whether a missing result keeps the test from passing.
+    /// Returns whether the test did not pass and has a gap: nothing was tested, a part of the change was skipped, or
+    /// the test machine had a problem.
     #[must_use]
     pub fn is_incomplete(&self) -> bool {
         let lacks_change = self.change.as_ref().is_some_and(|change| !change.untested.is_empty());

@@ -1,7 +1,7 @@
-//! Turns substituted values back into the user's expressions, such as `${APP}` or `{{ .Release.Name }}-web`.
+//! Restores the user's expressions, such as `${APP}` or `{{ .Release.Name }}-web`, in a fix.
 //!
-//! A fix often copies values, such as labels, from a workload. With the substituted values, the fix would match nothing
-//! on the user's cluster.
+//! Squall substitutes test values for these expressions. A fix often copies values, such as labels, from a workload.
+//! With the test values, the fix would match nothing on the user's cluster.
 
 use std::collections::BTreeMap;
 

@@ -22,7 +22,8 @@ pub struct FileSummary {
     pub no_effect: Vec<String>,
 }
 
-/// Whether a target counts as tested. It does if a check ran one of its workloads, or if the target has an error.
+/// Whether a chart, overlay or group of manifests counts as tested. It does if a check ran one of its workloads, or if
+/// one of its findings fails the test.
 pub fn is_tested(target: &TargetOutcome) -> bool {
     target.behaviors.iter().any(|behavior| behavior.start_failure.is_some() || !behavior.observations.is_empty())
         || !target.application.components.is_empty()

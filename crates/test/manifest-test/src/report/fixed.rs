@@ -10,8 +10,8 @@ use crate::engine::{Outcome, TargetOutcome};
 /// Returns one YAML file with all input objects, plus the objects that fixes add.
 ///
 /// Only verified fixes are applied. A change is not applied if it needs the user's decision. Charts are rendered, and
-/// `${NAME}` placeholders stay as the user wrote them. A `HelmRelease` or an `Application` is written unchanged, and
-/// the objects of its chart are left out.
+/// `${NAME}` placeholders stay as the user wrote them. A Flux `HelmRelease` or an Argo CD `Application` is written
+/// unchanged, and the objects of its chart are left out.
 #[must_use]
 pub fn fixed_manifests(outcome: &Outcome) -> String {
     let documents = outcome.targets.iter().flat_map(fixed_documents);

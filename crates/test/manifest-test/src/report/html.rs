@@ -16,7 +16,7 @@ use crate::rule::Harm;
 
 const STYLE: &str = include_str!("style.css");
 
-/// Returns the page. `timelines` has the HTML section of each run, by its number.
+/// Returns the page. `timelines` maps the number of each run to the HTML of its timeline.
 #[must_use]
 pub fn html(report: &Report, timelines: &BTreeMap<usize, String>) -> String {
     let review = Review::of(report);

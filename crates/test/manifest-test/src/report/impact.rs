@@ -29,8 +29,8 @@ pub struct Impact {
     pub timeline: Timeline,
     /// Who is affected, when, and for how long.
     pub sentence: Option<String>,
-    /// The name under which the user can list the workload in the project file, to accept the finding with `mayBeDown`.
-    /// `None` if `mayBeDown` cannot accept the finding, or if an `availability` entry already covers the workload.
+    /// The workload's `namespace/name`, if the user can accept the finding by setting `mayBeDown` in `squall.yaml`.
+    /// `None` if an `availability` entry there already covers the workload.
     pub acceptable_as: Option<String>,
 }
 
@@ -84,7 +84,7 @@ impl Impact {
     }
 }
 
-/// JSON has only the sentence.
+/// Serializes only the field `sentence`.
 impl Serialize for Impact {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         self.sentence.serialize(serializer)

@@ -9,7 +9,7 @@ use super::review::{Entry, Review, Snippet, Syntax};
 const MAX_BYTES: usize = 60_000;
 /// Once the comment reaches this size, each further finding gets only one line.
 const MAX_DETAILED_BYTES: usize = 35_000;
-/// The space that a section leaves for each later section.
+/// The space that each collapsed section leaves free for each section after it.
 const RESERVED_BYTES: usize = 2_000;
 
 /// A collapsed list.
@@ -61,7 +61,7 @@ fn header(report: &Report) -> String {
     paragraphs([verdict].into_iter().chain(base))
 }
 
-/// Returns the sections that have items. `remaining` has the open findings that did not fit in full.
+/// Returns the sections that have items. `remaining` has one line for each new finding that is not shown in full.
 fn sections(report: &Report, review: &Review<'_>, remaining: Vec<String>) -> Vec<Section> {
     let unchanged = report.change.iter().flat_map(|change| &change.unchanged);
     let untested = report.untested.iter().map(|text| format!("- Not tested: {}\n", inline(text)));

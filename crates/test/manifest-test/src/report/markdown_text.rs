@@ -41,7 +41,7 @@ pub fn code_block(language: &str, text: &str) -> String {
 }
 
 /// Appends `word`. If GitHub might turn the word into a mention, a reference, a link, a formula or an emoji, it is
-/// formatted as code. Escaping is not enough, because GitHub resolves escapes first.
+/// formatted as code. Escaping is not enough, because GitHub removes escapes before it looks for these patterns.
 fn push_word(markdown: &mut String, word: &str) {
     let has_marker = ["@", "#", "$", "://", "www."].iter().any(|marker| word.contains(marker));
     if has_marker || word.matches(':').count() > 1 {

@@ -9,7 +9,7 @@ use super::phrases::first_of;
 /// A merged statement lists this many objects by name.
 const MAX_NAMES: usize = 12;
 
-/// The untested objects in one statement. They belong to one target.
+/// One "not tested" statement. Its objects belong to one chart, overlay or group of manifests.
 #[derive(Debug, Clone)]
 pub struct Omission {
     /// The whole statement, as the report lists it.
@@ -18,8 +18,8 @@ pub struct Omission {
     pub reason: String,
 }
 
-/// Returns a shortened copy of `sentences`. If several `omissions` have the same reason, one sentence replaces those
-/// omissions.
+/// Returns a shortened copy of `sentences`. If several `omissions` have the same reason, their sentences are merged
+/// into one.
 pub fn merged(sentences: &[String], omissions: &[Omission]) -> Vec<String> {
     let mut by_reason: BTreeMap<&str, Vec<&Omission>> = BTreeMap::new();
     omissions.iter().for_each(|omission| by_reason.entry(&omission.reason).or_default().push(omission));

@@ -25,8 +25,8 @@ pub fn yaml(target: &Target, changes: &[Change]) -> String {
     patches.chain(added).collect::<Vec<_>>().join("---\n")
 }
 
-/// Formats `changes` as a diff. Each patched object gets a header with the path of the innermost field around its
-/// changes.
+/// Formats `changes` as a diff. Each patched object gets a header, such as
+/// `@@ Deployment.spec.template.spec.containers[web]`.
 pub fn excerpt(target: &Target, changes: &[Change]) -> String {
     let added = |value: &Value| String::from_iter(block(value, 0).lines().flat_map(|line| ["+", line, "\n"]));
     let patches = merge_patches(target, changes).into_iter().map(|(index, patch)| {
@@ -91,16 +91,16 @@ pub fn merge_patches(target: &Target, changes: &[Change]) -> BTreeMap<usize, Val
     patches
 }
 
-/// Returns the pointer of the outermost list along `pointer`. Returns `None` if a patch can merge into the document's
-/// lists.
+/// Returns the JSON pointer of the list that a patch must replace as a whole to change the field at `pointer`. Returns
+/// `None` if a patch can merge into the document's lists.
 fn replaced_list<'a>(document: &Document, pointer: &'a str) -> Option<&'a str> {
     let mut parents = pointer.match_indices('/').map(|(end, _)| &pointer[..end]);
     let is_list = |parent: &&str| document.json.pointer(parent).is_some_and(Value::is_array);
     parents.find(is_list).filter(|_| UNMERGED_KINDS.contains(&document.kind()))
 }
 
-/// Returns a document's field after all `changes` except moves. The field keeps the user's expressions, such as
-/// `${APP}`.
+/// Applies the `Set` and `Remove` changes to a copy of a document, and returns the field at `pointer`. The field keeps
+/// the user's expressions, such as `${APP}`.
 fn changed_field(target: &Target, changes: &[Change], document: usize, pointer: &str) -> Value {
     let original = &target.documents[document];
     let written = original.symbolic.as_ref().filter(|symbolic| symbolic.pointer(pointer).is_some());

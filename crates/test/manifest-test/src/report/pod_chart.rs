@@ -14,7 +14,7 @@ use crate::observation::trace::{Phase, PodTrace, Stream};
 
 const MAX_PODS: usize = 12;
 const MAX_TICKS: u64 = 5;
-/// A client's bar is drawn without a gap if the client pauses for at most this long.
+/// The bar of served requests is drawn without a gap across a pause of up to this length.
 const MAX_PAUSE: Duration = Duration::from_secs(2);
 /// The CSS class and the title of each state that is drawn.
 const STATES: [(LaneState, &str, &str); 5] = [

@@ -1,7 +1,7 @@
 //! Groups findings into *problems*, one for each cause, and ranks the problems by their harm.
 //!
 //! Grouping has two steps. First, a finding becomes a *consequence* if another finding of the same workload causes it.
-//! Second, findings that differ only in their workload or target become *occurrences* of one problem.
+//! Second, findings that differ only in their workload, chart or overlay become *occurrences* of one problem.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,8 +28,8 @@ pub fn problems(report: &Report) -> Vec<Problem<'_>> {
     for finding in open.iter().filter(|finding| finding.workload.is_some()) {
         by_workload.entry((&finding.target, &finding.workload, finding.severity)).or_default().push(finding);
     }
-    // If no finding is about a public workload, there is no way to tell internal workloads from public ones. In that
-    // case, treat no workload as internal.
+    // A workload is public if requests from outside the cluster reach it. The others can be recognized as internal only
+    // if at least one finding is about a public workload.
     let has_public = report.findings.iter().any(|finding| finding.impact.reach.is_public);
     let cause_of = |finding: &FindingReport| {
         let siblings = by_workload.get(&(&finding.target, &finding.workload, finding.severity))?;
@@ -127,7 +127,7 @@ impl<'a> Problem<'a> {
         sentences.collect()
     }
 
-    /// Returns a line for the project file. The user can add this line to accept the problem. Only a rule with
+    /// Returns a line that the user can add to `squall.yaml` to accept the problem. Only a rule with
     /// [`Property::OftenIntended`] offers such a line.
     pub fn accepting_line(&self) -> Option<String> {
         let names: BTreeSet<&str> = self.occurrences().filter_map(|it| it.impact.acceptable_as.as_deref()).collect();

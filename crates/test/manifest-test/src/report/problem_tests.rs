@@ -32,8 +32,8 @@ fn app(name: &str, replicas: u32, host: &str) -> String {
     text.replace("NAME", name).replace("REPLICAS", &replicas.to_string()).replace("HOST", host)
 }
 
-/// Returns the report of a made-up test. Each workload is down for 1 s in a rollout. In a drain, it is down for 1 s
-/// from the same cause, and for 12 s from another.
+/// Returns the report of a made-up test. Each workload is down for 1 s in a rollout. In a drain, it is down for 13 s:
+/// 1 s from the same cause as in the rollout, and 12 s from another cause.
 fn report(manifests: &str, project: &str) -> Report {
     let project: Project = squall_api::manifest::typed(project).unwrap();
     let model = Model::new(target(manifests), &Context { availability: project.availability, ..Context::default() });

@@ -1,4 +1,4 @@
-//! Chooses the best run and the best moment for showing a finding.
+//! Chooses the run and the moment that the web UI shows for a finding.
 
 use std::iter::repeat_n;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::observation::describe_cause_kind;
 pub struct Replay<'a> {
     /// The check.
     pub row: &'a Row,
-    /// The revision of the store at the failure.
+    /// The cluster's `resourceVersion` at the failure.
     pub revision: u64,
     /// The time of the failure.
     pub time: Duration,
@@ -21,7 +21,7 @@ pub struct Replay<'a> {
 }
 
 impl Report {
-    /// Returns the replay of the most harmful error. Checks of the whole application are not considered.
+    /// Returns the replay of the most harmful error. Checks that run all workloads together have no replay.
     #[must_use]
     pub fn replay(&self) -> Option<Replay<'_>> {
         let problems = problems(self);

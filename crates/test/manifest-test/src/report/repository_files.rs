@@ -10,7 +10,7 @@ use squall_manifest_files::repository::Repository;
 
 use crate::project;
 
-/// The files that mark a directory as a chart, a kustomization or a project.
+/// The files that mark a directory as a chart, a kustomization or a Squall project.
 const DEFINITIONS: [&str; 5] =
     ["Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization", project::FILE_NAME];
 
@@ -19,7 +19,7 @@ const DEFINITIONS: [&str; 5] =
 pub struct Source<'a> {
     pub file: &'a str,
     pub line: u64,
-    /// The name of the target, which is usually its path.
+    /// The name of the chart, overlay or group of manifests. This is usually its path.
     pub target: Option<&'a str>,
 }
 
@@ -43,8 +43,8 @@ impl<'a> RepositoryFiles<'a> {
     /// Returns the file that is most closely related to a source, or `None` if the repository has no files. The
     /// candidates are, in order:
     ///
-    /// 1. The current version of an old file, or a target that is a single file.
-    /// 2. The closest `Chart.yaml`, kustomization or project file.
+    /// 1. The current version of an old file, or `source.target` if that is a file.
+    /// 2. The closest `Chart.yaml`, kustomization file or `squall.yaml`.
     /// 3. The first YAML file in the closest directory that has one.
     /// 4. The first file of the repository.
     pub fn substitute(&self, source: Source<'_>) -> Option<PathBuf> {

@@ -16,26 +16,26 @@ pub struct Review<'a> {
     pub heading: &'static str,
     /// The findings that already exist in the old version.
     pub existing: Vec<Entry<'a>>,
-    /// The findings that the baseline or the project file accepts.
+    /// The findings that the user has accepted in a baseline file or in `squall.yaml`.
     pub accepted: Vec<Entry<'a>>,
     /// Sentences that say which containers ran for real, and what those runs showed.
     pub containers: Vec<String>,
-    /// The notes, the method and the assumptions, one sentence each.
+    /// Sentences with the notes, the way the checks ran, and the assumptions.
     pub remarks: Vec<String>,
 }
 
 /// A finding, and what the rest of the report says about it.
 pub struct Entry<'a> {
     pub finding: &'a FindingReport,
-    /// The object's name. If the file is outside the target's directory, the target's name may follow.
+    /// The object's name. The name of its chart or overlay may follow, unless the file's path already shows it.
     pub subject: String,
     /// Who is affected, and for how long.
     pub impact: Option<String>,
-    /// The names of the other occurrences of the problem.
+    /// The other workloads or objects that have the same problem.
     pub others: Vec<String>,
     /// What follows from the problem, one sentence each.
     pub consequences: Vec<String>,
-    /// A line that the user can add to the project file to accept the problem.
+    /// A line that the user can add to `squall.yaml` to accept the problem.
     pub accepting_line: Option<String>,
 }
 

@@ -1,4 +1,5 @@
-//! The rows of a workload's table: one for each check, with a sub-row for each additional client.
+//! The rows of a workload's table, one for each check. A row counts the requests on new connections. Each additional
+//! client, such as one that keeps its connection open, gets a sub-row.
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -6,7 +7,8 @@ use serde::Serialize;
 use crate::check::Check;
 use crate::observation::{Cause, ClientKind, Evidence};
 
-/// What happened to a workload in a check. With several seeds, the numbers are those of the worst seed.
+/// What happened to a workload in a check. If the check ran with several random seeds, the numbers are those of the
+/// worst run.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Row {
@@ -31,9 +33,9 @@ pub struct Row {
     pub failed_seeds: usize,
     /// What went wrong; empty if nothing did.
     pub why: String,
-    /// Whether the check exposed an error that the project file does not ignore.
+    /// Whether the check exposed an error that `squall.yaml` does not ignore.
     pub is_bad: bool,
-    /// Where the check is in the runs.
+    /// The run that contains the check, and the check's start and end in that run.
     pub evidence: Evidence,
     /// The causes of the failed requests.
     pub causes: Vec<Cause>,
@@ -41,7 +43,8 @@ pub struct Row {
     pub clients: Vec<ClientRow>,
 }
 
-/// What happened to a client that ran in addition to the requests on new connections.
+/// What happened to an additional client, such as one that keeps its connection open. The main client opens a new
+/// connection for each request.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClientRow {
@@ -53,7 +56,8 @@ pub struct ClientRow {
     pub requests: usize,
     /// The number of failed requests.
     pub lost: usize,
-    /// The number of failed requests without those that met an idle connection just as it was closed.
+    /// The number of failures that the server could have prevented. This excludes requests that reused an idle
+    /// connection just as the server closed it.
     pub avoidable: usize,
     /// What went wrong; empty if nothing did.
     pub why: &'static str,

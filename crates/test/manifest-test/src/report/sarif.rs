@@ -69,8 +69,8 @@ pub fn sarif(report: &Report, repository: &Repository) -> Value {
 
 /// Returns one entry of the SARIF `results` list.
 ///
-/// GitHub rejects a whole upload if one result has no location. A source outside the repository is therefore replaced
-/// by a substitute file, and the message names the real source.
+/// GitHub rejects a whole upload if one result has no location. If `source` is not a file in the repository, the result
+/// therefore points to a related file, and its message names the real source.
 fn result(rule: &str, level: &str, text: &str, source: Source<'_>, files: &RepositoryFiles<'_>) -> Value {
     let (file, line, text) = match files.exact(source.file) {
         Some(file) => (Some(file), source.line.max(1), text.to_owned()),

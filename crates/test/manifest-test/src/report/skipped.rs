@@ -1,4 +1,4 @@
-//! The untested workloads and other untested objects of a target.
+//! The untested workloads and other untested objects of a chart, an overlay or a group of manifests.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -41,7 +41,8 @@ const PUBLIC_KEYS: [&str; 24] = [
 ];
 
 impl Report {
-    /// Adds the source line to each open finding. Input from a pipe cannot be read again, so its findings get no line.
+    /// Adds the source line to each new error or piece of advice. Input from a pipe cannot be read again, so its
+    /// findings get no line.
     pub fn quote_sources(&mut self, outcome: &Outcome, boundary: &Boundary) {
         let secrets = SecretValues::of(outcome.targets.iter().map(|target| &target.model));
         let mut files: BTreeMap<String, Vec<String>> = BTreeMap::new();

@@ -78,8 +78,7 @@ fn change_without_test(report: &Report, change: &ChangeReport, outcome: &Outcome
     }
 }
 
-/// Describes the longest outage in the check `upgrade`. An outage counts only if the check found an error in that
-/// workload.
+/// Describes the longest outage in the check `upgrade`, among the workloads in which that check found an error.
 fn upgrade_outage(report: &Report) -> Option<String> {
     let rows = report.workloads.iter().flat_map(|workload| workload.rows.iter().map(move |row| (workload, row)));
     let failed = rows.filter(|(_, row)| row.check == Check::Upgrade && row.is_bad);

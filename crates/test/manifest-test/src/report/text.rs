@@ -1,4 +1,5 @@
-//! The output of `--verbose`: every check and every finding, by target. The summary comes last.
+//! The output of `--verbose`: every check and every finding, grouped by chart, overlay or group of manifests. The
+//! summary comes last.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -173,7 +174,7 @@ fn table(page: &mut Page, workload: &WorkloadReport) {
         let why = if is_repeated { "same cause as above" } else { &row.why };
         add(&format!("  {}", row.title), row.impact(), why, row.causes.first().filter(|_| !is_repeated));
         for client in &row.clients {
-            // Omit the cause if the check's own row lost requests too, because that row may show the same log.
+            // If the check's row lost requests too, omit the client's log. That row may already show the same log.
             let cause = client.causes.first().filter(|_| row.lost == 0);
             add(&format!("    {}", client.title()), client.impact(), client.why, cause);
         }

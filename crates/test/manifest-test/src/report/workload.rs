@@ -14,7 +14,7 @@ use crate::engine::TargetOutcome;
 use crate::finding::{Finding, Severity, Status};
 use crate::observation::{Cause, ClientKind, ClientObservation, Observation, describe_cause_kind};
 
-/// Returns the fatal finding of a workload, if any. Such a finding means that the workload does not work at all.
+/// Returns the finding that keeps a workload from working at all, if there is one.
 pub fn fatal_finding(target: &TargetOutcome, index: usize) -> Option<&Finding> {
     let mut own = target.findings.iter().filter(|finding| finding.workload == Some(index));
     own.find(|finding| finding.is_fatal && !matches!(finding.status, Status::Ignored(_)))

@@ -1,4 +1,4 @@
-//! The findings of a report, with their fixes and decisions.
+//! The findings of a report, with their fixes and the choices that they leave to the user.
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -18,13 +18,13 @@ pub struct FindingReport {
     pub severity: Severity,
     /// Whether the user has accepted the finding.
     pub status: FindingStatus,
-    /// The reason that the project file gives for ignoring the finding.
+    /// The reason that `squall.yaml` gives for ignoring the finding.
     pub reason: Option<String>,
-    /// The name of the target.
+    /// The name of the chart, overlay or group of manifests.
     pub target: String,
-    /// The title of the workload.
+    /// The workload's name in the report.
     pub workload: Option<String>,
-    /// The object or container at the line.
+    /// The object or container that the finding is about.
     pub object: String,
     /// The file.
     pub file: String,
@@ -47,7 +47,7 @@ pub struct FindingReport {
     /// Who is affected, when, and for how long.
     #[schemars(with = "Option<String>")]
     pub(crate) impact: Impact,
-    /// The text of the line.
+    /// The text at `line` in `file`.
     #[serde(skip)]
     pub(crate) source: Option<String>,
     /// Whether `basis` names something about the app that the user should confirm.
@@ -61,11 +61,11 @@ pub struct FindingReport {
 pub enum FindingStatus {
     /// The finding is not accepted.
     New,
-    /// The finding is in the baseline.
+    /// The finding is in the baseline, a file that lists known errors.
     Known,
-    /// The old version has the finding too. Only a test of a change has this status.
+    /// The old version has the finding too. This status occurs only in a test of a change.
     Existing,
-    /// The project file ignores the finding.
+    /// `squall.yaml` ignores the finding.
     Ignored,
 }
 
@@ -75,11 +75,12 @@ pub enum FindingStatus {
 pub struct FixReport {
     /// The changes, as strategic merge patches or new objects.
     pub yaml: String,
-    /// What the runs with the fix showed: `rollout 23 → 0`.
+    /// The results before and after the fix. For example, `rollout 23 → 0` means that the failed requests in the check
+    /// `rollout` fell from 23 to 0.
     pub verified: String,
     /// The downside of the fix.
     pub trade_off: Option<String>,
-    /// The same changes, in the files that the user edits.
+    /// The changes of `yaml`, as edits to the user's files.
     pub edits: Vec<EditReport>,
     /// The changes of `yaml` as a short diff.
     #[serde(skip)]
@@ -89,7 +90,7 @@ pub struct FixReport {
     pub(crate) remaining: Vec<String>,
 }
 
-/// A part of a fix, in the file where the user can make it.
+/// A part of a fix, as an edit of one file.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct EditReport {
@@ -111,7 +112,7 @@ pub struct DecisionReport {
     pub text: String,
     /// The change that the text describes; may be empty.
     pub yaml: String,
-    /// The same change as a short diff.
+    /// The change of `yaml` as a short diff.
     #[serde(skip)]
     pub(crate) excerpt: String,
 }
@@ -122,13 +123,13 @@ pub struct DecisionReport {
 pub struct FixSummary {
     /// The rule.
     pub rule: Rule,
-    /// The title of the workload.
+    /// The workload's name in the report.
     pub app: String,
     /// The file.
     pub file: String,
     /// The line.
     pub line: u64,
-    /// The object or container at the line.
+    /// The object or container that the finding is about.
     pub about: String,
     /// What is wrong.
     pub why: String,
@@ -143,14 +144,15 @@ pub struct FixSummary {
     pub sums: [usize; 2],
 }
 
-/// A note or a decision, in the format of earlier releases.
+/// A note, or a choice that the user has to make, in the format of earlier releases.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct NoteSummary {
-    /// The title of the workload.
+    /// The workload's name in the report.
     pub app: String,
     /// The note.
     pub text: String,
-    /// The failed requests without and with retries: `240 → 0`; empty if that was not tried.
+    /// The number of failed requests without and with client retries, such as `240 → 0`. Empty unless retries were
+    /// tried and helped.
     pub tried: String,
 }
 
