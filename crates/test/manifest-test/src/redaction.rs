@@ -1,5 +1,5 @@
-//! Redacts the values of Secrets in text that Squall copies into its output. Such text comes from the logs of real
-//! containers, the fields that a finding quotes, and the context lines of a fix's diff.
+//! Keeps the values of Secrets out of text that Squall copies into its output. Such text comes from the logs of real
+//! containers, the fields that a finding quotes, and the old lines in the diff of a fix.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
