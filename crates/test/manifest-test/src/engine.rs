@@ -1,6 +1,6 @@
 //! Drives a test: runs the checks on every target (a chart, an overlay or a group of manifests), derives the findings,
-//! and verifies the fixes. With real images, `measuring` runs first, and `confirmation` repeats some checks and fixes
-//! with real containers.
+//! and verifies the fixes. With real images, `measuring` first records how the containers start and stop, and
+//! `confirmation` later repeats some checks and tries some fixes with real containers.
 
 mod applications;
 mod confirmation;
@@ -46,15 +46,15 @@ pub struct Outcome {
     pub untested: Vec<String>,
     /// Whether each file was read, skipped or left out when the targets were loaded.
     pub files: FileUses,
-    /// The runs that the observations come from.
+    /// The runs of the checks whose results are reported.
     pub runs: ReportedRuns,
-    /// The first seed of each simulated check.
+    /// The random seed for the first run of each simulated check.
     pub seed: u64,
     /// The selected checks.
     pub checks: Vec<Check>,
     /// How long the test took.
     pub duration: Duration,
-    /// The old version that the manifests were compared with. It is set only in the test of a change.
+    /// The old version that the manifests were compared with. It is set only if a change is tested.
     pub base: Option<Base>,
 }
 
@@ -67,13 +67,13 @@ pub struct TargetOutcome {
     pub backend: Backend,
     /// The observed behavior of each workload, in model order.
     pub behaviors: Vec<Behavior>,
-    /// What its workloads did together.
+    /// The result of simulating all workloads together.
     pub application: ApplicationResult,
     /// The findings.
     pub findings: Vec<Finding>,
     /// The checks that were repeated with real containers.
     pub real_runs: Vec<RealRun>,
-    /// The checks that were not repeated with real containers, although the workload's images were measured. Each entry
+    /// The checks that were not repeated with real containers, although the workload's images can run. Each entry
     /// includes the reason.
     pub unconfirmed: Vec<String>,
 }
@@ -136,7 +136,7 @@ pub fn test(models: Vec<Model>, options: &Options, progress: ProgressCallback) -
     })
 }
 
-/// Tests one wave (a group of targets) from start to finish. Each stage runs the jobs of all targets in parallel.
+/// Tests one wave (a group of targets) from start to finish. The simulated checks of all its targets run in parallel.
 async fn test_wave(mut models: Vec<Model>, options: &Options, runner: &mut Runner<'_>) -> Outcome {
     let first_run = runner.next_number();
     let mut unmeasured = Vec::new();
@@ -284,7 +284,8 @@ async fn observe(models: Vec<Model>, options: &Options, runner: &mut Runner<'_>)
     Outcome { targets, warnings, ..Outcome::default() }
 }
 
-/// Returns a job that repeats `node-dies` with retries, to show how many failures an ingress controller can hide.
+/// Repeats a run of the `node-dies` check with retries of refused connections. This shows how many failures an ingress
+/// controller can hide.
 fn with_retries<'a>(job: &Job<'a>) -> Option<Job<'a>> {
     let has_server = job.batch.observed.iter().any(|index| job.model.workloads[*index].role == Role::Server);
     let setup = Setup { variant: Variant::Retries, ..job.setup };
@@ -295,8 +296,8 @@ fn with_retries<'a>(job: &Job<'a>) -> Option<Job<'a>> {
     })
 }
 
-/// Returns jobs that repeat a simulated rollout with other reactions to SIGTERM, such as exiting at once. The jobs
-/// cover only the servers whose real reaction is unknown.
+/// Repeats a simulated rollout with other reactions to SIGTERM, such as exiting at once. These runs cover only the
+/// servers whose real reaction is unknown.
 fn with_other_shutdowns<'a>(job: &Job<'a>) -> Vec<Job<'a>> {
     let is_unknown = |index: &usize| {
         let workload = &job.model.workloads[*index];

@@ -11,7 +11,8 @@ use crate::rule::Property;
 use crate::rules;
 use crate::upgrade::Transition;
 
-/// Returns the old workloads to observe, and the checks to run on them. The results show which findings are new.
+/// Returns the workloads of the old version to test, and the checks to run on them. The results show which findings are
+/// new.
 pub fn needed_runs(transition: &Transition<'_>, findings: &[Finding]) -> (BTreeSet<usize>, BTreeSet<Check>) {
     let mut workloads = BTreeSet::new();
     let mut checks = BTreeSet::new();
@@ -65,10 +66,10 @@ fn old_findings(transition: &Transition<'_>, before: &[Behavior], after: &[Behav
     // such as a hook that always hangs.
     let same = (0..old.workloads.len()).map(|index| (index, index)).collect();
     findings.extend(rules::of_transition(&Transition::new(old, old, transition.tool, same), before));
-    // The placement of pods depends on their names, and every change alters those names. So by chance, pods may share a
-    // node in one version but not in the other. Such a difference must not count as a new finding. So apply the rules
-    // again, to the old manifests combined with the new version's behavior. Keep only the findings that can arise by
-    // chance: those that depend on placement, and those of severity `Note`.
+    // The placement of pods depends on their names, and every change alters those names. By chance, pods may share a
+    // node in the new version but not in the old one. To avoid blaming the change for that, apply the rules again: to
+    // the old manifests, but with the new version's behavior. Keep only the findings that can arise by chance: those
+    // that depend on placement, and those of severity `Note`.
     let mut borrowed = before.to_vec();
     for (new, old_workload, new_workload) in transition.pairs() {
         let [old_pod, new_pod] = [old_workload, new_workload].map(|workload| workload.pod());

@@ -41,22 +41,23 @@ pub struct Finding {
     pub assumption: Option<&'static str>,
     /// The full text that reports show after `basis:`. If it is set, reports do not show `assumption`.
     pub basis: Option<String>,
-    /// The guesses that the finding depends on. A finding with any guess cannot be an error.
+    /// Squall's guesses that the finding depends on. A finding that depends on a guess is never an error.
     pub guesses: Vec<Guess>,
     /// Whether the problem keeps the workload from working at all.
     pub is_fatal: bool,
-    /// Whether the tested deploy itself does the harm. Such a finding counts as new even if the old version has it too.
+    /// Whether the act of deploying does the harm. The finding then keeps [`Status::New`] even if the old version has
+    /// it too.
     pub is_recurring: bool,
     /// Whether the harm ends by itself, although the rule normally reports lasting harm.
     pub is_temporary: bool,
-    /// The names (rule and `cause`) that the finding had in earlier releases of Squall. These names still match in a
-    /// baseline and under `ignore`.
+    /// The names (rule and `cause`) that the finding had in earlier releases of Squall. Users can still refer to these
+    /// names in a baseline file and under `ignore` in `squall.yaml`.
     pub aliases: Vec<(Rule, String)>,
     /// The states of pods and requests over time. The timeline comes from the joint run of all workloads.
     pub timeline: Timeline,
     /// How to resolve the problem.
     pub remedy: Remedy,
-    /// Whether the user has accepted the finding.
+    /// Whether the finding is new, already known or ignored.
     pub status: Status,
 }
 
@@ -81,16 +82,16 @@ pub enum Severity {
     Note,
 }
 
-/// Whether the user has accepted a finding.
+/// Whether a finding is new, already known or ignored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Status {
-    /// The finding is not accepted.
+    /// The finding is neither known nor ignored.
     New,
     /// The finding is in the baseline, which is the file of known findings.
     Known,
     /// The old version has the finding too.
     Existing,
-    /// The project file ignores the finding, for the given reason.
+    /// `squall.yaml` ignores the finding, for the given reason.
     Ignored(String),
 }
 
@@ -140,15 +141,15 @@ pub enum Symptom {
     Misrouted,
     /// All failed requests of the main stream.
     AnyLost,
-    /// A moment without a ready pod. It counts even if terminating pods still served every request.
+    /// A moment without a ready pod, even if terminating pods still served every request.
     NoReadyPod,
-    /// A step that did not finish.
+    /// A step of a check, such as a rollout, that did not finish.
     Stall,
     /// A drain that could not evict a pod.
     EvictionRejected,
     /// A rollout that was reported as failed.
     DeadlineExceeded,
-    /// The requests that failed while all pods shared a node or a zone.
+    /// Requests failed while all pods shared a node or a zone.
     Concentrated,
     /// Pods that were removed although they were needed.
     Shrunk,
@@ -176,7 +177,7 @@ pub struct Verification {
     pub regressions: Vec<String>,
     /// The problems that remain even if the symptom is gone, such as failed requests of the additional clients.
     pub remaining: Vec<String>,
-    /// The checks that apply, but did not finish with the fix.
+    /// The checks that apply to the workload, but did not finish with the fix.
     pub unfinished: BTreeSet<Check>,
     /// The number of checks that finished with the fix.
     pub checks: usize,
@@ -200,7 +201,7 @@ impl Symptom {
         matches!(self, Self::Lost(_) | Self::ClientLost(..) | Self::LostByAny(_) | Self::Misrouted | Self::AnyLost)
     }
 
-    /// Returns the kind of cause that the symptom counts in the main stream, if there is one.
+    /// If the symptom counts the main stream's failed requests with one kind of cause, returns that kind.
     #[must_use]
     pub const fn main_cause(self) -> Option<CauseKind> {
         if let Self::Lost(kind) | Self::LostByAny(kind) = self {
@@ -302,7 +303,7 @@ impl Finding {
         Self { is_fatal: true, ..self }
     }
 
-    /// Records that the tested deploy itself does the harm.
+    /// Records that the act of deploying does the harm.
     #[must_use]
     pub fn recurring(self) -> Self {
         Self { is_recurring: true, ..self }
@@ -316,8 +317,8 @@ impl Finding {
         self
     }
 
-    /// Reports an old problem as advice, because it will block the rollout of the tested change. Other problems of the
-    /// old version get [`Status::Existing`].
+    /// Turns the finding into new advice. Use this instead of [`Status::Existing`] if a problem of the old version will
+    /// block the rollout of the tested change.
     pub fn warn_of_old_blocker(&mut self) {
         (self.severity, self.status) = (self.severity.max(Severity::Advice), Status::New);
         self.details.push("the old version has this problem too, and this change starts a rollout".to_owned());

@@ -16,9 +16,11 @@ pub struct Loss {
     pub check: Check,
     pub lost: usize,
     pub requests: usize,
-    /// The requests per second; `None` if `lost` includes the requests of additional clients.
+    /// The requests per second. It is `None` if `lost` counts the requests of additional clients, such as clients that
+    /// keep their connections.
     pub rate: Option<u32>,
-    /// The longest time in which every request failed. It is zero if this finding causes at most half of the failures.
+    /// The longest time in which every request failed. It is set to zero unless this finding causes more than half of
+    /// the check's failed requests.
     pub outage: Duration,
 }
 
@@ -47,15 +49,16 @@ pub fn acceptance(finding: &Finding, behavior: &Behavior, stated: &Availability)
         return None;
     }
     match occasion(finding)?.limit(stated) {
-        // A limit of zero accepts nothing. The measured downtime leaves out some requests, such as long ones. So
-        // requests may have failed even if the measurement is zero.
+        // A limit of zero accepts nothing. Requests may have failed even if the measured downtime is zero, because the
+        // measurement leaves out some requests, such as long ones.
         Some(limit) => (!limit.is_zero()).then_some("its downtime is within `maxDowntime`"),
         None => stated.may_be_down.then_some("it may be down briefly"),
     }
 }
 
-/// Returns the requests that fail because of `finding`. If requests fail in several checks, the most frequent event
-/// counts. For example, a rollout takes precedence over a drain. `siblings` are the findings of the same workload.
+/// Returns the requests that fail because of `finding`. If requests fail in several checks, uses the check whose event
+/// is most common in practice: for example, a rollout rather than a drain. `siblings` are the findings of the same
+/// workload.
 pub fn loss(finding: &Finding, siblings: &[&Finding], behavior: &Behavior) -> Option<Loss> {
     let losses = observations(finding, Some(behavior)).map(|(check, observation)| {
         let lost = match counted(finding) {

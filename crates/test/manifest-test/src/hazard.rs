@@ -16,7 +16,7 @@ use crate::finding::{Finding, Remedy};
 use crate::upgrade::Transition;
 use crate::upgrade::difference::field_path;
 
-/// An unconfirmed requirement of a fix.
+/// A requirement of a fix that may not be met.
 #[derive(Debug, PartialEq, Eq)]
 struct Hazard {
     /// Completes the sentence "The change is safe only if ...".
@@ -90,7 +90,8 @@ fn unconfirmed_port(before: &Workload, after: &Workload) -> Option<Hazard> {
 }
 
 /// Detects a fix that lets two pods or two versions run at once. If an app stores data locally, each pod would hold
-/// only a part of the data. `Recreate` may be there to stop the old version before a migration.
+/// only a part of the data. The user may also have chosen the `Recreate` strategy to stop the old version before a
+/// migration.
 fn more_pods_at_once(before: &Workload, after: &Workload) -> Option<Hazard> {
     let fact = &before.profile.allows_second_pod;
     let waits_for_new_pod = |workload: &Workload| workload.limits().is_some_and(|limits| limits.max_unavailable == 0);
@@ -111,8 +112,8 @@ fn more_pods_at_once(before: &Workload, after: &Workload) -> Option<Hazard> {
 /// Detects a fix that needs spare capacity, which the cluster may lack.
 ///
 /// In a full cluster, a rollout cannot start if it needs a surge pod. A strict spread constraint needs room on
-/// particular nodes. An additional replica is a hazard only if it needs a device, such as a GPU. Its CPU and memory are
-/// no hazard, because a node drain needs the same spare capacity.
+/// particular nodes. An additional replica is a hazard only if it needs a device, such as a GPU. Spare CPU and memory
+/// for one pod are assumed, because a node drain needs them too.
 fn more_room(model: &Model, before: &Workload, after: &Workload) -> Option<Hazard> {
     let starts_to_surge = after.needs_surge() && !before.needs_surge();
     let strict_constraints = |workload: &Workload| {

@@ -7,12 +7,12 @@
 //!
 //! 1. [`project`] reads `squall.yaml`, and [`squall_manifest_files`] turns its paths into targets.
 //! 2. [`squall_manifest_model`] validates the documents of a target and builds its typed model.
-//! 3. `schedule` splits the [`Check`]s into runs, and [`plan`] turns each into a scenario for the crash lab
-//!    (`squall_lab`). `runner` runs the scenario, and `observation` reads the record of the run. The [`Cache`] keeps
-//!    that result for later tests.
+//! 3. `schedule` splits the [`Check`]s into runs, and [`plan`] turns each run into a scenario for `squall_lab`.
+//!    `runner` runs the scenario, and `observation` reads the record of the run. The [`Cache`] keeps that result for
+//!    later tests.
 //! 4. `rules` derives findings and proposes fixes, and `hazard` withholds a fix that would do harm if a guess were
-//!    wrong. `verification` repeats all checks with the fixes applied, and `comparison` compares the results. `upgrade`
-//!    compares the old and the new version of the target.
+//!    wrong. `verification` repeats all checks with the fixes applied, and `comparison` compares the results with and
+//!    without the fixes. `upgrade` compares the old and the new version of the target.
 //! 5. [`Baseline`] marks the known findings, and [`report`] writes the result in every format.
 //! 6. [`Edits`] expresses the verified fixes in the user's files.
 //!
@@ -23,8 +23,8 @@
 //! images run so that their startup and shutdown can be measured. `agreement` compares a rollout of the real containers
 //! with the simulated rollout.
 //!
-//! [`test()`] drives steps 3 and 4. Only `project`, `real_images`, `runner`, `cache`, `cause` and `edit` do any other
-//! I/O. [`manual`] renders the documentation of each check and rule.
+//! [`test()`] drives steps 3 and 4. Otherwise, I/O happens only in `project`, `real_images`, `runner`, `cache`, `cause`
+//! and `edit`. [`manual`] renders the documentation of each check and rule.
 
 mod agreement;
 mod application;

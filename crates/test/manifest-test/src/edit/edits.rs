@@ -121,8 +121,8 @@ impl FixEdits {
                 diff: rewrites.iter().find(|rewrite| rewrite.file.real == real).map(printable_diff),
             }
         };
-        // A fix with an obstacle has no diff. For a plain manifest, its steps would then only repeat the patch that the
-        // report already shows.
+        // A fix that must be made by hand has no diff. For a plain manifest, instructions without a diff would only
+        // repeat the patch that the report already shows.
         let is_redundant =
             obstacle.is_some() && matches!(selection.model.target.input, Input::Files | Input::Generated);
         let steps = if is_redundant { Vec::new() } else { selection.translator.steps(fix) };
@@ -136,8 +136,8 @@ impl FixEdits {
     }
 }
 
-/// Returns the file changes of all charts, overlays and manifests. Several of these targets may share a base. If an
-/// edit of the base cannot be confirmed for one target, each target gets its own edit.
+/// Returns the file changes of all charts, overlays and manifests. Several charts or overlays may share a base. If an
+/// edit of the base does not work for one of them, each gets its own edit instead.
 async fn confirm_all(selections: &mut [Selection<'_>], root: &Path, files: &mut Files) -> Vec<FileChanges> {
     let mut shared = shared_fixes(selections, root, files);
     let mut confirmed = BTreeMap::new();
@@ -161,8 +161,8 @@ async fn confirm_all(selections: &mut [Selection<'_>], root: &Path, files: &mut 
     }
 }
 
-/// Returns a diff for a report. Reports get published, so they must not reveal passwords. If the file may hold any, the
-/// diff shows only the keys of unchanged values.
+/// Returns a diff for a report. Reports get published, so they must not reveal passwords. If the file may contain a
+/// password, the diff hides the unchanged values and shows only their keys.
 pub(super) fn printable_diff(rewrite: &Rewrite) -> String {
     let objects = &rewrite.file.content.objects;
     let is_public = !objects.is_empty()

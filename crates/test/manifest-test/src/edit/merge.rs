@@ -12,7 +12,7 @@ pub fn merge(value: &mut Value, overrides: &Value) {
     }
 }
 
-/// Returns whether both sets of values set the same field. If so, the merge order can matter.
+/// Returns whether `one` and `other` set a common field. If so, the merge order can matter.
 pub fn overlap(one: &Value, other: &Value) -> bool {
     let (Value::Object(one), Value::Object(other)) = (one, other) else { return true };
     one.iter().any(|(name, value)| other.get(name).is_some_and(|other| overlap(value, other)))

@@ -30,7 +30,7 @@ pub struct Overlay<'a> {
     sources: OverlayFiles,
     /// The translator for the base, whose manifests are edited as plain files.
     plain: Plain<'a>,
-    /// The fixes that are made in a base.
+    /// The indexes of the fixes that are made in the base instead of the overlay.
     shared: Vec<usize>,
     /// Whether to prefer strategic merge patches, which are easier to read than JSON patches.
     merges: bool,
@@ -89,8 +89,8 @@ impl<'a> Overlay<'a> {
         additions
     }
 
-    /// Returns an edit of the kustomization's `replicas` list, whose entries override any patch. Returns `None` if
-    /// `change` does not set `spec.replicas`, or if the list has no entry for the object.
+    /// Expresses `change` as an edit of the kustomization's `replicas` list, because that list overrides any patch.
+    /// Returns `None` if `change` does not set `spec.replicas`, or if the list has no entry for the object.
     fn replicas_entry(&self, change: &Change) -> Option<Change> {
         let Change::Set { document, pointer, value } = change else { return None };
         let document = &self.target.documents[*document];
@@ -205,7 +205,8 @@ impl Translator for Overlay<'_> {
         let in_base = |change: &Change| {
             let document = self.plain.document(fix, change)?;
             let file = files.open(Path::new(&document.file)).ok()?;
-            // Overlays may add a prefix and a suffix to the name. A later kustomize build confirms the match.
+            // Overlays may add a prefix and a suffix to the name, so search by substring. A later kustomize build
+            // checks that the right object was edited.
             let name = text(written(document), "/metadata/name");
             let objects = file.content.objects.iter().enumerate();
             let similar =
@@ -254,8 +255,8 @@ impl Translator for Overlay<'_> {
     }
 }
 
-/// Adapts a new object for the base by removing what the overlay adds, such as a name prefix. Two forms of the workload
-/// show these additions: `built` is the overlay's output, and `source` is the base's manifest.
+/// Adapts a new object for the base by removing what the overlay adds, such as a name prefix. `built` is the workload
+/// in the overlay's output, and `source` is the same workload in the base.
 fn for_base(object: &Value, built: &Value, source: &Value) -> Value {
     let copied = ["/metadata/name", "/metadata/namespace", "/metadata/labels", "/spec/selector"].into_iter();
     let copied = copied.filter(|field| object.pointer(field) == built.pointer(field));

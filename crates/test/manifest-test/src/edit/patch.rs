@@ -1,9 +1,9 @@
 //! Writes an edit as a patch that `git apply` accepts and that is safe to print.
 //!
 //! A patch has no way to escape the lines of a file. A line is unsafe to print if it has a control character, a CI log
-//! command or the value of a Secret. To avoid such a line, the patch keeps only one line of context after each change.
-//! If that context or a changed line is still unsafe, the edit becomes a binary patch, which refers to the old text
-//! only by offsets.
+//! command or the value of a Secret. If the usual patch would show an unsafe line, its context is cut to one line after
+//! each change. If an unsafe line remains, the edit becomes a binary patch, which refers to the old text only by
+//! offsets.
 
 use std::io::{self, Write};
 
@@ -35,8 +35,8 @@ pub fn git_diff(rewrite: &Rewrite, secrets: &SecretValues) -> io::Result<String>
     let header = format!("diff --git {} {}\n{mode}", rewrite.label("a"), rewrite.label("b"));
     let shows_secret = |line: &str| line.starts_with([' ', '-']) && secrets.occur_in(line);
     let is_safe = |hunks: &String| hunks.lines().all(|line| is_printable(line) && !shows_secret(line));
-    // `Rewrite::hunks` treats a lone carriage return as a line break, but git does not. Do not use those hunks if the
-    // file has one.
+    // `Rewrite::hunks` treats a lone carriage return as a line break, but git does not. Do not use it for a file with a
+    // lone carriage return.
     let usual = Some(rewrite.hunks()).filter(|_| old.lines().all(|line| !line.contains('\r')));
     if let Some(hunks) = usual.filter(is_safe).or_else(|| minimal_hunks(old, new).filter(is_safe)) {
         return Ok(header + &rewrite.file_names() + &hunks);

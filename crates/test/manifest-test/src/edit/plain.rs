@@ -66,7 +66,7 @@ impl Translator for Plain<'_> {
         Ok(all)
     }
 
-    /// Nothing is rendered: parsing the edited file is the whole check.
+    /// Always succeeds, because plain manifests need no rendering. It is enough that the edited file parses.
     fn confirm<'a>(&'a mut self, _: &'a [usize], _: &'a mut Files) -> LocalBoxFuture<'a, Result<()>> {
         Box::pin(future::ok(()))
     }

@@ -24,13 +24,13 @@ pub struct Original<'a> {
 enum Deviation {
     /// A field differs. The pointer is empty if the object is missing.
     Field { object: usize, pointer: String },
-    /// There is an additional object. Its name may be random, so it is identified by its number within its kind.
+    /// There is an additional object. Its name may be random, so the additional objects of each kind are numbered.
     Extra { kind: String, number: usize },
 }
 
 /// Rendered objects, each paired with its original.
 pub struct Rendering {
-    /// The counterpart of each original object.
+    /// For each original object, the rendered object of the same kind and name.
     pub counterparts: Vec<Option<Value>>,
     pub added: Vec<Value>,
 }
@@ -56,8 +56,8 @@ impl<'a> Original<'a> {
 
     /// Whether the rendered objects contain the field or the object that `change` asks for.
     ///
-    /// `changes` lists `change` and the changes made with it. Several of them may edit the same field, so the expected
-    /// value depends on the whole list.
+    /// `changes` lists all changes that were made, including `change`. The expected value depends on the whole list,
+    /// because several changes may edit one field.
     pub fn has(&self, change: &Change, changes: &[Change], rendering: &Rendering) -> bool {
         match change {
             Change::Add(wanted) => self.find_added(wanted, rendering).is_some(),
@@ -72,7 +72,7 @@ impl<'a> Original<'a> {
         }
     }
 
-    /// Returns the new object that has the effect of `wanted`.
+    /// Returns the added object in `rendering` that is equivalent to `wanted`.
     pub fn find_added<'r>(&self, wanted: &Value, rendering: &'r Rendering) -> Option<&'r Value> {
         rendering.added.iter().find(|added| {
             let namespaces = [wanted, added].map(|object| text(object, "/metadata/namespace"));
@@ -103,7 +103,7 @@ impl<'a> Original<'a> {
         })
     }
 
-    /// Fails unless a rendering has all changes and nothing else.
+    /// Checks that `rendering` contains all `changes`, and has no other difference from the original objects.
     pub fn confirm(&self, changes: &[Change], rendering: &Rendering) -> anyhow::Result<()> {
         let has_all = changes.iter().all(|change| self.has(change, changes, rendering));
         anyhow::ensure!(has_all, "the rendered objects do not have the fix");

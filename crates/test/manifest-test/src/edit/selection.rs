@@ -13,7 +13,8 @@ use super::plain::Plain;
 use super::translator::{Translator, VerifiedFix};
 use crate::rule::Property;
 
-/// If the fixes cannot be confirmed together, up to this many are tried one by one. Each try runs Helm or kustomize.
+/// If the edits for all fixes together do not render the expected objects, up to this many fixes are tried one by one.
+/// Each try runs Helm or kustomize.
 const MAX_RETRIES: usize = 40;
 
 /// The fixes of one target, and which of them cannot be applied.
@@ -31,7 +32,7 @@ pub struct Selection<'a> {
 }
 
 impl<'a> Selection<'a> {
-    /// Translates each fix on its own.
+    /// Works out the file changes of each fix separately.
     pub async fn new(model: &'a Model, fixes: &'a [VerifiedFix<'a>], files: &mut Files) -> Self {
         let translator: Box<dyn Translator> = match &model.target.input {
             Input::Files | Input::Generated => Box::new(Plain::new(model, fixes)),
@@ -50,7 +51,8 @@ impl<'a> Selection<'a> {
         selection
     }
 
-    /// Sets the fixes that are made in a base. If that list has changed, translates all fixes again and returns `true`.
+    /// Sets the fixes that are made in a base. If that list has changed, recomputes the file changes of all fixes and
+    /// returns `true`.
     pub async fn share(&mut self, shared: Vec<usize>, files: &mut Files) -> bool {
         if self.shared == shared {
             return false;
@@ -88,8 +90,8 @@ impl<'a> Selection<'a> {
         own.filter_map(|(fix, changes)| Some((*fix, changes.iter().find_map(conflict)?))).collect()
     }
 
-    /// Confirms as many fixes together as possible, and returns their file changes. Records in `obstacles` why each
-    /// remaining fix was rejected.
+    /// Accepts as many fixes as possible, and returns their file changes. Together, these changes must produce the
+    /// expected objects. Records in `obstacles` why each remaining fix was rejected.
     pub async fn confirm(&mut self, files: &mut Files) -> Vec<FileChanges> {
         let fixes = self.remaining();
         let error = match self.confirmed_changes(&fixes, files).await {

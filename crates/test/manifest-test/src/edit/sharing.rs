@@ -12,7 +12,8 @@ use squall_manifest_files::target::Input;
 
 use super::selection::Selection;
 
-/// One edit of a base, as a map from target index to fix index. It has an entry for each target that uses the base.
+/// One edit of a base. Each target that uses the base has an entry, which maps the target's index to the index of its
+/// own fix.
 pub type SharedFix = BTreeMap<usize, usize>;
 
 /// Returns the edits to make in bases. A base is edited only if all targets that use it need the edit. `root` is the
@@ -22,7 +23,8 @@ pub fn shared_fixes(selections: &[Selection<'_>], root: &Path, files: &mut Files
     for (target, selection) in selections.iter().enumerate() {
         for fix in 0..selection.fixes.len() {
             let Some(changes) = selection.translator.changes_in_base(fix, files) else { continue };
-            // One chart value may fix several workloads of a target. Each of those fixes joins a different group.
+            // A group holds at most one fix per target. If one chart value fixes several workloads of a target, each of
+            // those fixes needs its own group.
             match groups.iter_mut().find(|(known, group)| is_same(known, &changes) && !group.contains_key(&target)) {
                 Some((_, group)) => drop(group.insert(target, fix)),
                 None => groups.push((changes, [(target, fix)].into())),

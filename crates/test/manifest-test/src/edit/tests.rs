@@ -21,7 +21,7 @@ use crate::rule::Rule;
 
 const HOOK: &str = "/spec/template/spec/containers/0/lifecycle/preStop/sleep/seconds";
 
-/// A project with the file `web.yaml`, in a directory that also has room for files outside the project.
+/// A project with the file `web.yaml`. Tests can put files outside the project in the temporary parent directory.
 struct Project {
     _directory: tempfile::TempDir,
     root: PathBuf,

@@ -17,7 +17,7 @@ pub struct VerifiedFix<'a> {
     pub finding: &'a Finding,
     /// The changes as they were tested.
     pub changes: &'a [Change],
-    /// The same changes with the user's expressions, such as `${APP}` or `{{ .Release.Name }}`.
+    /// `changes`, with rendered values replaced by the user's expressions, such as `${APP}` or `{{ .Release.Name }}`.
     pub symbolic: Vec<Change>,
 }
 
@@ -31,7 +31,7 @@ pub struct Step {
 
 /// Expresses the fixes of one target in the files of that target. A fix is identified by its index.
 pub trait Translator {
-    /// Describes a fix.
+    /// Returns the instructions for making a fix.
     fn steps(&self, fix: usize) -> Vec<Step>;
 
     /// Returns the file changes that apply `fixes`, or the reason why the user has to apply them by hand.
@@ -42,10 +42,10 @@ pub trait Translator {
         None
     }
 
-    /// Sets the fixes that are made in a base from now on.
+    /// Selects the fixes to make in a base instead of the target's own files.
     fn share(&mut self, _fixes: &[usize]) {}
 
-    /// Checks that applying all of `fixes` to the files produces the verified objects.
+    /// Checks that applying all of `fixes` to the files produces the objects with which the fixes were verified.
     fn confirm<'a>(&'a mut self, fixes: &'a [usize], files: &'a mut Files) -> LocalBoxFuture<'a, Result<()>>;
 
     /// Whether the changes in `own` would have an unverified effect on the target `other`. `theirs` has the changes

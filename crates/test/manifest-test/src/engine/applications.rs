@@ -1,7 +1,7 @@
 //! Simulates all workloads of a target (such as a chart) together, and finds the edit that causes each failure.
 //!
-//! The change from the old version to the new one is split into *parts*. The search applies only some of the parts to
-//! the old version, and checks whether the failure still occurs.
+//! The change from the old version to the new one is split into *parts*. To find the cause of a failure, a search
+//! applies only some of the parts to the old version, and checks whether the failure still occurs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -80,10 +80,9 @@ pub async fn test(
     Ok(result)
 }
 
-/// Traces new errors to the changed lines that cause them. Only errors that are evident without a simulation are
-/// traced.
+/// Finds the changed lines that cause each new error, and adds them to the error's details.
 ///
-/// Adds each such line to the error's details, unless the error already points to that line.
+/// The error's own line is not repeated. Only errors that are evident without a simulation are traced.
 pub async fn trace_other_errors(model: &Model, options: &Options, findings: &mut [Finding]) {
     let Some(old) = application::old_version(model).filter(|_| options.checks.contains(&Check::Application)) else {
         return;
@@ -175,8 +174,8 @@ impl Search<'_> {
 
     /// Returns whether `failure` occurs in a trial with the parts in `applied`. Returns `None` if no trials are left.
     async fn shows(&mut self, failure: &Failure, applied: &BTreeSet<usize>) -> anyhow::Result<Option<bool>> {
-        // Simulate at least until `Event::Restart`, which replaces all pods. Deploying a partial change may replace no
-        // pod, and so may not show the failure.
+        // Simulate at least until `Event::Restart`, which replaces all pods. A partial change might leave the old pods
+        // running, and they would hide the failure.
         let last = (!has(self.evident, failure)).then_some(failure.event.max(Event::Restart));
         let events = Vec::from_iter(self.surroundings.events.iter().copied().filter(|event| Some(*event) <= last));
         let key = (last, applied.clone());

@@ -1,4 +1,4 @@
-//! Repeats the `rollout` and `upgrade` checks with real containers. Also tries the rollout's fixes with real
+//! Repeats the `rollout` and `upgrade` checks with real containers. Also tries the fixes for a failed rollout with real
 //! containers. [`crate::agreement`] judges the results.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,8 +26,8 @@ const MAX_WAITING: Duration = Duration::from_secs(5 * 60);
 /// What happened to each workload in a run with real containers. An error says why the workload has no result.
 type Observations = BTreeMap<usize, Result<Observation, String>>;
 
-/// Repeats checks with real containers, for the workloads whose images were measured. Corrects the findings where the
-/// simulation was wrong. Returns the warnings.
+/// Repeats checks with real containers, for the workloads whose images have already run successfully. Corrects the
+/// findings where the simulation was wrong. Returns the warnings.
 pub async fn confirm_checks(target: &mut TargetOutcome, options: &Options, runner: &mut Runner<'_>) -> Vec<String> {
     let mut warnings = Vec::new();
     for check in [Check::Rollout, Check::Upgrade] {
@@ -61,8 +61,8 @@ pub async fn confirm_checks(target: &mut TargetOutcome, options: &Options, runne
     warnings
 }
 
-/// Returns the workloads for which `check` is repeated with real containers. The candidates are the measured workloads
-/// that get requests. For each skipped candidate, records the reason in `unconfirmed`.
+/// Returns the workloads for which `check` is repeated with real containers. A workload is a candidate if it gets
+/// requests and its images have run successfully. For each skipped candidate, records the reason in `unconfirmed`.
 fn choose_workloads(target: &mut TargetOutcome, check: Check) -> BTreeSet<usize> {
     let model = &target.model;
     let is_measured = |workload: &Workload| matches!(workload.measurement, Some(Ok(_))) && !workload.runs_images;
@@ -135,13 +135,13 @@ fn compare(
         .compared_with(&target.findings)
 }
 
-/// Combines two real runs of a check into one result. The `first` run did not confirm the simulation.
+/// Combines two real runs of a check into one result. The `first` run had no result, or disagreed with the simulation.
 fn repeated(first: Result<RealRun, String>, second: RealRun) -> Result<RealRun, String> {
     if second.agreement == Agreement::Confirmed {
         return Ok(second);
     }
     let first = first?;
-    // For an upgrade, overload matters only if a finding fails the test. Otherwise it cannot affect the verdict.
+    // In an upgrade, an overloaded machine can affect the verdict only if a finding fails the test.
     let matters = second.check != Check::Upgrade || second.findings.iter().any(Finding::fails);
     let overload = explaining_overload(&first.real).and(explaining_overload(&second.real));
     if first.agreement != second.agreement {
@@ -159,7 +159,7 @@ fn repeated(first: Result<RealRun, String>, second: RealRun) -> Result<RealRun, 
 async fn mark_existing(run: &mut RealRun, real: &Model, runner: &mut Runner<'_>) {
     let has_news = run.check == Check::Rollout && run.agreement == Agreement::RealFails;
     let Some((old, index)) = predecessor(real, run.workload).filter(|_| has_news) else { return };
-    // If the old version fails to run, there is nothing to compare with. The findings then stay new.
+    // If the old version fails to run, there is nothing to compare with. The findings then keep the status `New`.
     let Ok(observation) = run_alone(old, run.check, index, Purpose::Verification, runner).await else { return };
     let mut behaviors = vec![Behavior::default(); old.workloads.len()];
     behaviors[index].add(run.check, observation);
@@ -172,7 +172,7 @@ async fn mark_existing(run: &mut RealRun, real: &Model, runner: &mut Runner<'_>)
     }
 }
 
-/// Repeats each failed real rollout with its verified fixes applied, and withholds the fixes that do not work.
+/// Repeats each failed real rollout with its verified fixes applied. A fix that does not work stops being verified.
 pub async fn confirm_fixes(target: &mut TargetOutcome, options: &Options, runner: &mut Runner<'_>) {
     let TargetOutcome { model, findings, real_runs, .. } = target;
     let is_applied = |run: &RealRun, finding: &Finding| {
@@ -209,7 +209,7 @@ pub async fn confirm_fixes(target: &mut TargetOutcome, options: &Options, runner
 }
 
 /// Returns the [`Symptom`] (measurable effect) to count in a real run. A real proxy does not name the container that it
-/// failed to reach. A symptom about one container therefore becomes a count of all failed requests.
+/// failed to reach. So instead of the failures caused by one container, count all failed requests.
 const fn real_symptom(symptom: Symptom) -> Symptom {
     match symptom {
         Symptom::Lost(CauseKind::ContainerEnded | CauseKind::ContainerLate)

@@ -1,5 +1,5 @@
 //! Squall guesses facts about a workload, such as whether it has users, and a wrong guess can hide a failure. This
-//! module assumes the opposite of each such guess, and runs the checks again.
+//! module assumes that these guesses are wrong, and runs the checks again.
 
 use squall_manifest_model::Model;
 
@@ -11,10 +11,10 @@ use crate::plan::Setup;
 use crate::runner::{Purpose, Runner};
 use crate::schedule::{self, Subject, merge};
 
-/// Tests workloads again with each lenient guess reversed, and records the errors.
+/// Records the errors that each workload would have if Squall's lenient guesses were wrong.
 ///
-/// A guess is *lenient* if it exempts a workload from requests, checks or rules. These runs only produce a note, so
-/// their warnings do not affect the verdict.
+/// A guess is *lenient* if it exempts a workload from requests, checks or rules. The recorded errors are reported only
+/// as a note. Problems of the test cluster are ignored here, so that these runs cannot affect the verdict.
 pub async fn test_opposites(targets: &mut [TargetOutcome], options: &Options, runner: &mut Runner<'_>) {
     let mut opposites = Vec::new();
     for (index, TargetOutcome { model, .. }) in

@@ -41,15 +41,15 @@ pub async fn measure(model: &mut Model, options: &Options, runner: &mut Runner<'
         }
     }
     warnings.splice(0..0, excused_hook(model).into_iter().chain(own));
-    // If the cluster runs in real time anyway, simulating the containers saves no time, so use the real containers.
+    // Simulated containers save no time on a cluster that runs in real time, so use the real containers there.
     if backend(model, options) == Backend::Processes {
         *model = model.with_real_containers();
     }
     warnings
 }
 
-/// If the upgrade runs a real Job or hook, adds the unchanged workloads to the test. A migration can break a workload
-/// whose manifests stay the same.
+/// If the upgrade runs a Job or a deploy hook with its real image, adds the unchanged workloads to the test. A
+/// migration can break a workload whose manifests stay the same.
 fn include_workloads_beside_tasks(model: &mut Model) {
     let has_task =
         model.old_version().is_some() && Task::all(model).any(|task| task.is_real() && task.stage().is_some());
@@ -100,7 +100,7 @@ async fn measure_version(model: &mut Model, version: &str, runner: &mut Runner<'
     model.failed_jobs = results.failed_jobs;
     let failed = model.workloads.iter().filter(|workload| matches!(workload.measurement, Some(Err(_))));
     // A workload that did not start needs either a finding or a warning. A failed hook produces a finding only in the
-    // new version, so in the old version it needs the warning.
+    // new version. If a hook of the old version fails, warn instead.
     let is_reported = |workload| {
         explains_failed_start(model, workload) && (version.is_empty() || blame::failed_hook(model).is_none())
     };

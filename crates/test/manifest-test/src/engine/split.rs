@@ -8,7 +8,8 @@ use std::collections::BinaryHeap;
 
 use squall_manifest_model::Model;
 
-/// A wave is full once it has this many workloads. Smaller waves would leave CPUs idle between their stages.
+/// A wave is full once it has this many workloads. Smaller waves would leave CPUs idle, because each stage of the test
+/// waits for the previous stage to finish.
 const WAVE_WORKLOADS: usize = 8;
 
 /// Returns how many of a target's workloads are tested. This number serves as an estimate of the test time.

@@ -64,8 +64,9 @@ fn failing_example_of_each_rule_triggers_the_rule() {
     }
 }
 
-/// The examples of these rules fail only in a simulation, which this test does not run. Other tests simulate the files
-/// in each rule's `cases` directory. This test checks that each example is one of the failing cases there.
+/// The examples for rules of the `application` check fail only in a simulation, which this test does not run. Other
+/// tests simulate the files in each rule's `cases` directory. This test checks that each example is one of the failing
+/// cases there.
 #[test]
 fn failing_example_of_each_rule_about_applications_is_a_failing_case() {
     for &rule in Rule::ALL.iter().filter(|rule| rule.checks.contains(&Check::Application)) {

@@ -37,7 +37,7 @@ pub struct Chart<'a> {
 }
 
 impl<'a> Chart<'a> {
-    /// Looks for the values of all fixes.
+    /// Searches for the chart values that produce each fix.
     pub async fn search(model: &'a Model, input: &'a ChartInput, fixes: &'a [VerifiedFix<'a>], files: &Files) -> Self {
         let destination = Destination::of(input, files);
         let mut chart = Self {
@@ -154,8 +154,8 @@ impl Translator for Chart<'_> {
             changes.push(self.defaults.changes(&overrides(&shared)?, files)?);
         }
         if !own.is_empty() {
-            // A list in the user's values replaces the chart's default list. The user's list must therefore repeat the
-            // items that the shared fixes add to the default list.
+            // A list in the user's values replaces the chart's default list. If a fix adds items to the default list,
+            // the user's list must repeat those items.
             let own = if overlap(&overrides(&own)?, &overrides(&shared)?) { &fixes } else { &own };
             changes.push(self.destination.changes(&overrides(own)?, files)?);
         }
