@@ -1,8 +1,8 @@
 //! The objects that were read from a cluster.
 //!
 //! A lookup never waits for the cluster. If the snapshot has no answer, it returns `None` and records the query. The
-//! `reader` module then sends the recorded queries, and runs the analysis again. So a diagnosis reads only what its own
-//! chain of causes needs.
+//! `reader` module then sends the recorded queries, and runs the diagnosis again. In this way, a diagnosis reads only
+//! the objects that it needs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
@@ -95,12 +95,13 @@ pub(crate) struct ServedKind {
 #[derive(Debug, Default)]
 pub(crate) struct Listing {
     objects: Vec<Object>,
-    /// Positions in `objects`, by the UID of each owner. Events are indexed by the object that they describe.
+    /// Maps an owner's UID to the positions of its children in `objects`. An event counts as a child of the object that
+    /// it describes.
     by_parent: BTreeMap<String, Vec<usize>>,
 }
 
 impl Snapshot {
-    /// Returns each object that was read, once. Secrets are never included.
+    /// Returns the objects that were read, without duplicates. Secrets are never included.
     pub fn objects(&self) -> impl Iterator<Item = &Object> {
         let mut seen = BTreeSet::new();
         let all = self.responses.values().filter_map(Response::listing).flat_map(|listing| &listing.objects);

@@ -1,4 +1,4 @@
-//! Selects the objects to examine when no object is named.
+//! Selects the objects that `squall why` examines when the user names none.
 
 use std::collections::BTreeSet;
 
@@ -86,8 +86,8 @@ pub fn custom_objects<'a>(snapshot: &'a Snapshot, namespace: &str) -> Vec<&'a Ob
     let kinds = snapshot.custom_kinds().iter().map(|served| served.kind);
     let kinds = kinds.filter(|kind| namespace.is_empty() || kind.info().is_namespaced());
     let mut objects: Vec<&Object> = kinds.filter_map(|kind| snapshot.list(kind, namespace)).flatten().collect();
-    // Skip an object if its owner is in this list too. Only the owner's status shows whether a failure matters, because
-    // controllers keep failed objects as history. Argo does so with AnalysisRuns.
+    // Skip an object if its owner is in this list too. Controllers keep failed objects as history, as Argo does with
+    // AnalysisRuns. Only the owner's status shows whether the failure still matters.
     let owners: BTreeSet<&str> = objects.iter().map(|object| object.meta().uid.as_str()).collect();
     objects.retain(|object| {
         object.meta().deletion_timestamp.is_some()

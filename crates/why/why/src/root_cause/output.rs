@@ -37,8 +37,8 @@ pub fn known_cause(workload: &Workload<'_>, pod: &Pod, log: Option<&Log>) -> Opt
     })
 }
 
-/// Adds a fatal error from the log as the cause of `own`, the pod's diagnosis so far. If a probe fails after such an
-/// error, the probe itself is not at fault.
+/// Searches the log for a fatal error, and adds it as the cause of `own`, the pod's diagnosis so far. If a probe fails
+/// after a fatal error, the probe itself is not at fault.
 pub fn with_fatal_error(pod: &Pod, mut own: Finding) -> Finding {
     let Some(log) = &own.log else { return own };
     let is_fatal = |line: &&str| {
@@ -70,8 +70,8 @@ fn missing_permission(workload: &Workload<'_>, pod: &Pod, line: &str) -> Option<
     Some(finding.advise("if the app should have this permission, add it to the role of its service account"))
 }
 
-/// Recognizes a pod that waits for the endpoints of its own Service. A failed lookup counts too, because a headless
-/// Service has no DNS records until one of its pods is ready.
+/// Recognizes a pod that waits for the endpoints of its own Service. The wait can also show as a failed DNS lookup,
+/// because a headless Service has no DNS records until one of its pods is ready.
 fn own_service(workload: &Workload<'_>, pod: &Pod, line: &str) -> Option<Finding> {
     let lacks_endpoints = mentions(line, &["no endpoints", "no ready endpoints", "waiting for endpoints"]);
     let fails_lookup = mentions(line, &["no such host", "unknownhost", "nxdomain", "not known", "enotfound"]);
@@ -96,8 +96,8 @@ fn own_service(workload: &Workload<'_>, pod: &Pod, line: &str) -> Option<Finding
     Some(finding.so(Target::of(pod), "is not ready until this Service has endpoints").remedies([publish]))
 }
 
-/// Recognizes an app that mistakes a service link for its own setting. For each Service in the namespace, the kubelet
-/// sets a variable like `WEB_PORT=tcp://10.96.0.7:80`.
+/// Recognizes an app that mistakes a service link for its own setting. A service link is a variable like
+/// `WEB_PORT=tcp://10.96.0.7:80`, which the kubelet sets for each Service in the namespace.
 fn service_link(workload: &Workload<'_>, pod: &Pod, line: &str) -> Option<Finding> {
     let is_about_value = pod.spec.enable_service_links != Some(false)
         && !mentions(line, &["connect", "refused", "timeout", "timed out"]);

@@ -19,7 +19,7 @@ const ABSENCE: [&str; 8] =
 /// The maximum number of variables and mounts that a finding lists.
 const MAX_INPUTS: usize = 4;
 
-/// Compares a crashing container with its working peers, and adds the differences to the diagnosis `own`.
+/// Compares a crashing container with working ones. Adds the differences to `own`, the pod's diagnosis so far.
 pub fn with_difference(workload: &Workload<'_>, pod: &Pod, container: &Container, own: Finding) -> Finding {
     let (inputs, node) = (missing_inputs(workload, container, &own), only_node(workload, pod, &own));
     own.because(inputs).also(node)
@@ -59,8 +59,8 @@ fn inputs(container: &Container) -> BTreeSet<String> {
         .collect()
 }
 
-/// Recognizes a revision that fails on only one node. StatefulSets are skipped, because the cause may be the member's
-/// data and not its node.
+/// Recognizes a revision that fails on only one node. StatefulSets are skipped, because the cause may be the pod's data
+/// and not its node.
 fn only_node(workload: &Workload<'_>, pod: &Pod, own: &Finding) -> Option<Finding> {
     let peers = || workload.active_pods().filter(|it| workload.is_old(it) == workload.is_old(pod));
     let node = &pod.spec.node_name;

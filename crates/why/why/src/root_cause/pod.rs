@@ -15,7 +15,7 @@ use crate::snapshot::{Log, Query, Response, Snapshot};
 use crate::symptom::{container_statuses, is_node_ready};
 use crate::text::{format_duration, trimmed};
 
-/// Diagnoses a pod that is unready or is being deleted. The pod is the last link of the chain.
+/// Diagnoses a pod that is unready or is being deleted. The returned chain of causes ends at the pod.
 pub fn diagnose(workload: &Workload<'_>, pod: &Pod) -> Finding {
     let snapshot = workload.snapshot;
     if pod.metadata.deletion_timestamp.is_some() {
@@ -56,8 +56,8 @@ pub fn diagnose(workload: &Workload<'_>, pod: &Pod) -> Finding {
     connection::follow(workload, pod, own)
 }
 
-/// Returns whether the kubelet is alive and reports a failing container in `pod`. Such a pod may be the reason why its
-/// node is unready. An example is a broken network plugin.
+/// Returns whether the kubelet is alive and reports a failing container in `pod`. A failing pod, such as a network
+/// plugin, may be the reason why its node is unready.
 pub fn reports_failure(workload: &Workload<'_>, pod: &Pod) -> bool {
     let mut conditions =
         workload.snapshot.node(&pod.spec.node_name).into_iter().flat_map(|node| &node.status.conditions);
@@ -232,8 +232,8 @@ fn starting(workload: &Workload<'_>, pod: &Pod) -> Finding {
     let current = events
         .iter()
         .take_while(|event| !matches!(event.reason.as_str(), "Pulling" | "Pulled" | "Created" | "Started"));
-    // Squall's kubelet is an exception: it may pull before the volumes are attached. A failed attachment therefore
-    // counts until a later attachment succeeds.
+    // Squall's kubelet is an exception: it may pull before the volumes are attached. So keep the warning about a failed
+    // attachment until a later attachment succeeds.
     let last_attachment =
         events.iter().find(|event| event.reason.ends_with("AttachVolume") || event.reason == "Started");
     let current = current.chain(last_attachment);

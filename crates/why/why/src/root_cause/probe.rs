@@ -26,7 +26,7 @@ pub fn unready(workload: &Workload<'_>, pod: &Pod, container: &Container, status
         if is_starting { ("Startup", &container.startup_probe) } else { ("Readiness", &container.readiness_probe) };
     let since = status.state.running.as_ref().map(|running| running.started_at).unwrap_or_default().timestamp();
     let delay = i64::from(probe.as_ref().map_or(0, |probe| probe.initial_delay_seconds));
-    // A startup probe never counts as overdue here. If it fails for too long, the kubelet restarts the container.
+    // Set no time limit for a startup probe. If it fails for too long, the kubelet restarts the container.
     let has_failed_for = |seconds| !is_starting && workload.has_elapsed(pod, since, delay.saturating_add(seconds));
     let is_overdue = has_failed_for(workload.allowed_seconds());
     let event = last_failure(workload, pod, container, kind);
@@ -94,7 +94,7 @@ pub fn killed(workload: &Workload<'_>, pod: &Pod, container: &Container, log: Op
     Some(finding.advise("correct the probe, or the endpoint that it checks"))
 }
 
-/// Proposes to recreate a Deployment's stateless pod. Returns `None` if no pod of the newest revision is ready.
+/// Proposes to recreate a Deployment's stateless pod, if another pod of the newest revision is ready.
 fn replace_odd_pod(workload: &Workload<'_>, pod: &Pod) -> Option<Remedy> {
     let others_work = workload.active_pods().any(|other| !workload.is_old(other) && is_pod_ready(other));
     (others_work && matches!(workload.controller, Controller::Deployment(_)) && drain::is_stateless(pod))
@@ -145,7 +145,7 @@ impl Failure<'_> {
         mentions(self.message, phrases)
     }
 
-    /// Proposes the previous revision's probes. This applies if they checked something else on the same image.
+    /// Proposes to restore the previous revision's probes, if the failing check is new but the image is unchanged.
     fn restore(&self) -> Option<Remedy> {
         let old =
             self.workload.previous_container(&self.container.name).filter(|old| old.image == self.container.image)?;

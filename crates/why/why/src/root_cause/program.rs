@@ -49,7 +49,7 @@ pub fn profile(workload: &Workload<'_>, pod: &Pod, container: &Container) -> Opt
     snapshot.unanswered().is_empty().then(|| profiler(&request))?
 }
 
-/// Checks a failing container with the rules of `squall test`, and adds their results to the diagnosis `own`.
+/// Checks a failing container with the rules of `squall test`. Adds the results to `own`, the pod's diagnosis so far.
 pub fn with_concerns(workload: &Workload<'_>, pod: &Pod, own: Finding) -> Finding {
     let Some(container) = suspect(pod, &own) else { return own };
     let Some(profile) = profile(workload, pod, container) else { return own };

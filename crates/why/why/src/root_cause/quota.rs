@@ -42,7 +42,7 @@ impl Line {
     }
 }
 
-/// Returns `None` if no quota caused the rejection.
+/// Diagnoses `rejection`, the error from creating a pod. Returns `None` if no quota caused it.
 pub fn diagnose(workload: &Workload<'_>, rejection: &str) -> Option<Finding> {
     if let Some(scopes) = between(rejection, "insufficient quota to match these scopes: ", "\n") {
         let namespace = Target::new(Kind::Namespace, "", &workload.meta().namespace);
@@ -124,7 +124,7 @@ fn usage(spec: &PodSpec, resource: &str) -> Option<Milli> {
     }
 }
 
-/// Raises the quota so that all replicas fit. During a rollout, it also makes room for one surge pod.
+/// Proposes to raise the quota so that all replicas fit, plus one surge pod during a rollout.
 fn raise(workload: &Workload<'_>, quota: Target, lines: &[Line]) -> Remedy {
     let pods = workload.desired.saturating_add(workload.old_pods().next().is_some().into());
     let needed = lines.iter().map(|line| (line, line.usage_with(pods).max(line.used.plus(line.each))));
@@ -174,8 +174,8 @@ fn unspecified(workload: &Workload<'_>, target: Target, quota: &ResourceQuota, d
         .advise("a LimitRange can set defaults for all containers of the namespace, including injected ones")
 }
 
-/// Returns a modest request or limit for one container. If possible, the amount is at most the remaining quota divided
-/// by `shares`.
+/// Returns a modest request or limit for one container. If possible, the amount is small enough that `shares`
+/// containers fit in the remaining quota.
 fn guess(quota: &ResourceQuota, resource: &str, shares: i128) -> Milli {
     let (unit, request, limit) = if resource.ends_with("cpu") { (1, 100, 500) } else { (MEBIBYTE, 128, 512) };
     let usual = if resource.starts_with("limits.") { limit } else { request };

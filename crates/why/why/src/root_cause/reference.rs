@@ -1,4 +1,4 @@
-//! Follows references to other objects. They come from messages, log lines and the fields of custom objects.
+//! Diagnoses the objects that are named in messages, log lines and the fields of custom objects.
 
 use std::collections::BTreeSet;
 
@@ -77,7 +77,7 @@ pub fn named_in(snapshot: &Snapshot, namespace: &str, text: &str) -> BTreeSet<Ta
     targets.take(MAX_FOLLOWED).collect()
 }
 
-/// Reports the newest warning event of an object, and follows its message.
+/// Reports the newest warning event of an object. If the warning names a blocked object, adds that as the cause.
 pub fn last_warning(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     let meta = object.meta();
     let grace = meta.deletion_grace_period_seconds.unwrap_or(0);
@@ -159,7 +159,7 @@ pub fn missing(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     Some(absent(snapshot, missed.find(|target| snapshot.find(target) == Some(None))?))
 }
 
-/// Finds a custom object whose spec names `object`. Many finalizers wait until no such reference is left.
+/// Finds a custom object whose spec names `object`. Many finalizers wait until nothing refers to their object.
 ///
 /// Searches the API group of `object`, and the groups that share a word with `finalizer`.
 pub fn user(snapshot: &Snapshot, object: &Object, finalizer: &str) -> Option<Finding> {
@@ -198,8 +198,8 @@ fn in_fields(snapshot: &Snapshot, object: &Object, parts: &[&str]) -> Vec<Target
             }
             (None, Value::String(name)) if field.ends_with("Name") => {
                 let kind = snapshot.kind(&field.trim_start_matches("bound").trim_end_matches("Name").to_lowercase());
-                // Ignore fields like `secretName` and `roleName`. They often name a future object, or something outside
-                // the cluster.
+                // Ignore fields like `secretName` and `roleName`. They often name an object that is yet to be created,
+                // or something outside the cluster.
                 let is_input = mentions(field, &["nodename", "accountname", "classname", "claimname"]);
                 let kind = kind
                     .filter(|it| *it != object.kind() && (is_input || it.info().group == object.kind().info().group));

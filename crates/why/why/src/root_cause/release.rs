@@ -15,7 +15,7 @@ use crate::text::mentions;
 pub const HOOK: &str = "helm.sh/hook";
 /// The default of Helm's `--timeout`.
 pub const TIMEOUT_SECONDS: i64 = 300;
-/// What an app logs while it lacks its migration or other setup.
+/// Phrases that an app logs while it waits for a database migration or other setup.
 const SETUP_PHRASES: [&str; 7] =
     ["migrat", "schema", "not initialized", "does not exist", "doesn't exist", "not up to date", "waiting for"];
 const CLOCK_SKEW_SECONDS: i64 = 60;
@@ -58,8 +58,8 @@ pub fn diagnose(snapshot: &Snapshot, release: &Object, namespace: &str) -> Findi
     };
     objects.retain(belongs);
     if let Some(record) = record.filter(|_| status.starts_with("pending")) {
-        // Skip the hooks of earlier operations, which Helm does not wait for. Such hooks are older than the release's
-        // Secret. The apiserver rounds the Secret's age down, so keep hooks of up to twice that age.
+        // Skip the hooks of earlier operations, which Helm does not wait for. They are older than the Secret in which
+        // Helm records this revision. The apiserver rounds that Secret's age down, so allow twice the age.
         let limit = snapshot.age(record.secret).saturating_mul(2).saturating_add(CLOCK_SKEW_SECONDS);
         objects.retain(|it| {
             !it.meta().annotations.contains_key(HOOK)
@@ -105,7 +105,7 @@ fn in_other_namespaces<'a>(snapshot: &'a Snapshot, namespace: &str) -> Vec<&'a O
     all.filter(|it| it.meta().namespace != namespace && is_from_here(it)).collect()
 }
 
-/// Checks whether the previous revision failed recently. That is the case after an `--atomic` rollback.
+/// Reports that the previous revision failed recently, as it has after an `--atomic` rollback.
 fn rolled_back(snapshot: &Snapshot, release: &Object, record: &Record<'_>) -> Option<Finding> {
     let (meta, before) = (release.meta(), record.revision.saturating_sub(1));
     let failed = (snapshot.age(record.secret) < RECENT_SECONDS && before > 0)
@@ -188,7 +188,7 @@ fn member(snapshot: &Snapshot, object: &Object, status: &str) -> Option<Finding>
     Some(finding.advise("add before-hook-creation to the hook's helm.sh/hook-delete-policy"))
 }
 
-/// Describes an object that is not blocked now, but may have made an operation fail.
+/// Describes an object that is not blocked now, but may have made a Helm operation fail.
 fn suspect(snapshot: &Snapshot, object: &Object, record: &Record<'_>) -> Option<Finding> {
     let is_job = object.kind().info().kind == "Job";
     let message = match object.meta().annotations.get(HOOK) {
@@ -299,8 +299,9 @@ fn unblocked(snapshot: &Snapshot, release: &Object, record: &Record<'_>) -> Find
         .only_if(snapshot.age(secret) > TIMEOUT_SECONDS)
 }
 
-/// Drops the remedies that conflict with a release tool such as Helm: rollbacks, and the creation of objects. The tool
-/// would mistake a rollback for a successful release. It would also fail on an object that it did not create.
+/// Drops the remedies that conflict with a release tool such as Helm: those that roll back a workload or create an
+/// object. The tool would mistake the rollback for a successful release, and would fail on an object that it did not
+/// create.
 pub fn managed(mut finding: Finding) -> Finding {
     let conflicts =
         |remedy: &Remedy| remedy.actions.iter().any(|it| matches!(it, Action::Create { .. } | Action::Undo { .. }));
@@ -311,7 +312,7 @@ pub fn managed(mut finding: Finding) -> Finding {
     finding
 }
 
-/// If `workload` is a hook or belongs to a Helm release, adds the relevant caveats and advice to `finding`.
+/// Adds caveats and advice to `finding` if `workload` is a Helm or Argo CD hook, or belongs to a Helm release.
 pub fn with_role(snapshot: &Snapshot, workload: &Object, mut finding: Finding) -> Finding {
     let annotations = &workload.meta().annotations;
     let hook = [("Argo CD", "argocd.argoproj.io/hook"), ("Helm", HOOK)];
@@ -327,8 +328,8 @@ pub fn with_role(snapshot: &Snapshot, workload: &Object, mut finding: Finding) -
         }
         return finding;
     };
-    // A simulation cannot reproduce a blocked hook. The cluster does not yet have the objects that the release applies
-    // after the hook.
+    // A simulated copy of the cluster cannot reproduce a blocked hook. The copy would lack the objects that the release
+    // applies after the hook.
     let finding = finding.external();
     let role = format!("is a {events} hook of {tool}");
     let is_early = ["pre-install", "pre-upgrade", "PreSync"].iter().any(|event| events.contains(event));

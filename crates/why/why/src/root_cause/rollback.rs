@@ -32,7 +32,7 @@ impl Workload<'_> {
         let is_usable = |revision: &Revision| {
             revision.ready_pods > 0 || (revision.pods == 0 && revision.template.spec != self.template.spec)
         };
-        // If the newest revision has replaced all pods and some of them work, the revision is not the problem.
+        // If the newest revision works, it is not the problem. Then go back only to a revision with ready pods.
         let works = self.completed_long_ago() || self.active_pods().any(|pod| !self.is_old(pod) && is_pod_ready(pod));
         let best = self.earlier_revisions().into_iter().filter(is_usable);
         best.max_by_key(|revision| (revision.ready_pods, revision.number)).filter(|best| best.ready_pods > 0 || !works)

@@ -11,11 +11,11 @@ use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::snapshot::{Snapshot, typed};
 
-/// The annotations that the client keeps on the new controller until the update is finished.
+/// The annotations that the client keeps on the new ReplicationController until the update is finished.
 const SOURCE: &str = "kubectl.kubernetes.io/update-source-id";
 const DESIRED: &str = "kubectl.kubernetes.io/desired-replicas";
 
-/// Diagnoses the old or the new controller of an unfinished update.
+/// Diagnoses the old or the new ReplicationController of an unfinished update.
 pub fn diagnose(snapshot: &Snapshot, asked: &ReplicationController) -> Option<Finding> {
     let namespace = &asked.metadata.namespace;
     let source = |object: &Object| Some(object.meta().annotations.get(SOURCE)?.split(':').next()?.to_owned());

@@ -1,8 +1,9 @@
 //! Diagnoses a pod that has no node.
 //!
-//! The scheduler's message only counts nodes. `fit` therefore evaluates the scheduler's filters again, to name the node
-//! and the pod that are in the way. `scheduling_cause` selects and describes the obstacle. `scheduling_edits` proposes
-//! changes of the template, and `scheduling_remedies` keeps the changes that make the pods fit.
+//! The scheduler's message gives only numbers of nodes, and no names. The `fit` module therefore evaluates the
+//! scheduler's filters again, to name the node and the pod that are in the way. `scheduling_cause` selects and
+//! describes the obstacle. `scheduling_edits` proposes changes of the template, and `scheduling_remedies` keeps the
+//! changes that make the pods fit.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +31,7 @@ const DEFAULT_SCHEDULER: &str = "default-scheduler";
 const REACTION_SECONDS: i64 = 60;
 /// The default `--max-node-provision-time` of the Cluster Autoscaler.
 const PROVISIONING_SECONDS: i64 = 900;
-/// If there are more candidate nodes than this, only the pods of the first node are read.
+/// If more nodes than this could take the pod, only the pods on the first of these nodes are read.
 const MAX_NODES_TO_READ: usize = 8;
 
 /// Diagnoses a pod that has no node.
@@ -125,7 +126,7 @@ fn is_in_cloud(node: &Node) -> bool {
 
 /// Reads the objects that determine where `pod` fits. They include the pods selected by its affinity and spread rules.
 ///
-/// The pods on the candidate nodes are read only if the scheduler's `message` blames them. Such a message mentions
+/// The other pods on a node are read only if they may be in the way, that is, if the scheduler's `message` mentions
 /// resources, host ports or the anti-affinity of existing pods.
 fn read_cluster<'a>(workload: &Workload<'a>, pod: &'a Pod, nodes: Vec<&'a Node>, message: &str) -> Cluster<'a> {
     let snapshot = workload.snapshot;

@@ -15,7 +15,7 @@ use crate::text::mentions;
 
 /// The sizes to try for requests that do not fit, as percentages.
 const REQUEST_STEPS: [i128; 8] = [90, 75, 50, 33, 25, 10, 5, 1];
-/// Requests are lowered below this percentage only if there is evidence that they are a mistake.
+/// Requests are lowered below this percentage only if they exceed what any node has, and so are probably a mistake.
 const MODERATE_PERCENT: i128 = 50;
 /// Bounds the work for a workload with an absurd number of replicas.
 const MAX_PLACED: i32 = 5000;
@@ -47,8 +47,8 @@ pub fn that_fit(workload: &Workload<'_>, fit: &Fit<'_>) -> Vec<Remedy> {
     );
     found.push(workload.recreate().filter(|_| lacks_only_surge));
     found.push(trial.lower_requests());
-    // Do not relax the node requirements of pods that keep data on their node, because they must stay there. Also skip
-    // pods that tolerate a node's taints, because they could then land on that reserved node.
+    // Keep the node requirements of pods with data on their node, because these pods must stay there. Also keep them if
+    // the pods tolerate a node's taints, because the pods could otherwise land on that reserved node.
     let tolerates_reserved = nodes
         .iter()
         .any(|node| !node.spec.taints.is_empty() && taints::untolerated(&fit.pod.spec, node).next().is_none());
@@ -59,8 +59,8 @@ pub fn that_fit(workload: &Workload<'_>, fit: &Fit<'_>) -> Vec<Remedy> {
     found.into_iter().flatten().collect()
 }
 
-/// Adds the remedies that the scheduler's message suggests. This is the fallback if the nodes or their pods cannot be
-/// read.
+/// Adds the remedies that the scheduler's message suggests. This is the fallback if no obstacle was found, for example
+/// because the nodes or their pods cannot be read.
 pub fn by_message(workload: &Workload<'_>, message: &str, mut finding: Finding) -> Finding {
     let says = |phrases: &[&str]| mentions(message, phrases);
     let edit = |phrase, edit| says(&[phrase]).then(|| remedy(workload, edit)).flatten();
@@ -160,8 +160,8 @@ impl Trial<'_> {
         }
         match &workload.controller {
             Controller::Deployment(_) => Some(workload.stop_old_pod_first().into_iter().fold(remedy, Remedy::and)),
-            // A StatefulSet replaces no running pod while another pod is pending. The remedy must therefore delete a
-            // running pod.
+            // The edited pod fits only after an old pod has gone. A StatefulSet replaces no running pod while another
+            // pod is pending, so the remedy must delete a running pod.
             Controller::StatefulSet(set) => {
                 let running = workload.active_pods().filter(|pod| !pod.spec.node_name.is_empty()).last()?;
                 let restart = super::stateful_set::replace_pods(set, &[running]);

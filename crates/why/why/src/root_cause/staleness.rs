@@ -20,7 +20,7 @@ use crate::text::{counted, mentions};
 const WAITS: [&str; 6] = ["not ready", "notready", "waiting", "not found", "in progress", "health check"];
 const CHECK_CONTROLLER: &str = "if this lasts, check that the controller-manager runs, and restart it";
 
-/// Diagnoses a custom object with an outdated `message`. The message reports a wait, but all awaited objects are ready.
+/// Diagnoses a custom object whose status `message` says that it waits for objects that are already ready.
 pub fn of_custom(snapshot: &Snapshot, object: &Object, message: &str) -> Option<Finding> {
     if !mentions(message, &WAITS) || super::gitops::is_remote(&object.to_json()) {
         return None;
@@ -68,7 +68,7 @@ pub fn of_cron_job(snapshot: &Snapshot, cron_job: &CronJob) -> Option<Finding> {
     })
 }
 
-/// Diagnoses a budget that counts too few of its ready `pods`. With the right count, it would allow an eviction.
+/// Diagnoses a PodDisruptionBudget that blocks evictions only because its status counts too few of its ready `pods`.
 pub fn of_budget(budget: &PodDisruptionBudget, pods: &[Object]) -> Option<Finding> {
     let status = &budget.status;
     let ready = count(pods.iter().filter_map(as_pod).filter(|pod| is_pod_ready(pod) && is_pod_active(pod)));

@@ -15,7 +15,7 @@ use crate::remedy::{Action, Remedy, Target};
 use crate::symptom::{ordinal, urgency};
 use crate::text::{counted, mentions};
 
-/// What clustered programs print while they wait for their other members.
+/// Phrases that a member of a clustered program, such as a database, logs while it waits for the other members.
 const PEER_PHRASES: [&str; 10] = [
     "for cluster",
     "quorum",
@@ -62,7 +62,8 @@ pub fn diagnose(workload: &Workload<'_>, set: &StatefulSet) -> Finding {
         let remedies = std::mem::take(&mut cause.remedies);
         let for_peers = peer_remedy(workload, set, &cause);
         if for_peers.is_some() {
-            // Drop the advice about the probe and the log. Their errors only mean that the member waits for its peers.
+            // Drop the advice to correct the probe or the logged error. The member fails only because it waits for its
+            // peers.
             cause.advice.clear();
         }
         cause = cause.remedies(for_peers).remedies(remedies);
@@ -174,7 +175,7 @@ fn name_conflict(workload: &Workload<'_>, set: &StatefulSet) -> Option<Finding> 
     if owner.is_some_and(|owner| owner.uid == set.metadata.uid) {
         return None;
     }
-    // Only a pod that a StatefulSet created may be adopted. Any other pod could be unrelated.
+    // Propose adoption only for a pod that a StatefulSet created. Any other pod could be unrelated.
     let was_member = owner.is_none() && other.meta().labels.contains_key("statefulset.kubernetes.io/pod-name");
     let relabel = Action::merge(other, json!({"metadata": {"labels": workload.template.metadata.labels}}));
     let adopt = Remedy::new("restore the pod's labels, so that the StatefulSet adopts it", [relabel])

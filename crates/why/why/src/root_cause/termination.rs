@@ -114,7 +114,7 @@ pub fn is_silent(node: &Node) -> bool {
     node.status.conditions.iter().any(|condition| condition.r#type == "Ready" && condition.status == "Unknown")
 }
 
-/// Returns whether a node has been silent for longer than a restart takes.
+/// Returns whether a node's kubelet has not reported for longer than a restart takes.
 pub fn is_lost(snapshot: &Snapshot, name: &str) -> bool {
     snapshot.node(name).is_some_and(is_silent) && dead_node(snapshot, name).outlook == Outlook::Stuck
 }

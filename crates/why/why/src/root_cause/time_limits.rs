@@ -1,8 +1,8 @@
 //! The time limits that several modules share.
 
-/// How long a missing dependency, such as a ConfigMap, is tolerated. It may be applied just after its workload.
+/// How long a dependency, such as a ConfigMap, may be missing. It is sometimes applied just after its workload.
 pub const APPLY_SECONDS: i64 = 20;
-/// How long an error is tolerated while the kubelet retries. An example is a failed mount.
+/// How long an operation that is retried, such as a mount, may keep failing before it counts as stuck.
 pub const RETRY_SECONDS: i64 = 180;
 /// How long a warning or a restart counts as recent.
 pub const RECENT_SECONDS: i64 = 600;

@@ -75,8 +75,8 @@ pub fn blocking(snapshot: &Snapshot, object: &Object, write: Write) -> Option<Fi
     graph::worst(matching.filter_map(|webhook| webhook.outage(snapshot)))
 }
 
-/// Finds a webhook or an admission policy that applies to `write`, and so may reject it. A rejection cannot be
-/// confirmed without sending the write.
+/// Finds a webhook or an admission policy that applies to `write`, and so may reject it. Only sending the write would
+/// show whether it is rejected.
 pub fn judging(snapshot: &Snapshot, object: &Object, write: Write) -> Option<Finding> {
     let webhook = all(snapshot).find(|webhook| write.matches(snapshot, &webhook.json, object));
     let webhook = webhook.map(|it| (it.configuration, format!("the webhook {}", string(&it.json["name"]))));

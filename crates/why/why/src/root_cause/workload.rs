@@ -172,8 +172,8 @@ impl<'a> Workload<'a> {
         deadline.filter(|seconds| *seconds < i32::MAX.into()).unwrap_or(DEFAULT_UNREADY_SECONDS)
     }
 
-    /// Returns whether `seconds` have passed after `since`, on the clock of the pod's node. That clock may run fast in
-    /// a Squall cluster.
+    /// Returns whether `seconds` have passed after `since`, on the clock of the pod's node. In a Squall cluster, that
+    /// clock may run faster than real time.
     pub fn has_elapsed(&self, pod: &Pod, since: Timestamp, seconds: i64) -> bool {
         let elapsed = self.snapshot.now.duration_since(since);
         !elapsed.is_negative() && elapsed.unsigned_abs() >= lasts(seconds, self.snapshot.node(&pod.spec.node_name))

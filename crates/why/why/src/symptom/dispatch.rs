@@ -16,8 +16,8 @@ use crate::snapshot::{Snapshot, typed};
 pub fn explain(snapshot: &Snapshot, object: &Object) -> Option<Explanation> {
     let Some(mut facts) = Facts::gather(snapshot, object) else {
         let by_status = explain_with_facts(object, &Facts::default(), snapshot.now)?;
-        // The pods could not be read. Without its pods, every incomplete workload seems to wait for its controller.
-        // Report the failed read instead.
+        // The pods could not be read. With no pods in view, every incomplete workload seems to wait for its controller,
+        // so report the failed read instead.
         if by_status.gate == Some(Reason::Controller) {
             let message = "is not complete, and the objects that it owns could not be read";
             return Some(

@@ -25,9 +25,11 @@ pub struct Facts {
     /// The pods that the object controls. For a node, these are the pods on the node. For a claim, they are the pods
     /// that use the claim.
     pub pods: Vec<Pod>,
-    /// The events of the blocking pod and its claims. If no pod blocks the object, these are the object's own events.
+    /// The events of the pod that blocks the object, and of unbound claims. If there is no blocking pod and the object
+    /// is held as JSON, such as a Job, its own events are included.
     pub events: Vec<Event>,
-    /// One node of the cluster. It is used to scale time limits, because a Squall cluster's clock may run fast.
+    /// One node of the cluster. It is used to scale time limits, because a Squall node's clock may run faster than real
+    /// time.
     pub node: Option<Node>,
     /// All nodes, if the object is a DaemonSet.
     pub nodes: Vec<Node>,
@@ -108,8 +110,8 @@ impl Facts {
         Some(facts)
     }
 
-    /// Adds the events, storage and node that refine a first explanation. Each request for events makes the apiserver
-    /// scan all events of the namespace. So only one pod's events are read: those of the pod that `first` names.
+    /// Adds the events, storage and node that refine the explanation `first`. Only the pod that `first` names has its
+    /// events read, because each request for events makes the apiserver scan all events of the namespace.
     pub fn add_details(&mut self, snapshot: &Snapshot, object: &Object, first: &Explanation) {
         let meta = object.meta();
         let pod = self.pods.iter().find(|pod| first.pod() == Some(&pod.metadata.name));

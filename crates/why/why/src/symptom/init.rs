@@ -11,7 +11,7 @@ use crate::text::format_duration;
 const MAX_COMMAND_LENGTH: usize = 100;
 
 /// Explains a pod with a running init container. Returns `None` if no init container is running. Sidecars that have
-/// started do not count.
+/// started are ignored.
 pub fn explain_init_container(pod: &Pod, now: Timestamp) -> Option<Explanation> {
     let statuses = &pod.status.init_container_statuses;
     let (container, since) = pod.spec.init_containers.iter().find_map(|container| {

@@ -83,8 +83,8 @@ pub fn explain_pod(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timest
 
 /// Returns a sort key for pods. The pod with the greatest key is the most likely to block its workload.
 ///
-/// An unscheduled pod ranks below a starting pod. The unscheduled pod often just waits for an old pod to free its
-/// resources. That old pod stops once the starting pod is available.
+/// An unscheduled pod ranks below a starting pod, because it often just waits for the starting pod. Once the starting
+/// pod is available, an old pod stops and frees the resources that the unscheduled pod needs.
 pub fn urgency(pod: &Pod) -> impl Ord + use<> {
     let is_failing = |status: &ContainerStatus| {
         let is_starting = |reason: &str| matches!(reason, "ContainerCreating" | "PodInitializing");

@@ -12,9 +12,9 @@ use crate::snapshot::{Snapshot, typed};
 pub struct Storage {
     /// The claims that exist, or `None` if they were not read.
     pub claims: Option<Vec<PersistentVolumeClaim>>,
-    /// The storage classes; `None` if the user may not read them.
+    /// The storage classes, or `None` if they were not needed or could not be read.
     pub classes: Option<Vec<SchemaDefinedObject>>,
-    /// The volumes; `None` if the user may not read them.
+    /// The volumes, or `None` if they were not needed or could not be read.
     pub volumes: Option<Vec<SchemaDefinedObject>>,
 }
 
