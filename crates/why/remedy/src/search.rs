@@ -13,10 +13,11 @@ use crate::judge::{self, Verdict};
 use crate::operation::Operation;
 use crate::trial::{Progress, Simulator};
 
-/// Once there are this many candidates, no more combined fixes are added.
+/// If a fix uncovers another blocker, the search adds candidates that remove both blockers. It stops adding once there
+/// are this many candidates.
 const MAX_CANDIDATES: usize = 24;
-/// These reasons mean that a rollout waits for a component outside the simulation. Even a healthy rollout would wait
-/// forever in the simulation.
+/// These reasons mean that a rollout waits for a component outside the simulation. The simulated rollout would wait
+/// forever, even if the real one is healthy.
 const EXTERNAL_WAITS: [Reason; 5] =
     [Reason::Autoscaler, Reason::Finalizers, Reason::ReadinessGate, Reason::Scheduler, Reason::SchedulingGates];
 const NOT_REPRODUCIBLE: &str =
@@ -29,7 +30,7 @@ pub struct Attempt {
     pub(crate) verdict: Verdict,
 }
 
-/// Tries the remedies of a diagnosis for at most `timeout`. If they cannot be tried, they are returned as unverified,
+/// Tries the candidates of a diagnosis for at most `timeout`. If they cannot be tried, they are returned as unverified,
 /// with the reason.
 pub async fn verify(source: Clients<'_>, diagnosis: &Diagnosis, timeout: Duration) -> Vec<Attempt> {
     let real = Finding::of(diagnosis);
@@ -57,8 +58,8 @@ pub async fn verify(source: Clients<'_>, diagnosis: &Diagnosis, timeout: Duratio
     search.attempts
 }
 
-/// Returns the remedies of a diagnosis as unverified. `reason` explains why they were not tried. If no simulation can
-/// reproduce the cause, that fact replaces `reason`.
+/// Returns the candidates of a diagnosis as unverified. `reason` explains why they were not tried. It is replaced with
+/// `NOT_REPRODUCIBLE` if no simulation can reproduce the cause.
 #[must_use]
 pub fn skip_verification(diagnosis: &Diagnosis, reason: &str) -> Vec<Attempt> {
     unverified(Finding::of(diagnosis).candidates, if diagnosis.is_reproducible { reason } else { NOT_REPRODUCIBLE })
@@ -89,7 +90,7 @@ impl Search {
         if diagnosis.reason != Reason::PodSecurity {
             copy.lift_pod_security();
         }
-        // The simulated copy has no Helm release. If the user asked about a release, diagnose the blocked object in
+        // The simulated cluster has no Helm release. If the user asked about a release, diagnose the blocked object in
         // that release instead.
         let member = diagnosis
             .chain
@@ -107,8 +108,8 @@ impl Search {
             let verdict = judge::verdict(&copy, &candidate, &baseline, &outcome);
             let is_found = match verdict {
                 Verdict::Verified { .. } => true,
-                // No trial can verify a fix that replaces configuration. End the search anyway, because such a fix is
-                // better than a rollback.
+                // A simulation cannot verify a workaround for a missing ConfigMap, Secret or key. End the search
+                // anyway, because the workaround is better than a rollback.
                 Verdict::Unverified { .. } => candidate.replaces_configuration,
                 Verdict::Failed { .. } => false,
             };

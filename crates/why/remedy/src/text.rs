@@ -38,7 +38,7 @@ impl Report {
         if self.outlook == Outlook::Progressing.as_str() && !self.fixes.is_empty() {
             lines.push("This may still clear by itself. If it does not:".to_owned());
         }
-        // A rollback ends the stall, but the user still needs to know how to repair the new version.
+        // Show other fixes after a verified rollback, because the user still needs to repair the new version.
         let is_repaired = verified.is_some_and(|fix| !fix.rollback);
         let shown = self.fixes.get(..if is_repaired { 1 } else { MAX_SHOWN }).unwrap_or(&self.fixes);
         for (index, fix) in shown.iter().enumerate() {

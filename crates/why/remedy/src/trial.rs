@@ -15,17 +15,17 @@ use crate::operation::Operation;
 
 /// The argument that makes the child process run [`trial_job`](crate::trial_job).
 pub const TRIAL_ARGUMENT: &str = "trial";
-/// Every trial has the same seed, so that the same state gives the same result.
+/// Every trial has the same seed, so that its result is reproducible.
 const SEED: u64 = 1;
 
 /// What to simulate.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Request {
-    /// The file with the objects of the copy.
+    /// The file with the objects that were copied from the real cluster.
     pub objects: PathBuf,
     /// An empty directory for the simulated cluster.
     pub dir: PathBuf,
-    /// The time at which the copy was taken.
+    /// The time at which the objects were copied.
     pub unix_seconds: i64,
     /// The object that the user asked about. For a Helm release, this is the release's blocked object.
     pub diagnosed: Target,
@@ -47,7 +47,7 @@ pub enum Progress {
     Complete,
 }
 
-/// What happened to the pods of the subjects, and to other pods.
+/// How a fix affected the pods and volumes in the simulation.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Cost {
@@ -66,16 +66,16 @@ pub struct Cost {
 /// What happened in a trial.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Outcome {
-    /// The diagnosis at the end of the trial. The baseline is diagnosed earlier, as soon as the controllers have seen
-    /// the copied objects.
+    /// The diagnosis at the end of the trial. A trial without a fix is diagnosed earlier, as soon as the controllers
+    /// have seen the copied objects.
     pub finding: Finding,
     pub progress: Progress,
     pub cost: Cost,
-    /// The number of the subjects' pods that started.
+    /// How many pods of the [subjects](Request::subjects) started.
     pub started_pods: usize,
     /// The error message of a command that failed.
     pub command_error: Option<String>,
-    /// A broken real pod that resembles one of the remaining new pods.
+    /// If a simulated pod did not start because it resembles a broken real pod, the name of that real pod.
     pub fails_like: Option<String>,
     /// What the simulation took for granted, as clauses like `the image web:2 starts`.
     pub assumptions: Vec<String>,

@@ -35,7 +35,7 @@ impl Connection {
         self.url.as_str().trim_end_matches('/')
     }
 
-    /// Logs in now, so that a plugin can prompt the user before the command prints anything.
+    /// Logs in now, so that a login plugin can prompt the user before the command prints anything.
     pub async fn log_in(&self) -> Result<(), Error> {
         let renewals = match self.warnings {
             Warnings::Print(_) => Prompts::Allowed,
@@ -76,7 +76,8 @@ impl Connection {
         if entry.certificate.is_empty() {
             return Ok(Client::new(entry)?);
         }
-        // The server's certificate is issued for its address, and not for the name that `Client::new` expects.
+        // `Client::new` expects a fixed name in the server's certificate, but this certificate names the server's
+        // address.
         let name = self.target.cluster.tls_server_name.as_deref().or(self.url.host_str());
         let tls = ClientTlsConfig::new()
             .ca_certificate(Certificate::from_pem(&entry.ca))

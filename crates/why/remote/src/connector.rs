@@ -53,7 +53,7 @@ pub fn client(
         let socks = SocksV5::new(address, tcp);
         return client_over(if user.is_empty() { socks } else { socks.with_auth(user, password) }, &config, tls);
     }
-    // Go uses the cluster's TLS settings for an HTTPS proxy too.
+    // Like kubectl, use the cluster's TLS settings for an HTTPS proxy too.
     let mut tunnel = Tunnel::new(address, HttpsConnector::from((tcp, tls.clone())));
     if !user.is_empty() {
         tunnel = tunnel.with_auth(basic_auth(&user, &password).try_into()?);

@@ -51,8 +51,8 @@ fn certified_key(identity: &Identity, provider: &CryptoProvider) -> anyhow::Resu
     let key = provider.key_provider.load_private_key(key);
     let key = key.context("loading the client key, which must be RSA (2048 to 4096 bits), P-256, P-384 or Ed25519")?;
     let certified = CertifiedKey::new(chain, key);
-    // Fail only on a mismatch. Any other error means that rustls cannot parse the certificate. The server may still
-    // accept it.
+    // Ignore errors other than a key mismatch. They mean that rustls cannot parse the certificate, which the server may
+    // still accept.
     anyhow::ensure!(
         certified.keys_match() != Err(Error::InconsistentKeys(InconsistentKeys::KeyMismatch)),
         "the client key does not belong to the client certificate"

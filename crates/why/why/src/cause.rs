@@ -2,7 +2,7 @@
 
 /// The details of a problem, such as the name of a missing claim.
 ///
-/// An explanation also has a [gate](crate::Explanation::gate), which only names the type of problem in one word.
+/// The type of the problem is in [`Explanation::gate`](crate::Explanation::gate).
 ///
 /// A workload that is blocked by a pod has the same cause as that pod.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

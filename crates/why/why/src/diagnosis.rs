@@ -30,7 +30,7 @@ pub struct Diagnosis {
     pub changes: Vec<String>,
     /// Whether the object will reach its desired state without help.
     pub outlook: Outlook,
-    /// The changes that may end the stall, least invasive first.
+    /// The changes that may unblock the object, least invasive first.
     pub remedies: Vec<Remedy>,
     /// What the user can do if no safe command can be derived from the objects.
     pub advice: Vec<String>,
@@ -38,13 +38,13 @@ pub struct Diagnosis {
     pub log: Option<Log>,
     /// What could not be read.
     pub unread: Vec<Unread>,
-    /// Whether the API objects alone cause the stall, so that a simulation can reproduce it.
+    /// Whether the cause lies entirely in API objects, so that a simulation can reproduce it.
     pub is_reproducible: bool,
     /// The objects that were read.
     pub snapshot: Arc<Snapshot>,
 }
 
-/// The diagnoses of all objects that are not complete.
+/// The diagnoses of all objects that have not reached their desired state.
 #[derive(Debug, Clone)]
 pub struct Survey {
     /// The diagnoses. An owned object is omitted if it is already in the chain of another diagnosis.
@@ -77,7 +77,7 @@ pub struct Link {
     pub target: Target,
     /// The object's type and name, like `pod/kubia`.
     pub object: String,
-    /// A sentence about the object, without its subject.
+    /// A sentence about the object that omits the object's name, like `is waiting for the scheduler`.
     pub message: String,
 }
 

@@ -1,6 +1,6 @@
 //! Represents each Helm release as an `Object`, so that it can be diagnosed like any other object.
 //!
-//! Helm stores each revision in a Secret, with its status in a label. Squall reads only the names of Secrets, and not
+//! Helm stores each revision in a Secret, with its status in a label. A diagnosis reads only the names of Secrets, not
 //! their labels. To learn a status, it lists the Secrets that match a selector such as `status=deployed`.
 
 use std::collections::BTreeMap;
@@ -45,8 +45,8 @@ pub fn is_release(object: &Object) -> bool {
     object.kind().info().group == GROUP && object.meta().uid.is_empty()
 }
 
-/// Returns the name of the release that `object` belongs to. Returns `None` for a hook, which Helm does not annotate
-/// with its release.
+/// Returns the name of the release that `object` belongs to. Returns `None` for a Helm hook, which Helm does not
+/// annotate with its release.
 #[must_use]
 pub fn release_of(object: &Object) -> Option<&str> {
     object.meta().annotations.get("meta.helm.sh/release-name").map(String::as_str)

@@ -68,7 +68,8 @@ pub async fn diagnose<'a>(
     Ok(Diagnosis { unread: snapshot.unread(), snapshot: Arc::new(snapshot), ..diagnosis })
 }
 
-/// Diagnoses all incomplete objects in a namespace, and all blocked nodes. An empty `namespace` means all namespaces.
+/// Diagnoses all blocked nodes, and the objects in a namespace that have not reached their desired state. An empty
+/// `namespace` means all namespaces.
 ///
 /// # Errors
 /// If a request fails, or the user may not read the pods. Other forbidden kinds are only reported in
@@ -105,7 +106,7 @@ pub async fn diagnose_all<'a>(
         let hint = squall_api::spelling::nearest(namespace, known).map(|name| format!("; did you mean {name}?"));
         return Err(Error::Config(format!("the namespace {namespace:?} does not exist{}", hint.unwrap_or_default())));
     }
-    // Omit an owned object that is already a link in the chain of another object.
+    // Omit an owned object that another diagnosis already names as a cause.
     let causes = diagnoses.iter().flat_map(|found| {
         let own = Target::from(&found.object);
         found.chain.iter().map(|link| link.target.clone()).filter(move |target| *target != own)
@@ -127,7 +128,7 @@ pub async fn diagnose_all<'a>(
     Ok(Survey { diagnoses, observations, examined: survey::examined(&snapshot, namespace), unread: snapshot.unread() })
 }
 
-/// Returns the Helm releases in `namespace`, filtered by `has_status`. That function gets a status such as `deployed`.
+/// Returns the Helm releases in `namespace` whose status, such as `deployed`, satisfies `has_status`.
 ///
 /// # Errors
 /// If a request fails. A user who may not list Secrets gets no releases.

@@ -1,4 +1,4 @@
-//! Predicts whether the containers of a new pod work, by comparing it with the pods of the real cluster.
+//! Predicts whether a simulated pod works, by comparing it with the pods of the real cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,14 +7,14 @@ use squall_api::core::v1::{Container, Pod};
 
 use crate::objects::containers;
 
-/// Which images and configurations work in the real cluster, and which are broken.
+/// Which images and [pod configurations](configuration) work in the real cluster, and which are broken.
 #[derive(Debug, Default)]
 pub struct Behavior {
     working_configurations: BTreeSet<String>,
     working_images: BTreeSet<String>,
     /// Maps each broken configuration to the name of a pod that has it.
     broken_configurations: BTreeMap<String, String>,
-    /// Maps the image of each unready container to the name of its broken pod.
+    /// Maps each broken image to the name of a pod that uses it.
     broken_images: BTreeMap<String, String>,
 }
 
@@ -39,8 +39,8 @@ impl Behavior {
 
     /// Predicts whether `pod` will fail. If so, returns the name of the broken real pod that it resembles.
     ///
-    /// The same configuration as a broken pod predicts a failure. So does the same image, except when another real pod
-    /// works with the configuration of `pod`.
+    /// An image can fail because of its settings. So a broken image is ignored if a real pod works with the
+    /// configuration of `pod`.
     pub fn fails_like(&self, pod: &Pod) -> Option<&String> {
         let configuration = configuration(pod);
         let by_image = containers(&pod.spec).find_map(|container| self.broken_images.get(short_image(container)));
@@ -48,7 +48,7 @@ impl Behavior {
         self.broken_configurations.get(&configuration).or(by_image)
     }
 
-    /// Returns what must be assumed for the pod to work; `None` if a real pod works with the same configuration.
+    /// Returns what must be assumed for `pod` to work, or `None` if a real pod already works with its configuration.
     pub fn assumption(&self, pod: &Pod) -> Option<String> {
         if self.working_configurations.contains(&configuration(pod)) {
             return None;

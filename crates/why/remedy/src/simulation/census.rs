@@ -34,7 +34,8 @@ impl Census {
                 (Object::Pod(_), _) => meta.name == *name,
                 (_, None) => claims(pod).any(|claim| claim == *name),
                 // A matching selector is not enough, because selectors can overlap. For example, `web` may select the
-                // pods of `web-canary`. The owner of such pods is usually not copied, so require a copied owner too.
+                // pods of `web-canary`. Check the owner too, because the owners of unrelated pods are usually not
+                // copied into the simulation.
                 (_, Some(selector)) => selector.matches(&meta.labels) && has_copied_owner(pod),
             }
         })

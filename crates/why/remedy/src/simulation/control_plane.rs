@@ -1,4 +1,4 @@
-//! Starts a simulated control plane with the copied objects, and runs commands against it.
+//! Starts a simulated control plane with objects copied from the real cluster, and runs commands against it.
 
 use std::fs::File;
 use std::path::Path;
@@ -63,7 +63,7 @@ impl ControlPlane {
         wait_until_ready(&mut self.cluster, &self.client, WAIT_TIMEOUT).await
     }
 
-    /// Fails if a component has exited. Every rollout would then be stuck, whatever the fix.
+    /// Fails if the apiserver or the controller-manager has exited, because even a correct fix would then seem to fail.
     pub fn check_running(&mut self) -> anyhow::Result<()> {
         self.cluster.first_failure().map_or(Ok(()), |failure| Err(anyhow::Error::msg(failure)))
     }
@@ -71,7 +71,7 @@ impl ControlPlane {
     /// Runs a command with Squall's own client in place of kubectl. The error is the command's own message.
     pub async fn run(&self, command: &candidate::Command) -> anyhow::Result<()> {
         let mut words = command.arguments.clone();
-        // A simulated process has no standard input, so it reads the same text from a file.
+        // A simulated process has no standard input, so pass the input in a file.
         if let Some((input, dash)) = command.input.as_ref().zip(words.iter_mut().find(|word| *word == "-")) {
             "input.json".clone_into(dash);
             std::fs::write(self.cluster.dir().join(dash), input)?;

@@ -81,8 +81,8 @@ impl Kubelets {
             if let Some(deadline) = pod.metadata.deletion_timestamp {
                 kubelets.overdue.extend((deadline.timestamp() < now()).then(|| pod.metadata.uid.clone()));
             } else if !is_involved(&pod) {
-                // This pod belongs to another workload. Its configuration and volumes were not copied, so its state
-                // says nothing about the involved pods.
+                // This pod belongs to another workload. Its configuration and volumes were not copied from the real
+                // cluster, so it cannot be classified.
                 kubelets.frozen.insert(pod.metadata.uid.clone());
             } else if is_pod_ready(&pod) || pod.status.phase == "Succeeded" {
                 kubelets.behavior.add_working(&pod);
@@ -94,8 +94,8 @@ impl Kubelets {
         Ok(kubelets)
     }
 
-    /// Returns whether a copied pod is unready because of its own containers. Problems with the node, the configuration
-    /// or the volumes do not count.
+    /// Returns whether a real pod is unready because of its own containers. A pod that only waits for its node,
+    /// configuration or volumes is not broken.
     async fn is_broken(&self, pod: &Pod) -> anyhow::Result<bool> {
         Ok(match pod.status.phase.as_str() {
             // With `restartPolicy: Always`, a pod fails only if its node evicts or rejects it. Its containers are then

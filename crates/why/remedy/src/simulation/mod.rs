@@ -1,8 +1,8 @@
 //! The code that runs inside the simulator.
 //!
-//! `run` drives one trial (the simulation of a fix). `control_plane` starts Squall's apiserver and controllers on the
-//! copied objects. `kubelets` imitates the kubelets of all nodes, and asks `behavior` whether a pod works. `census`
-//! counts pods, and `progress` decides whether the rollout is complete.
+//! `run` drives one trial (the simulation of a fix). `control_plane` starts Squall's apiserver and controllers with
+//! objects copied from the real cluster. `kubelets` imitates the kubelets of all nodes, and asks `behavior` whether a
+//! pod works. `census` counts pods, and `progress` decides whether the rollout is complete.
 
 mod behavior;
 mod census;

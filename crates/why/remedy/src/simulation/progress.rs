@@ -45,8 +45,8 @@ pub async fn remaining_blocker(client: &Client, subjects: &[Object]) -> anyhow::
     for subject in subjects {
         current.extend(get(client, &Target::from(subject)).await?);
     }
-    // Report a deletion only if all subjects are gone. A successful `rolling-update` deletes one of its two
-    // controllers.
+    // Report a deletion only if all subjects are gone. A successful `rolling-update` has two ReplicationControllers as
+    // subjects, and deletes one of them.
     if current.is_empty() && subjects.iter().any(|subject| subject.meta().deletion_timestamp.is_none()) {
         return Ok(Some(Finding { cause: "the object is deleted".to_owned(), ..Finding::default() }));
     }

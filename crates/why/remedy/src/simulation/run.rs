@@ -1,5 +1,5 @@
-//! Drives one trial: starts the simulated copy of the cluster, runs the commands of a fix, and waits until the rollout
-//! is complete or stuck.
+//! Drives one trial (the simulation of a fix): starts a simulated copy of the cluster, runs the fix's commands, and
+//! waits until the rollout is complete or stuck.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -34,7 +34,7 @@ const REACTION_TIME: Duration = Duration::from_secs(2);
 /// The pause between two commands of a fix. It imitates a user who pastes all commands into a shell at once.
 const COMMAND_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The [`Job`](squall_lab::simulator::Job) that runs a trial, and prints its outcome.
+/// Runs a trial inside the simulator, and prints its outcome. This is a [`squall_lab::simulator::Job`].
 ///
 /// # Errors
 /// If the request cannot be decoded.
@@ -42,7 +42,7 @@ pub fn trial_job(_: u64, request: &[u8], _: CancellationToken) -> anyhow::Result
     let request: Request = serde_json::from_slice(request).context("decoding the trial")?;
     Ok(Box::pin(async move {
         let result = run(request).await.map_err(|error| format!("{error:#}"));
-        // Writing fails only if the parent is gone.
+        // Writing fails only if the parent process is gone.
         drop(writeln!(std::io::stdout(), "{}", serde_json::json!(result)));
     }))
 }
@@ -211,7 +211,7 @@ impl Trial {
                 continue;
             }
             let pod = ResourceRef::object(Kind::Pod, &meta.namespace, &meta.name);
-            // The apiserver responds with an internal error if the pod has two budgets.
+            // The apiserver responds with an internal error if two PodDisruptionBudgets select the pod.
             let refusals = [Reason::TooManyRequests, Reason::InternalError, Reason::NotFound, Reason::Conflict];
             if let Err(error) = self.client.evict(&pod, None, WriteOptions::default()).await
                 && !refusals.into_iter().any(|reason| error.is(reason))

@@ -22,7 +22,7 @@ const CONCURRENT_REQUESTS: usize = 32;
 /// The time limit of each of those requests. An aggregated API whose server is down may never respond.
 const GROUP_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The resources of a group version. The error says which group version is unavailable.
+/// The resources of a group version. If it is unavailable, the error holds its name.
 type Resources = Result<APIResourceList, String>;
 
 /// Returns the synthesized definitions in the server's order of preference. An unavailable group is skipped with a
@@ -59,7 +59,7 @@ fn from_aggregated(document: APIGroupDiscoveryList) -> Vec<Resources> {
     lists
 }
 
-/// Converts a resource to the older format, which lists a subresource as `PLURAL/NAME`.
+/// Converts a resource to the format of unaggregated discovery, which lists a subresource as `PLURAL/NAME`.
 fn with_subresources(resource: APIResourceDiscovery) -> Vec<APIResource> {
     let name = resource.resource.unwrap_or_default();
     let subresources = resource.subresources.into_iter().filter_map(|subresource| subresource.subresource);

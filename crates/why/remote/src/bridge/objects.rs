@@ -18,7 +18,8 @@ const MAX_PATH_BYTES: usize = 48 << 10;
 /// The limit for an error message, which must fit into the headers of a gRPC response.
 const MAX_MESSAGE_BYTES: usize = 2 << 10;
 
-/// Converts an error to a gRPC status. The client reads the details, not the code.
+/// Converts an error to a gRPC status. The gRPC code is always `Unknown`, because Squall's client reads the error from
+/// the details.
 pub fn status(Error { mut status }: Error) -> Status {
     status.message.truncate(status.message.floor_char_boundary(MAX_MESSAGE_BYTES));
     Status::with_details(tonic::Code::Unknown, status.message.clone(), status.encode_to_vec().into())

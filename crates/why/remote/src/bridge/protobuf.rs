@@ -1,5 +1,5 @@
-//! Reads lists in Kubernetes' protobuf encoding. Squall's messages have the same field numbers, so the items are passed
-//! on without being decoded.
+//! Reads lists in Kubernetes' protobuf encoding. Squall's messages use Kubernetes' field numbers, so the items are
+//! passed on without being decoded.
 
 use prost::Message;
 use prost_types::Any;

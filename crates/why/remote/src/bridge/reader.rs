@@ -176,8 +176,7 @@ impl Reader {
         Ok(Kind::Custom(definition.version(version).ok_or_else(missing)?.kind()))
     }
 
-    /// Returns whether the contents of this kind must stay on the server. That applies to Secrets with
-    /// [`Secrets::NamesOnly`].
+    /// Returns whether the contents of this kind's objects must stay on the server (see [`Secrets::NamesOnly`]).
     pub fn hides(&self, kind: Kind) -> bool {
         kind == Kind::Secret && self.secrets == Secrets::NamesOnly
     }

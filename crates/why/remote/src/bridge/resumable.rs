@@ -1,8 +1,8 @@
-//! Lets a slow request outlive the gRPC call that started it.
+//! Lets a slow REST request outlive the gRPC call that started it.
 //!
-//! [`squall_client::Client`] abandons a call after 12 seconds. It then repeats the call, in order to try another
-//! apiserver. A large list, a throttled request or a login prompt can take longer. So the repeated call takes over the
-//! running request instead of starting a new one.
+//! [`squall_client::Client`] abandons a call after 12 seconds, and repeats it in order to try another apiserver. A
+//! large list, a throttled request or a login prompt can take longer, and would never finish if it were restarted each
+//! time. So the repeated call takes over the running request.
 
 use std::collections::HashMap;
 use std::time::Duration;

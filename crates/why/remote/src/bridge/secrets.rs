@@ -1,7 +1,7 @@
 //! Learns which Secrets exist without receiving their values.
 //!
-//! Even the metadata of a Secret can contain its values, in the annotation that `kubectl apply` writes. So the request
-//! asks for a table without the objects. That table has only the columns of `kubectl get secrets`.
+//! Even the metadata of a Secret can contain its values, in the annotation that `kubectl apply` writes. So Squall asks
+//! only for the table that `kubectl get secrets` prints, without the objects.
 
 use serde_json::{Value, json};
 use squall_api::Error;

@@ -1,4 +1,4 @@
-//! The gRPC services of the bridge. They forward reads to the cluster, and refuse everything else.
+//! In-process gRPC services that forward reads to a cluster's REST API, and refuse everything else.
 
 use std::io;
 use std::sync::Arc;

@@ -1,10 +1,11 @@
 //! Implements watches with back-off (client-go: `tools/cache/reflector.go`).
 //!
-//! [`squall_client::Watch`] reopens a stream as soon as it ends. A failed attempt therefore keeps its stream open until
-//! the back-off is over.
+//! Each gRPC stream from the client, [`squall_client::Watch`], starts one *attempt* to watch the cluster's REST API.
+//! The client opens a new stream as soon as the old one ends. To delay that retry, a failed attempt keeps the gRPC
+//! stream open until the back-off is over.
 //!
-//! The client also reports errors only while it opens a stream. A failed attempt therefore stores its error, and the
-//! next attempt returns that error on opening.
+//! The client does not report errors that arrive on an open stream. To report an error, a failed attempt stores it, and
+//! the client's next call to open a stream fails with that error.
 
 use std::collections::HashMap;
 use std::io;

@@ -59,8 +59,7 @@ impl Kubeconfigs {
     pub fn select(&self, overrides: &Overrides) -> anyhow::Result<Option<Target>> {
         let name = overrides.context().or(self.current_context.as_deref());
         let context: Context = name.map(|name| self.decode("context", name)).transpose()?.unwrap_or_default();
-        // If a flag names a missing entry, that is an error. If a context names a missing entry, the entry counts as
-        // empty.
+        // An undefined cluster or user is an error in a flag, but is treated as an empty entry in a context.
         let choose = |section, flag: &Option<String>, from_context: &Option<String>| {
             let flag = flag.clone().filter(|name| !name.is_empty());
             flag.or_else(|| from_context.clone().filter(|name| self.entry(section, name).is_some()))

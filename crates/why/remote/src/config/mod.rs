@@ -1,4 +1,5 @@
-//! Selects a cluster and a user by the rules of kubectl (client-go: `tools/clientcmd`). It opens no connection.
+//! Selects a cluster and a user by the rules of kubectl (client-go: `tools/clientcmd`). This module opens no
+//! connection.
 
 mod files;
 mod overrides;

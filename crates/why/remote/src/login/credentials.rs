@@ -47,7 +47,7 @@ pub async fn log_in(target: &Target, prompts: Prompts) -> anyhow::Result<Credent
 
 fn authorization(user: &AuthInfo) -> anyhow::Result<Option<String>> {
     let read = |file: &String| files::text(file).with_context(|| format!("reading the tokenFile {file}"));
-    // The file comes first, because its token may have been renewed.
+    // Prefer `tokenFile` to `token`, because the token in the file may have been renewed.
     let token = match (user.token_file.as_ref().map(read), &user.token) {
         (Some(Ok(token)), _) => token,
         (_, Some(token)) => token.expose_secret().to_owned(),

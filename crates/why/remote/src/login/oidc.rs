@@ -34,8 +34,8 @@ type Settings = HashMap<String, String>;
 /// Returns the ID token, after refreshing it if it has expired.
 pub async fn log_in(target: &Target) -> anyhow::Result<Credentials> {
     let file = target.user_file.as_ref().context("the user has no kubeconfig")?;
-    // Read the kubeconfig again, because kubectl or an earlier call may have saved newer tokens. Skip this for a pipe,
-    // which cannot be read twice.
+    // Read the kubeconfig again, because kubectl or an earlier call may have saved newer tokens. Skip this if the
+    // kubeconfig is a pipe, which cannot be read twice.
     let user = match file.is_file() {
         true => Kubeconfigs::read(std::slice::from_ref(file))?.user(&target.user_name)?,
         false => target.user.clone(),

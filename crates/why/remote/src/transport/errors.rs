@@ -46,7 +46,7 @@ pub fn from_response(code: StatusCode, body: &[u8]) -> Error {
     }
 }
 
-/// Converts a `Status`. Its retry delay is dropped, because this crate has already done the retrying.
+/// Converts a `Status` to an API error. Drops the retry delay, because this crate has already retried the request.
 pub fn from_status(status: &Value) -> Error {
     let message = status["message"].as_str().unwrap_or("the server reported an error without a message");
     Error::new(reason(status, status["code"].as_i64().unwrap_or_default()), message.to_owned(), None)

@@ -73,7 +73,8 @@ impl Transport {
         self.collect(self.open(path, accept).await?).await
     }
 
-    /// Parses a response as JSON. Anything else, such as a login page, did not come from an apiserver.
+    /// Parses a response as JSON. Other content, such as a login page, is reported as a connection error, because it
+    /// cannot come from an apiserver.
     pub fn parse(&self, body: &[u8]) -> Result<Value, Error> {
         serde_json::from_slice(body).map_err(|error| self.unreachable(&format!("the response is not JSON: {error}")))
     }
