@@ -1,6 +1,7 @@
 //! A container's profile: what `squall test` infers about the program in the container.
 //!
-//! This crate cannot call the crates of `squall test`, because they depend on it. The caller passes in a `Profiler`.
+//! The crates of `squall test` depend on this crate, so it cannot call them. Instead, the caller passes in a
+//! `Profiler`.
 
 use squall_api::Object;
 use squall_api::core::v1::{Pod, PodSpec, Service};

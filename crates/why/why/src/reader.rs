@@ -30,7 +30,7 @@ pub struct Clients<'a> {
     pub secret_names: Option<&'a Client>,
     /// Whether the logs of containers are read.
     pub reads_logs: bool,
-    /// Without a profiler, the settings of containers are not examined.
+    /// Infers from a container's settings what its program does. If `None`, the settings are not examined.
     pub profiler: Option<Profiler>,
 }
 
@@ -41,8 +41,8 @@ impl<'a> From<&'a Client> for Clients<'a> {
 }
 
 impl Clients<'_> {
-    /// Runs `analyze` repeatedly, until the snapshot answers every lookup. After each run, fetches the objects that the
-    /// snapshot lacked. No query is sent twice.
+    /// Runs `analyze`, and fetches the objects that it looked up but the snapshot lacked. Repeats this until nothing is
+    /// left to fetch. No query is sent twice.
     pub(crate) async fn run<T>(self, snapshot: &mut Snapshot, analyze: impl Fn(&Snapshot) -> T) -> Result<T, Error> {
         snapshot.profiler = self.profiler;
         loop {

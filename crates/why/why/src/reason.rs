@@ -14,7 +14,7 @@ pub enum Reason {
     #[default]
     Unspecified,
 
-    // A controller, or the shape of a rollout.
+    // Controllers and rollout settings.
     Available,
     Controller,
     EarlierTemplate,

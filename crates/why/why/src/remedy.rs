@@ -12,7 +12,7 @@ use squall_objects::ObjectId;
 
 use crate::text::{is_unprintable, printable};
 
-/// A change that may end a stall.
+/// A change that may unblock an object.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Remedy {
     /// What the change does, like `resume the rollout`.
@@ -42,12 +42,12 @@ pub enum Action {
     Resume { target: Target },
     /// Makes a node schedulable.
     Uncordon { target: Target },
-    /// Recreates an object with a new value for an immutable field. The object's dependents are kept. The command reads
-    /// the object from the cluster, instead of containing a copy.
+    /// Recreates an object with a new value for an immutable field. The object's dependents are kept. The printed
+    /// command contains no manifest, because it reads the object from the cluster.
     Recreate { target: Target, field: &'static str, value: &'static str },
     /// Rolls a Helm release back to `revision`.
     HelmRollback { target: Target, revision: u64 },
-    /// Runs a command of `squall` that kubectl does not have.
+    /// Runs a `squall` subcommand that has no kubectl equivalent.
     Run { arguments: Vec<String> },
 }
 

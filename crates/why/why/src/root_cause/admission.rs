@@ -18,7 +18,7 @@ use crate::text::{between, mentions};
 const MAX_LABEL_LEN: usize = 63;
 /// The length of a hyphen plus the longest template hash. Hashes vary in length.
 const MAX_HASH_SUFFIX_LEN: usize = 11;
-/// Parts of Pod Security messages that indicate a need for privileges. Adding restrictions cannot fix these violations.
+/// In a Pod Security message, these phrases mean that the pod asks for privileges. `restrict` cannot fix such a pod.
 const NEEDED_PRIVILEGES: [&str; 11] = [
     "host namespaces",
     "hostpath",

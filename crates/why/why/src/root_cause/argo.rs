@@ -1,4 +1,4 @@
-//! Diagnoses an Argo Rollout by its steps, pauses, analyses and pods. The remedies are plain patches, so they work
+//! Diagnoses an Argo Rollout from its steps, pauses, analyses and pods. The remedies are plain patches, so they work
 //! without Argo's kubectl plugin. They have the same effects as the plugin's `promote`, `retry` and `undo` commands.
 
 use jiff::Timestamp;

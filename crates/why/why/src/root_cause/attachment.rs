@@ -105,8 +105,8 @@ fn held(workload: &Workload<'_>, pod: &Pod, claim: &PersistentVolumeClaim, unit:
     if workload.is_old(holder) && workload.desired == 1 {
         return Some(finding.remedies(workload.recreate()));
     }
-    // Propose running all replicas on one node only if they already share the claim. Never take another workload's
-    // volume.
+    // Propose one node for all replicas only if several ready pods already share the claim. No remedy may take the
+    // volume from another workload.
     let is_shared = workload.active_pods().filter(|other| is_pod_ready(other) && uses(other, name)).count() > 1;
     let together = (workload.owns(holder) && is_shared).then(|| colocate(workload)).flatten();
     let single = workload.scale_down(1).filter(|_| workload.owns(holder));

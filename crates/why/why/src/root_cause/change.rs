@@ -74,8 +74,8 @@ impl Workload<'_> {
         }
     }
 
-    /// Changes the strategy so that one more old pod stops before its replacement starts. Returns `None` if the
-    /// strategy already allows that.
+    /// Changes the strategy so that the rollout can stop another old pod without waiting for a new one. Returns `None`
+    /// if the strategy already allows that.
     pub fn stop_old_pod_first(&self) -> Option<Remedy> {
         let summary = |unavailable| {
             format!("stop an old pod before starting a new one (maxSurge 0, maxUnavailable {unavailable})")

@@ -19,7 +19,7 @@ use crate::text::{items, string, trimmed};
 
 const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
 
-/// Diagnoses a pod by the first claim that blocks it.
+/// Diagnoses the first claim that blocks `pod`.
 pub fn blocking(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
     let cause = claims_of(pod).find_map(|name| {
         let target = workload.neighbor(PersistentVolumeClaim::kind(), &name);
@@ -123,7 +123,7 @@ fn missing(workload: &Workload<'_>, pod: &Pod, target: Target) -> Finding {
         return finding
             .remedies([Remedy::new(format!("recreate the claim with its former volume {}", volume.name), actions)]);
     }
-    // Do not propose an empty volume if the workload needs a Job's input or the previous revision's data.
+    // An empty volume cannot replace data that the workload needs, like a Job's input or the previous revision's files.
     let claim_names = |spec| claims_of(&Pod { spec, ..Pod::default() }).collect::<Vec<_>>();
     let current = claim_names(workload.template.spec.clone());
     let needs_data = matches!(workload.controller, Controller::Other)
@@ -273,7 +273,7 @@ impl Pending<'_> {
         })
     }
 
-    /// Returns the fields in which the claim does not match `volume`. Each comes with a value that would match.
+    /// Returns each field of the claim that does not match `volume`, with a value that would match.
     fn mismatches(&self, volume: &Stored<'_>) -> Vec<(&'static str, Value)> {
         let (wanted, offered) = (&self.claim.spec, &volume.json["spec"]);
         let capacity = quantity::parse(&Quantity { string: string(&offered["capacity"]["storage"]).to_owned() });
@@ -399,7 +399,7 @@ impl Pending<'_> {
             .advise("create a matching volume, or install a provisioner and its storage class")
     }
 
-    /// Picks another class that has a provisioner. Prefers a name like the requested one, and then the default class.
+    /// Picks another storage class that has a provisioner. Prefers one with a similar name, and then the default class.
     fn default_class(&self) -> Option<&Stored<'_>> {
         let dynamic = || self.classes.iter().flatten().filter(|class| class.json["provisioner"] != NO_PROVISIONER);
         let similar = similar_name(self.class_name, dynamic().map(|class| class.name));
@@ -419,7 +419,7 @@ impl Pending<'_> {
         )
     }
 
-    /// Changes a field of the claim's spec. Only an unset class can be changed in place.
+    /// Changes a field of the claim's spec. Unless the change fills in an unset class, the claim must be recreated.
     fn set_field(&self, field: &str, value: &Value) -> Option<Remedy> {
         let mut spec = json!(self.claim.spec);
         let is_stateful =
@@ -441,7 +441,7 @@ impl Pending<'_> {
             ));
         }
         spec[field] = value.clone();
-        // Do not recreate a claim that has a StatefulSet or another owner. The owner would restore the old spec.
+        // If a StatefulSet or another owner manages the claim, it would restore the old spec, so propose nothing.
         (!is_stateful && self.claim.metadata.owner_references.is_empty()).then(|| {
             Remedy::new(format!("recreate the unbound claim with {field} {value}"), recreate(self.claim, spec))
                 .but("do this only while the claim is Pending, and so has no data")

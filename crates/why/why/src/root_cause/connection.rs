@@ -1,8 +1,8 @@
 //! Diagnoses a pod that waits for a Service or another object. The names of those objects come from the pod's log,
 //! command and settings.
 //!
-//! A name is reported only if the cluster's objects confirm a problem. For example, the Service is missing or has no
-//! ready pod, or a NetworkPolicy blocks the connection.
+//! A name in a log proves nothing, so it is reported only if the cluster's objects also show a problem. For example,
+//! the Service is missing or has no ready pod, or a NetworkPolicy blocks the connection.
 
 use serde_json::{Value, json};
 use squall_api::core::v1::{Pod, Service};
@@ -54,8 +54,8 @@ struct Caller<'a> {
     hosts: Hosts,
 }
 
-/// Finds what `pod` waits for, and adds it as the cause of `own`. `own` is the pod's diagnosis so far. It is returned
-/// unchanged if it already has a deeper cause.
+/// Finds what `pod` waits for, and adds that cause to `own`, the pod's diagnosis so far. Returns `own` unchanged if it
+/// already names a specific cause, such as a lack of memory.
 pub fn follow(workload: &Workload<'_>, pod: &Pod, mut own: Finding) -> Finding {
     use Reason::{CrashLoop, Failed, Init, Probe, ProbeKills, Running};
     let is_open = matches!(own.reason, CrashLoop | Failed | Init | Probe | ProbeKills | Running);
@@ -99,15 +99,14 @@ fn awaited(workload: &Workload<'_>, pod: &Pod, own: &Finding) -> Option<Finding>
     let calls = program::profile(workload, pod, container).unwrap_or_default().calls;
     let mut configured: Vec<Address> =
         calls.into_iter().map(|Call { host, port }| Address { host, port, is_certain: true }).collect();
-    // A configured address may be unused. Ignore it if the log names only other hosts.
+    // An address in the container's settings may be unused. Ignore it if the log names hosts, but not this one.
     let names_host = logged.iter().any(|address| address.is_certain);
     configured.retain_mut(|address| {
         let is_named = |word: &String| address.host == *word || address.host.ends_with(&format!("-{word}"));
         address.is_certain &= logged.iter().any(|other| is_named(&other.host));
         address.is_certain || !names_host
     });
-    // Filter the addresses in the command in the same way. But if the container is waiting for something, keep them
-    // all.
+    // An address in the command may be unused too, unless the container is waiting for something.
     let mut scripted = addresses(&command);
     scripted.retain(|address| is_waiting || !names_host || logged.iter().any(|other| other.host == address.host));
     let mut all: Vec<Address> = logged.into_iter().chain(scripted).chain(configured).collect();
@@ -196,8 +195,8 @@ impl<'a> Caller<'a> {
             .iter()
             .take(MAX_FOLLOWED)
             .find_map(|server| self.call_pod(server, service::target_port(service, server, number)?.try_into().ok()?));
-        // Do not blame the pod's own Service for being unreachable. An app often just logs its own name, and the
-        // `stateful_set` module diagnoses members that wait for each other.
+        // Do not blame the pod's own Service for being unreachable. An app often just logs its own name. If the pods of
+        // a StatefulSet wait for each other, the `stateful_set` module reports that.
         if is_own && (port.is_none() || matches!(self.workload.controller, Controller::StatefulSet(_))) {
             return blocked.filter(|_| port.is_some() || member.is_some());
         }
@@ -215,7 +214,7 @@ impl<'a> Caller<'a> {
             })
     }
 
-    /// Judges a call to a pod's address, or to a host that is not a Service of the namespace.
+    /// Finds a NetworkPolicy that blocks a call to `host`, which is a pod's IP address or an unknown host.
     fn call_elsewhere(&self, host: &str, port: u16) -> Option<Finding> {
         let (snapshot, namespace) = (self.workload.snapshot, &self.pod.metadata.namespace);
         let policies = policies(snapshot, namespace);
@@ -239,8 +238,8 @@ impl<'a> Caller<'a> {
         }
         let from = Peer::Pod(from);
         let finding = denial(&blocks_ingress(&theirs, &from, &to, "TCP", port)?, &format!("ingress {call}"))?;
-        // A policy may select only the caller's revision of the workload. To find such a policy, repeat the check with
-        // the caller's labels on the server.
+        // The caller and the server may be different revisions of one workload. Look for a policy that would allow the
+        // call if the server had the caller's labels.
         let revision = PodView { labels: self.pod.metadata.labels.clone(), ..to };
         let narrow = theirs.iter().filter(|_| self.workload.owns(server)).find_map(|policy| {
             let allows = policy.isolates(&revision, squall_network_policy::Direction::Ingress)

@@ -16,8 +16,8 @@ use crate::remedy::{Action, Remedy, Target};
 use crate::snapshot::{event_time, typed};
 use crate::text::{counted, trimmed};
 
-/// A standby controller-manager takes over within about 17 seconds. If the Lease is older than this, there is no
-/// standby.
+/// A standby controller-manager takes over within about 17 seconds. If the leader's Lease has not been renewed for this
+/// long, no controller-manager is running.
 const ABANDONED_LEASE_SECONDS: i64 = 60;
 /// How many pods must fail before that is reported. A single failure is normal, for example after a node restarts.
 const REPEATED_FAILURES: i32 = 3;
@@ -54,7 +54,7 @@ pub fn failed_create(workload: &Workload<'_>) -> Option<Finding> {
         .then(|| admission::diagnose(workload, workload.target(), trimmed(&event.message)))
 }
 
-/// Diagnoses an incomplete workload that has no unready pod.
+/// Diagnoses a workload that is unfinished although it has no unready pod.
 pub fn without_blocked_pod(workload: &Workload<'_>) -> Finding {
     if let Some(pod) = workload.active_pods().find(|pod| workload.is_maturing(pod)) {
         let message = format!(

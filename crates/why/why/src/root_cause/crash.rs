@@ -23,12 +23,11 @@ const LASTING_RESTARTS: i32 = 3;
 const RECOVERY_SECONDS: i64 = 30;
 /// The least memory limit that is proposed: 256Mi.
 const MODEST_MEMORY: Milli = Milli(256_000 << 20);
-/// These phrases in a log mean that another process holds a lock. None of them contains the word "lock".
+/// In a log, each of these phrases is enough to show that another process holds a lock.
 const RIVAL_PHRASES: [&str; 5] =
     ["attempting to acquire leader lease", "not the leader", "another instance", "another process", "already running"];
 const LOCK_WORDS: [&str; 8] = ["flock", "leadership", "lease", "lock", "locked", "lockfile", "locking", "locks"];
-/// On a line with one of the `LOCK_WORDS`, these words indicate a held lock. So do the error words in
-/// `output::TROUBLE`.
+/// These words indicate a held lock if the log line also has one of the `LOCK_WORDS`.
 const CONTENTION: [&str; 10] =
     ["acquire", "already", "can't", "could not", "held", "in use", "is locked", "obtain", "timeout", "unavailable"];
 const SCRATCH_DIRECTORIES: [&str; 4] = ["/var/cache/nginx", "/var/tmp", "/var/run", "/tmp"];
@@ -124,8 +123,8 @@ pub fn held_by_old_pod(workload: &Workload<'_>, pod: &Pod, log: Option<&Log>) ->
             &["acquired", "became the leader", "permission denied", "read-only", "no such file", "forbidden"],
         );
     let mut ready = workload.old_pods().filter(|old| is_pod_ready(old));
-    // An app with several replicas cannot depend on a global lock. For such an app, blame only a port or a lock file
-    // that an old pod holds on the same node.
+    // An app with several replicas is unlikely to need a cluster-wide lock. For such an app, blame an old pod only if
+    // it may hold a port or a lock file on the same node.
     let holder = ready.find(|old| {
         (needs_lock && workload.desired == 1)
             || ((needs_port || (needs_lock && pod::uses_host_path(workload)))
@@ -160,8 +159,8 @@ fn raise_memory(workload: &Workload<'_>, container: &Container) -> Option<Remedy
     Some(remedy.but("each pod may use more of its node's memory, and the app may need still more"))
 }
 
-/// Looks for a failed write in the container's log, and proposes to make that path writable. The container gets no more
-/// privileges.
+/// Looks for a failed write in the container's log, and proposes to make that path writable. The remedy does not raise
+/// the container's privileges.
 fn allow_writing(workload: &Workload<'_>, pod: &Pod, container: &Container, output: &str) -> Option<Remedy> {
     let complains = |error, path: &str| output.lines().any(|line| mentions(line, error) && line.contains(path));
     let is_mounted = |path: &str| container.volume_mounts.iter().any(|mount| mount.mount_path == path);

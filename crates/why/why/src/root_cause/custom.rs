@@ -1,4 +1,4 @@
-//! Diagnoses any custom object by its conditions, its observed generation and the objects that it owns or refers to.
+//! Diagnoses any custom object from its conditions, its observed generation and the objects that it owns or refers to.
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -116,7 +116,7 @@ pub fn diagnose(snapshot: &Snapshot, object: &Object) -> Finding {
             worst_child(snapshot, owned).map_or(own, |cause| cause.so(object, "owns this object"))
         }
         Outlook::Progressing | Outlook::Stuck => {
-            // While the controller is down, the object's status is stale, so check for an outage too.
+            // Also check whether the object's controller is down, because the status is then stale.
             let cause = blocker(snapshot, object, &own);
             let cause = match operator::outage(snapshot, object, object.kind().info().group) {
                 Some(outage)
@@ -133,7 +133,7 @@ pub fn diagnose(snapshot: &Snapshot, object: &Object) -> Finding {
     .external()
 }
 
-/// Finds what an incomplete object waits for. Explicit dependencies are tried before inferred ones.
+/// Finds what an unready object waits for. Explicit dependencies are tried before inferred ones.
 fn blocker(snapshot: &Snapshot, object: &Object, own: &Finding) -> Option<Finding> {
     let message = &own.chain.first()?.message;
     let kinds = [WORKLOADS.as_slice(), &["jobs", "cronjobs", "rc", "pvc"]].concat();
@@ -232,12 +232,12 @@ fn own_state(snapshot: &Snapshot, object: &Object) -> Finding {
         }
         Some(condition) => Finding::complete(object, format!("reports {}=True", string(&condition["type"]))),
         None if mentions(phase, &ACTIVITIES) => Finding::progressing(Reason::Phase, object, in_phase),
-        // `Running` is the goal of a server, but a task in that phase has not finished yet.
+        // `Running` means success for a server, but not for a task. An object with `startedAt` counts as a task.
         None if phase == "Running" && !status["startedAt"].is_null() => {
             Finding::progressing(Reason::Unspecified, object, in_phase)
         }
         None if is_goal(phase) => Finding::complete(object, in_phase),
-        // An unknown phase is neither a problem nor a success, so a CI pipeline keeps waiting.
+        // An unknown phase is neither a problem nor a success, so `squall why --wait` should keep waiting.
         None if !phase.is_empty() => Finding::progressing(Reason::Unspecified, object, in_phase),
         None if status.as_object().is_some_and(|fields| !fields.is_empty()) => {
             let flag = ["ready", "readyToUse"].into_iter().find(|flag| status[flag] == false);
@@ -276,7 +276,8 @@ pub fn unobserved(snapshot: &Snapshot, object: &Object, status: &Value) -> Optio
     // Some controllers update `status.observedGeneration` only after a success. They update the `observedGeneration` of
     // each condition immediately. So take the highest value.
     let newest = conditions(status).chain([status]).filter_map(observed_in).max();
-    // A condition such as `Ready=True` counts only for the generation that it observed.
+    // A success such as `Ready=True` may be outdated. In that case, its `observedGeneration` or the status's is behind,
+    // so take the lower of the two.
     let succeeded = conditions(status).find(|it| is_true_summary(it)).into_iter().flat_map(|it| [it, status]);
     let observed = succeeded
         .filter_map(observed_in)
@@ -362,8 +363,8 @@ pub fn detail(value: &Value) -> String {
         .collect()
 }
 
-/// Returns the worst diagnosis among `children`. A child that is held on purpose is ignored. Operators use partitions
-/// and `OnDelete` to update their workloads safely.
+/// Returns the worst diagnosis among `children`. Ignores a child whose rollout is held on purpose, because operators
+/// use partitions and `OnDelete` to update their workloads safely.
 fn worst_child(snapshot: &Snapshot, children: Vec<&Object>) -> Option<Finding> {
     let blocked = children.into_iter().filter_map(|child| graph::related(snapshot, child));
     graph::worst(blocked.filter(|found| found.outlook != Outlook::NeedsPerson).take(graph::MAX_FOLLOWED))

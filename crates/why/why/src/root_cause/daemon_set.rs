@@ -62,8 +62,8 @@ pub fn diagnose(workload: &Workload<'_>, set: &DaemonSet, explanation: &Explanat
     let blocked = workload.pods().filter(|pod| !is_pod_ready(pod) || !is_pod_active(pod));
     let (on_dead, on_live): (Vec<&Pod>, Vec<&Pod>) = blocked
         .partition(|pod| (dead_nodes.contains(node_of(pod)) && !pod::reports_failure(workload, pod)) || is_silent(pod));
-    // Check the pods on live nodes first. The remedy for dead nodes speeds up the rollout, and would spread a broken
-    // revision.
+    // Check the pods on live nodes first, in case the new revision is broken. The remedies for dead nodes let the
+    // rollout continue, and so would spread that revision.
     if let Some(pod) = on_live.into_iter().max_by_key(|pod| (!workload.is_old(pod), urgency(pod))) {
         let Budget { field, nodes } = Budget::of(set);
         let effect = match workload.old_pods().count() {

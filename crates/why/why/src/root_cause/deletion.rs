@@ -32,8 +32,8 @@ pub fn diagnose(snapshot: &Snapshot, object: &Object) -> Finding {
     finalizers.truncate(MAX_FOLLOWED);
     blockers.extend(finalizers.iter().filter_map(|name| awaited_objects(snapshot, object, name)));
     let is_overdue = snapshot.seconds_since(meta.deletion_timestamp.unwrap_or_default().timestamp()) > CLEANUP_SECONDS;
-    // Examine the finalizers' controllers only if no object blocks the deletion, because several finalizers often wait
-    // for the same objects.
+    // If another object blocks one finalizer, the other finalizers often wait for that object too. So examine their
+    // controllers only if no blocking object was found.
     let finding = graph::worst(blockers).or_else(|| {
         let unhandled = finalizers.iter().map(|name| unhandled(snapshot, object, name));
         Some(graph::worst(unhandled)?.only_if(is_overdue).external())
@@ -157,8 +157,8 @@ fn unhandled(snapshot: &Snapshot, object: &Object, finalizer: &str) -> Finding {
     let causes = blocked_controller(snapshot, object, finalizer).into_iter().chain(reported.into_iter().flatten());
     let user = reference::user(snapshot, object, finalizer);
     let is_protection = mentions(finalizer, &["protect", "in-use", "inuse", "exists"]);
-    // Blame a missing reference only if the controller exists. Otherwise the missing controller is the more likely
-    // cause.
+    // The spec may refer to a missing object. Blame that object only if the finalizer's controller exists, because a
+    // missing controller is the more likely cause.
     let has_controller = operator::find(snapshot, object, finalizer).is_some();
     let missing = reference::missing(snapshot, object);
     let cause = graph::worst(causes)
@@ -287,8 +287,8 @@ fn claim_of_volume(snapshot: &Snapshot, volume: &Object) -> Option<Finding> {
     })
 }
 
-/// Diagnoses the leftover VolumeAttachments of a node or a volume. Selects the attachments that have the value `name`
-/// at the JSON `pointer`, like `/spec/nodeName`.
+/// Diagnoses the leftover VolumeAttachments of a node or a volume. `pointer` is the attachment's field that must equal
+/// `name`, like `/spec/nodeName`.
 pub fn attachment(snapshot: &Snapshot, pointer: &str, name: &str) -> Option<Finding> {
     graph::worst(snapshot.all("volumeattachments", "").into_iter().filter_map(|attachment| {
         let json = attachment.to_json();

@@ -99,8 +99,8 @@ fn delete_oldest_set(workload: &Workload<'_>, rejection: &str) -> Option<Remedy>
     Some(limit.and(delete).but("you cannot roll back to a deleted revision"))
 }
 
-/// Finds another Deployment that selects this one's pods. Owner references usually keep the two apart, so this is
-/// reported only if nothing else explains the stall.
+/// Finds another Deployment that selects this one's pods. Owner references usually make such an overlap harmless, so it
+/// is reported only if nothing else explains the stuck rollout.
 fn overlapping_selector(workload: &Workload<'_>) -> Option<Finding> {
     let overlaps = |object: &&Object| {
         let Object::Deployment(other) = object else { return false };

@@ -57,7 +57,7 @@ fn unblocked(snapshot: &Snapshot, node: &Node, own: Finding) -> Finding {
     if !snapshot.unread().is_empty() {
         return own;
     }
-    // The node may have been emptied for a restart, so uncordoning it is only a last resort and not a remedy.
+    // The node may have been emptied for a restart, so offer no command to uncordon it. Only mention that option.
     let own = Finding { remedies: Vec::new(), ..own }.last_resort(UNCORDON);
     if let Some(cause) = pods.iter().all(|pod| stays(pod)).then(|| departed(snapshot, node)).flatten() {
         return cause
@@ -126,8 +126,8 @@ pub fn blocker(snapshot: &Snapshot, node: &Node) -> Option<Finding> {
     let (daemons, pods): (Vec<&Pod>, Vec<&Pod>) = snapshot.pods_on(name)?.into_iter().partition(|pod| stays(pod));
     let objects: Vec<Object> = pods.iter().map(|pod| (*pod).clone().into()).collect();
     let each = || pods.iter().zip(&objects);
-    // A storage operator, for example, may block the eviction of its pods until their clients have stopped. So ignore
-    // an operator's pods while other pods are stopping.
+    // Ignore an operator's pods while other pods are stopping. A storage operator, for example, may block the eviction
+    // of its pods only until their clients have stopped.
     let has_stopping_pods =
         objects.iter().any(|it| it.meta().deletion_timestamp.is_some() && operator_of(it).is_none());
     let evictions = each()

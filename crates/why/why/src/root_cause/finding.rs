@@ -1,4 +1,4 @@
-//! A root cause with its remedies. The chain starts at the cause, and has one more [`Link`] for each affected object.
+//! A root cause with its remedies. A chain of [`Link`]s leads from the cause through each affected object.
 
 use crate::diagnosis::{Link, Outlook};
 use crate::reason::Reason;
@@ -46,7 +46,7 @@ impl Finding {
         Self { outlook: Outlook::Progressing, ..Self::stuck(reason, cause, message) }
     }
 
-    /// Starts a chain with an intentional hold.
+    /// Starts a chain with an intentional cause, such as a pause.
     pub fn held(reason: Reason, cause: impl Into<Target>, message: impl AsRef<str>) -> Self {
         Self { outlook: Outlook::NeedsPerson, ..Self::stuck(reason, cause, message) }
     }
@@ -84,8 +84,8 @@ impl Finding {
         self
     }
 
-    /// Returns whether something is wrong, even if it may still clear. A pod that is starting is not a fault, and
-    /// neither is a pod that a drain refuses to evict.
+    /// Returns whether something is wrong, even if it may still clear. Normal waits are not faults: for example, a pod
+    /// is still starting, or a drain refuses to evict a pod.
     pub fn is_fault(&self) -> bool {
         use Reason::{Eviction, MinReadySeconds, Running, Starting, Terminating, Unreadable, Unspecified};
         self.outlook == Outlook::Stuck

@@ -10,14 +10,14 @@ use squall_scheduling::pod_affinity::{Terms, affinity_terms};
 use squall_scheduling::spread::{Spread, hard_constraints};
 use squall_scheduling::{host_ports, label, taints};
 
-/// The nodes, and the scheduled pods that are known.
+/// The nodes, and the scheduled pods that were read.
 #[derive(Default)]
 pub struct Cluster<'a> {
     pub nodes: BTreeMap<&'a str, &'a Node>,
     pub pods: Vec<&'a Pod>,
     /// The pod's bound volumes, each with its node affinity. Volumes without an affinity are left out.
     pub volumes: Vec<(&'a Object, NodeSelector)>,
-    /// The nodes whose pods were not all read. They are assumed to have none of the `scarce` resources free.
+    /// The nodes whose pods were not all read. On these nodes, the `scarce` resources are assumed to be used up.
     pub unread_nodes: BTreeSet<&'a str>,
     /// The resources that the scheduler reports as insufficient.
     pub scarce: Vec<&'a str>,
@@ -64,7 +64,7 @@ pub struct Fit<'a> {
 }
 
 impl<'a> Fit<'a> {
-    /// Evaluates the cluster for `pod`. Another pod counts only if `remains` returns true for it.
+    /// Evaluates the cluster for `pod`, as if only the pods for which `remains` returns true were scheduled.
     pub fn new(cluster: &'a Cluster<'a>, pod: &'a Pod, remains: impl Fn(&Pod) -> bool) -> Self {
         let spread = |constraint| {
             let mut spread = Spread::new(pod, constraint);
@@ -91,8 +91,8 @@ impl<'a> Fit<'a> {
         }
         for other in &cluster.pods {
             let Some((name, node)) = cluster.nodes.get_key_value(other.spec.node_name.as_str()) else { continue };
-            // A node that is assumed full starts with nothing free, so only the removal of a known pod frees resources.
-            // Add each known pod's requests to the free amount here. `add` subtracts them again if the pod remains.
+            // On a node that is assumed full, only the requests of the removed pods are free. So count this pod's
+            // requests as free; `add` subtracts them again if the pod remains.
             for (resource, amount) in
                 requests(&other.spec).into_iter().filter(|(resource, _)| is_assumed_full(name, resource))
             {

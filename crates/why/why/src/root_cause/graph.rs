@@ -34,8 +34,8 @@ pub fn blocker(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
 
 /// Like [`blocker`], for a weaker relation: another object owns, deploys or refers to `object`.
 ///
-/// Such relations are often mutual, so a cycle does not count as a deadlock. An owner is not blocked by an exhausted
-/// disruption budget, or by a Service without endpoints.
+/// Such relations are often mutual, so a cycle does not count as a deadlock. A disruption budget that allows no
+/// eviction does not count as a blocker, and neither does a Service without endpoints.
 pub fn related(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     let is_on_path = snapshot.walk().path.contains(&object.into());
     let found = match object.kind() {
@@ -49,7 +49,7 @@ pub fn related(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
     found.filter(|found| found.reason != Reason::Unspecified)
 }
 
-/// Adds `target` to the walk's path while `diagnose` runs. If the step would close a cycle or exceed a limit, reports
+/// Adds `target` to the walk's path while `diagnose` runs. If adding it would close a cycle or exceed a limit, reports
 /// that problem and does not call `diagnose`.
 pub fn enter(snapshot: &Snapshot, target: Target, diagnose: impl FnOnce() -> Option<Finding>) -> Option<Finding> {
     let mut walk = snapshot.walk();

@@ -1,4 +1,4 @@
-//! Checks what each remedy would cost the user, such as data or capacity. This applies to the remedies of all modules.
+//! Checks every proposed remedy for what it would cost the user, such as data or capacity.
 
 use serde_json::Value;
 use squall_api::core::v1::{PersistentVolumeClaim, Pod};

@@ -28,7 +28,7 @@ const ABSENCES: [&str; 6] = [
 pub fn diagnose(workload: &Workload<'_>, pod: &Pod, container: &Container, waiting: &ContainerStateWaiting) -> Finding {
     let snapshot = workload.snapshot;
     let Container { name, image, .. } = container;
-    // During a back-off, only an event has the registry's response.
+    // During a back-off, the pod's status lacks the registry's response, so take it from an event.
     let failure = snapshot
         .events(&pod.metadata)
         .into_iter()

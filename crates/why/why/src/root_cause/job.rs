@@ -131,8 +131,8 @@ pub fn unfinished_pod(workload: &Workload<'_>, pod: &Pod) -> Option<Finding> {
             "if {names} only assists, make it a native sidecar (an init container with restartPolicy: Always), or \
              stop it when the work ends; for an injected container, configure its injector to do so"
         ));
-        // The pod counts as stuck only if all running containers look like sidecars. A second worker may rightly run
-        // for much longer than the first.
+        // The pod counts as stuck only if all running containers look like sidecars. Any other container may just need
+        // more time to finish its work.
         let assists = |status: &&ContainerStatus| {
             mentions(&status.name, &["proxy", "sidecar", "agent", "envoy"])
                 || container(&pod.spec, &status.name).is_some_and(|it| !it.ports.is_empty())

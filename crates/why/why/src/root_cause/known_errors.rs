@@ -30,8 +30,8 @@ struct KnownError {
 /// finding has a remedy other than a rollback.
 pub fn explain(mut finding: Finding) -> Finding {
     use Reason::{BackOff, BackoffLimit, Condition, CrashLoop, Failed, Init, Probe, ProbeKills, Running, Sync};
-    // Search the rest of the chain and the log only for a vague root cause, like a crash loop. If the root cause is
-    // specific, the errors in those places are just its effects.
+    // If the root cause is vague, like a crash loop, search all messages and the log. Otherwise search only the root
+    // cause's message, because the other errors are just its effects.
     let is_symptom = matches!(
         finding.reason,
         BackOff | BackoffLimit | Condition | CrashLoop | Failed | Init | Probe | ProbeKills | Running | Sync

@@ -1,13 +1,13 @@
 //! Finds the root cause of a blocked object, and proposes remedies.
 //!
 //! `graph` walks from an object to the objects that it waits for. At each object, `dispatch` selects the module for its
-//! kind. The modules for workloads find the pod that the controller waits for. `pod` then selects a module for that
-//! pod's stage, such as scheduling or the image pull. Each module returns a `Finding` with a chain of causes, and the
-//! caller appends its own object to the chain.
+//! kind. The modules for workloads find the pod that the controller waits for. The `pod` module then selects a module
+//! for the stage in which that pod is blocked, such as scheduling or the image pull. Each module returns a `Finding`
+//! with a chain of causes, and the caller appends its own object to the chain.
 //!
 //! A remedy never adds a new toleration, binds a volume that belongs to another claim, or disables an admission or
-//! security control. Where only such a change would help, the finding has advice instead. `harm` then judges each
-//! remedy by what the user would lose. If no definite cause was found, `observation` lists anything suspicious.
+//! security control. Where only such a change would help, the finding has advice instead. `harm` checks what the user
+//! would lose with each remedy. If no definite cause was found, `observation` lists anything suspicious.
 
 mod dispatch;
 mod finding;

@@ -32,8 +32,8 @@ pub fn extend(snapshot: &Snapshot, object: &Object, finding: Finding) -> Finding
         return finding;
     }
     if object.kind() == Kind::Pod || matches!(object.kind().info().kind, "Deployment" | "StatefulSet" | "DaemonSet") {
-        // A pod that runs to completion can be ready while it waits for something. If the diagnosis finds what the pod
-        // waits for, report that instead of "complete".
+        // A pod that runs to completion can be ready while it waits for something. If `of_pods` finds what the pod
+        // waits for, report that cause instead of a healthy pod.
         let is_task = as_pod(object).is_some_and(|pod| pod.spec.restart_policy != "Always");
         return match Workload::of(snapshot, object).and_then(|workload| of_pods(&workload)) {
             Some(found) if is_task && found.chain.len() > 1 => found,

@@ -130,8 +130,8 @@ pub fn blocker(snapshot: &Snapshot, object: &Object, duty: &str) -> Option<Findi
     };
     let subjects =
         [object.kind().info().singular, "finalizer", "forbidden", "unauthorized", "leader", "no matches for"];
-    // An error that does not name the object may be about another object. Use such an error only if the object is being
-    // deleted, or if the object's status reports no failure.
+    // A logged error that does not name the object may be unrelated. Use it only if the object is being deleted, or its
+    // status reports no failure of its own.
     let is_silent =
         meta.deletion_timestamp.is_some() || !mentions(&object.to_json()["status"].to_string(), &["fail", "error"]);
     let general = || lines().find(|line| is_silent && mentions(line, &subjects) && mentions(line, &output::TROUBLE));
