@@ -35,7 +35,7 @@ pub struct Job<'a> {
 pub struct Subject<'a> {
     /// The manifests to deploy, possibly with fixes.
     pub model: &'a Model,
-    /// The manifests without fixes. They determine which workloads share a cluster, and the minimum number of seeds.
+    /// The manifests without fixes. They determine the minimum number of seeds, and which workloads share a cluster.
     /// This keeps the runs with and without fixes comparable.
     pub original: &'a Model,
     /// The indexes of the workloads.
@@ -43,8 +43,8 @@ pub struct Subject<'a> {
     pub limits: SeedLimits,
     pub checks: &'a [Check],
     pub setup: Setup,
-    /// Whether to turn off two shortcuts. One shortcut uses a single seed for pods that are always spread evenly. The
-    /// other groups the workloads that behave alike (see `plan::shape`).
+    /// Whether to turn off two shortcuts: using a single seed for pods that are always spread evenly, and grouping the
+    /// workloads that behave alike (see `plan::shape`).
     pub is_exhaustive: bool,
 }
 
@@ -65,9 +65,9 @@ pub fn jobs<'a>(subjects: &[Subject<'a>]) -> Vec<Job<'a>> {
 }
 
 impl<'a> Subject<'a> {
-    /// Makes a separate group for each repeated shape. Workloads have the same shape if a simulation cannot tell them
-    /// apart (see `plan::shape`). A repeated shape probably occurs elsewhere in the test too. If it has been simulated
-    /// there, the group's job is skipped.
+    /// Makes a separate group of each set of workloads that a simulation cannot tell apart (see `plan::shape`). Other
+    /// manifests in the test probably have a matching workload too. If it has been simulated, the group's jobs are
+    /// skipped.
     fn split_by_shape(&self, workloads: &[usize]) -> Vec<Vec<usize>> {
         if self.is_exhaustive || workloads.len() < 3 {
             return vec![workloads.to_vec()];
@@ -131,8 +131,8 @@ impl<'a> Subject<'a> {
     }
 }
 
-/// Whether `check` needs special steps for a workload. If a budget is known to block the drain, the check gives up
-/// early. If the workload has only one pod, the check places that pod on the node that fails.
+/// Whether a workload needs a separate job, because `check` takes special steps for it. `Drain` gives up early if a
+/// PodDisruptionBudget is known to block it. `NodeLost` places a workload's only pod on the node that fails.
 fn runs_apart(check: Check, model: &Model, workload: &Workload) -> bool {
     (check == Check::Drain && model.blocking_budget(workload).is_some())
         || (check == Check::NodeLost && workload.has_one_pod())
@@ -151,8 +151,8 @@ fn groups_that_fit_one_node(model: &Model, workloads: Vec<usize>) -> Vec<Vec<usi
     groups
 }
 
-/// Whether one seed is enough for `check`. With enough pods and no placement constraints, the check always hits some of
-/// the workload's pods but never all of them.
+/// Whether one seed is enough for `check`. With enough pods and no placement constraints, the drained or failed nodes
+/// always hold some of the workload's pods, but never all of them.
 fn is_always_hit_alike(check: Check, model: &Model, workload: &Workload) -> bool {
     let pod = workload.pod();
     let is_constrained = pod.affinity.as_deref().is_some_and(|affinity| *affinity != Affinity::default())

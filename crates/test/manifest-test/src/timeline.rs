@@ -14,7 +14,7 @@ use crate::plan::WORKLOAD_ANNOTATION;
 pub struct Timeline {
     /// The state after each pod change: the time, and the non-terminating pods by name.
     pub states: Vec<(Duration, BTreeMap<String, PodState>)>,
-    /// The times at which the Deployment or the Rollout reported `ProgressDeadlineExceeded`.
+    /// The times at which the Deployment or the Argo Rollout reported `ProgressDeadlineExceeded`.
     pub deadlines: Vec<Duration>,
     /// The times at which a container was restarted.
     pub restarts: Vec<Duration>,
@@ -50,8 +50,8 @@ impl Timeline {
                         .any(|condition| condition.reason == "ProgressDeadlineExceeded");
                     timelines.entry(title).or_default().deadlines.extend(is_late.then_some(change.at));
                 }
-                // The test deploys only valid Rollouts. `Degraded` therefore means either an abort or a missed
-                // deadline.
+                // An Argo Rollout is `Degraded` if it is invalid, is aborted or has missed its deadline. The test
+                // deploys only valid Rollouts.
                 Subject::ArgoRollout(rollout) if rollout.phase == "Degraded" && !rollout.is_aborted => {
                     let Some(title) = rollout.metadata.annotations.get(WORKLOAD_ANNOTATION) else { continue };
                     timelines.entry(title).or_default().deadlines.push(change.at);

@@ -1,12 +1,14 @@
 //! Decides which sets of fixes to try, and judges each fix by the results.
 //!
 //! A fix must make nothing worse, whether it is applied alone or with the other fixes. Each fix targets a symptom, such
-//! as lost requests. That symptom must be gone once all fixes are applied. A single fix need not remove it, because
-//! some fixes need each other. For example, a second pod survives a drain only with a PodDisruptionBudget.
+//! as lost requests. That symptom must be gone once all fixes are applied. A fix does not have to remove the symptom
+//! alone, because some fixes need each other. For example, a second pod survives a drain only with a
+//! PodDisruptionBudget.
 //!
-//! Most fixes are harmless, so all are tried at once first. A fix that passes is [`Cleared`]. In that first run, one
-//! fix may hide the harm of another. A cleared fix is therefore also tried alone, but only in the checks where that
-//! could happen. A fix that is not cleared goes through every [`Stage`] in full.
+//! Most fixes are harmless, so all are tried at once first. A fix is [`Cleared`] if that run shows no harm from it or
+//! from a related fix. One fix may hide the harm of another, however. A cleared fix is therefore also tried alone, but
+//! only in the checks where its harm could have been hidden. A fix that is not cleared goes through every [`Stage`] in
+//! full.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -46,7 +48,8 @@ pub enum Stage {
 }
 
 /// The results of the *cleared* fixes, by the index of their finding. A cleared fix did no harm in [`Stage::First`],
-/// and does not interact with a harmful fix.
+/// and does not interact with a harmful fix. Two fixes interact if they change the same workload, or if one of their
+/// workloads can affect the other.
 #[derive(Debug, Default)]
 pub struct Cleared(BTreeMap<usize, Verification>);
 
@@ -144,8 +147,8 @@ pub fn experiments(stage: Stage, model: &Model, findings: &[Finding], cleared: &
 
 /// Whether a change to the workload `changed` can affect the workload `other`.
 ///
-/// It can if they are the same, if `other` calls `changed`, or if they share a Service, a budget or a quota. A
-/// simulated app calls its dependencies only to answer its probes.
+/// It can if `other` is or calls `changed`, or if they share a Service, a PodDisruptionBudget or a quota. A simulated
+/// app calls its dependencies only to answer its probes.
 fn affects(model: &Model, changed: usize, other: usize) -> bool {
     let (first, second) = (&model.workloads[changed], &model.workloads[other]);
     let makes_calls = second.is_real() || !second.facts.probes_need.is_empty();
@@ -184,7 +187,7 @@ impl Experiment {
             for check in Check::ALL.iter().copied() {
                 let needed = match stage {
                     Stage::First if check.is_node_failure() && !is_about_placement(&findings[index]) => 1,
-                    // One seed is enough here. The other seeds run when all fixes are tried together.
+                    // Use at most one seed. The other seeds run when all fixes are tried together.
                     Stage::Alone if !company.is_empty() => {
                         u64::from(!cleared.contains(index) || company.iter().any(|other| may_hide_harm(other, check)))
                     }
@@ -199,8 +202,8 @@ impl Experiment {
         limits
     }
 
-    /// Returns the kind of cluster to run on. Placement fixes get a cluster with a tainted node, because a wrong spread
-    /// constraint does harm only there.
+    /// Returns the kind of cluster to run on. A fix that concerns where pods run gets a cluster with a tainted node,
+    /// because a wrong topology spread constraint does harm only there.
     pub fn variant(&self, findings: &[Finding]) -> Variant {
         match self.judged.iter().any(|index| findings[*index].rule.has(Property::DependsOnPlacement)) {
             true => Variant::TaintedNode,
@@ -217,9 +220,9 @@ fn is_about_placement(finding: &Finding) -> bool {
 
 /// Whether the fix of `finding` could hide another fix's harm during `check`.
 ///
-/// A fix normally affects three checks: the rollout, the drain, and the finding's first check. That first check shows
-/// the problem most directly. Some findings come from the manifests and have no check, such as a wrong Service port.
-/// Their fixes may affect any check.
+/// A fix normally affects three checks: the rollout, the drain, and the check that shows the finding's problem most
+/// directly (the first in `finding.checks`). Some findings, such as a wrong Service port, come from reading the
+/// manifests and have no check. Their fixes may affect any check.
 fn may_hide_harm(finding: &Finding, check: Check) -> bool {
     matches!(check, Check::Rollout | Check::Drain) || finding.checks.first().is_none_or(|first| *first == check)
 }

@@ -12,7 +12,7 @@ pub struct CommandLine {
     pub program: Vec<String>,
     /// The flags that select the cluster and the user, such as `--context=prod`.
     pub flags: Vec<String>,
-    /// The kubeconfig to pass to Helm. It is set for a Squall cluster whose kubeconfig Helm would not find.
+    /// The kubeconfig to pass to Helm. It is set for a Squall cluster if Helm would not find the kubeconfig by itself.
     pub implicit_kubeconfig: Option<String>,
 }
 
@@ -101,8 +101,8 @@ impl CommandLine {
     }
 }
 
-/// Translates a kubectl flag to Helm's equivalent. A flag without an equivalent stays unchanged. Helm then fails
-/// instead of using the wrong cluster.
+/// Translates a kubectl flag to Helm's equivalent. A flag without an equivalent stays unchanged, so that Helm rejects
+/// it. Dropping the flag could make Helm use the wrong cluster.
 fn helm_flag(flag: &str) -> String {
     let Some((name, value)) = flag.trim_start_matches('-').split_once('=') else { return flag.to_owned() };
     let name = match name {
@@ -209,7 +209,8 @@ impl Finding {
     /// Returns whether `other` has the same kind of root cause. If this finding has [repairs](Self::repairs), the
     /// causes match only when both findings share a repair.
     pub fn has_same_cause(&self, other: &Self) -> bool {
-        // Compare only the first command. A later one may contain a resource version, which differs in the copy.
+        // Compare only the first command. A later one may contain a resource version, which differs between the real
+        // cluster and the simulation.
         let is_shared =
             |repair: &Candidate| other.repairs().any(|theirs| theirs.commands.first() == repair.commands.first());
         self.reason == other.reason && (self.repairs().next().is_none() || self.repairs().any(is_shared))

@@ -18,9 +18,9 @@ const MAX_STEPS: usize = 3;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(tag = "status", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum Verdict {
-    /// The commands unblocked a simulated copy that was stuck for the same reason.
+    /// The commands unblocked a simulated copy that was stuck for the same reason as the real cluster.
     Verified {
-        /// Whether the rollout completed. If not, a DaemonSet was updated on all nodes that are ready.
+        /// Whether the rollout completed. False means that a DaemonSet was updated only on the nodes that are ready.
         complete: bool,
         /// What happened to the pods in the simulation.
         cost: Cost,
@@ -42,8 +42,8 @@ pub enum Verdict {
 /// Returns how the baseline (the trial without a fix) differs from the real cluster. Returns `None` if both are stuck
 /// for the same reason.
 pub fn mismatch(operation: Operation, real: &Finding, baseline: &Outcome) -> Option<String> {
-    // A started pod proves progress only in a rollout. In a Helm release or a drain, other workloads proceed while one
-    // is stuck.
+    // In a rollout, a started pod proves that the copy is not stuck. In a Helm release or a drain, however, one
+    // workload may start pods while another is stuck.
     let is_rollout = operation == Operation::Rollout;
     if baseline.progress == Progress::Complete || (is_rollout && baseline.started_pods > 0) {
         return Some(
@@ -106,7 +106,7 @@ pub fn verdict(copy: &ClusterCopy, candidate: &Candidate, baseline: &Outcome, ou
 
 /// Returns the verdict on a fix that ends the stall, but damages something else.
 fn harm(copy: &ClusterCopy, candidate: &Candidate, cost: Cost) -> Option<Verdict> {
-    // Losing a volume counts as intended only if the user has deleted the volume or its claim.
+    // A deleted volume is not damage if the user is waiting for the deletion of that volume or its claim.
     let is_requested =
         copy.operation == Operation::Deletion && cost.deleted_volumes == 1 && copy.subjects.iter().any(is_storage);
     if cost.deleted_volumes > 0 && !is_requested {
@@ -129,16 +129,16 @@ fn decode(json: &Value) -> Option<Object> {
     Object::from_json(kind, json.clone()).ok()
 }
 
-/// Returns longer fixes for a candidate whose trial has uncovered another blocker. Each fix is the candidate plus one
-/// repair for that blocker.
+/// Extends a proposed fix whose trial has uncovered another blocker. Each result is `candidate`, followed by one fix
+/// for that blocker. Rollbacks are not added.
 pub fn combinations(copy: &ClusterCopy, candidate: &Candidate, outcome: &Outcome) -> Vec<Candidate> {
     if candidate.steps.len() >= MAX_STEPS || !outcome.finding.is_reproducible {
         return Vec::new();
     }
     // A fix may name only copied objects. The simulation's new objects would get different names in the real cluster.
     let is_usable = |next: &&Candidate| {
-        // Reject a repair that defeats the operation. In a Helm release, creating an object by hand makes Helm fail. In
-        // a drain, uncordoning the node cancels the drain.
+        // Reject a step that defeats what the user is waiting for. In a Helm release, creating an object by hand makes
+        // Helm fail. In a drain, uncordoning the node cancels the drain.
         let defeats_goal = match copy.operation {
             Operation::Release => next.commands.iter().any(|command| command.input.is_some()),
             Operation::Drain => next.targets.iter().any(|key| key.kind == Kind::Node),

@@ -1,7 +1,7 @@
 //! Verifies the fixes that [`squall_why`] proposes, by trying them in a simulated copy of the cluster.
 //!
 //! A *candidate* is a proposed fix. A *trial* is one simulation, which runs the commands of one candidate. The
-//! *baseline* is a trial without commands. It is expected to get stuck in the same way as the real cluster. The
+//! *baseline* is a trial without commands. The baseline should get stuck in the same way as the real cluster. The
 //! *subjects* are the objects that a trial waits for. A fix passes only if their rollouts complete.
 //!
 //! 1. `copy` reads the objects that matter, and reduces them. It is the only module that accesses the real cluster.

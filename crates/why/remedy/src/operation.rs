@@ -1,14 +1,15 @@
-//! What the user is waiting for. A fix is verified only if that whole operation finishes.
+//! The operation that the user is waiting for, such as a rollout. A fix is verified only if the whole operation
+//! finishes.
 
 use serde::{Deserialize, Serialize};
 use squall_api::{Kind, Object};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Operation {
-    /// Ends when the workload is complete.
+    /// Ends when the workload has been rolled out.
     #[default]
     Rollout,
-    /// Ends when all workloads and claims of a Helm release are complete.
+    /// Ends when all workloads of a Helm release have been rolled out, and its volume claims are bound.
     Release,
     /// Ends when the node's pods are evicted, and their replacements are ready.
     Drain,

@@ -34,7 +34,7 @@ pub struct Report {
     pub(crate) answer: String,
     /// The root cause, followed by its consequences.
     pub(crate) chain: Vec<Link>,
-    /// The roots of further chains that also block the object.
+    /// Further root causes that also block the object.
     pub(crate) other_causes: Vec<Link>,
     /// How the failing revision differs from the last one that worked.
     pub(crate) changes: Vec<String>,
@@ -46,7 +46,7 @@ pub struct Report {
     pub(crate) unread: Vec<String>,
     /// The summary of the first fix, or else the first advice.
     pub(crate) remedy: Option<String>,
-    /// The recommended fixes, which are alternatives. A verified fix comes first, unless it is a rollback.
+    /// The recommended fixes, which are alternatives. Verified fixes that keep the new version come first.
     pub(crate) fixes: Vec<Fix>,
     /// The fixes that failed in the simulation.
     pub(crate) rejected_fixes: Vec<Fix>,

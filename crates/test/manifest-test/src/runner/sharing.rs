@@ -1,12 +1,12 @@
-//! Simulates only one workload of each [shape](ShapeFinder), and copies its result to the others. Workloads have the
-//! same shape if a simulation cannot tell them apart.
+//! Avoids repeated simulations. Workloads have the same [shape](ShapeFinder) if a simulation cannot tell them apart.
+//! Only one workload of each shape is simulated, and the others get a copy of its result.
 //!
-//! A [`Job`] is skipped if all of its shapes have been simulated. Otherwise the job runs one workload of each shape,
-//! even if some of the shapes already have a result. A job therefore runs the same workloads regardless of the other
-//! manifests in the test.
+//! A [`Job`] runs one check on one cluster. It is skipped if earlier jobs cover all of its shapes. Otherwise it
+//! simulates one workload of each shape, even of a shape that already has a result. Other manifests in the test can
+//! therefore make a job unnecessary, but cannot change which workloads it simulates.
 //!
-//! This matters when a test is split into shards. The step that merges the shards then plans the same runs as the
-//! shards did, and can reuse their results.
+//! This matters when a test is split into shards, each with only some of the manifests. The step that merges the shards
+//! plans the same runs as the shards did, and so can reuse their results.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,15 +41,16 @@ pub struct Assignment {
 }
 
 impl Shapes {
-    /// Returns the assignment of each job. A job in the report (`is_reported`) copies results only from other jobs in
-    /// the report. Only those jobs keep their files.
+    /// Returns the assignment of each job. `is_reported` says whether the test's report shows a job's results. The
+    /// report refers to the files of each run, and only reported jobs keep those files. A reported job therefore copies
+    /// results only from reported jobs.
     pub fn assign(&mut self, jobs: &[Job<'_>], is_reported: impl Fn(&Job<'_>) -> bool + Sync) -> Vec<Assignment> {
         let finders: BTreeMap<_, _> = jobs.iter().map(|job| (job.subject, ShapeFinder::new(job.model))).collect();
         let keys = parallel::map(jobs, |job| shape_keys(job, &finders[&job.subject], is_reported(job)));
         let mut assignments: Vec<Assignment> =
             jobs.iter().zip(keys).map(|(job, keys)| self.assign_one(job, keys)).collect();
-        // If jobs deployed the same workloads before the assignment, keep it that way. They can then start from the
-        // same saved cluster state.
+        // Jobs that deploy the same workloads can start from one saved cluster state. `assign_one` may have dropped
+        // different workloads from such jobs, so make their sets of workloads equal again.
         let mut needed: BTreeMap<_, BTreeSet<usize>> = BTreeMap::new();
         for (job, assignment) in jobs.iter().zip(&assignments).filter(|(job, _)| has_shapes(job.check, job.setup)) {
             needed.entry((job.subject, &job.batch.deployed)).or_default().extend(&assignment.batch.deployed);
@@ -60,8 +61,8 @@ impl Shapes {
         assignments
     }
 
-    /// Forgets each workload whose run was removed, according to `is_removed`. The next workload with the same shape is
-    /// then simulated again.
+    /// Forgets each workload whose run was removed, according to `is_removed`. The next workload with that shape is
+    /// then simulated.
     pub fn forget(&mut self, is_removed: impl Fn(usize) -> bool) {
         self.0.retain(|_, original| {
             let result = original.outcome.get().and_then(|(result, _)| result.as_ref()?.observation.as_ref());
@@ -155,7 +156,7 @@ impl Names {
         Self { title: workload.title.clone(), objects, containers }
     }
 
-    /// Adapts the result of this workload for `other`. Messages keep the names from the actual run, and get a label
+    /// Turns this workload's result into a result for `other`. Messages keep this workload's names, and get a label
     /// that says which workload was simulated.
     fn label(&self, mut result: WorkloadResult, other: &Self) -> WorkloadResult {
         match &mut result.start_failure {

@@ -48,8 +48,8 @@ pub enum Reason {
     Immutable,
     /// An autoscaler owns the field.
     Owned,
-    /// The manifest is valid, but conflicts with fields that remain from the live object. The string is the server's
-    /// error.
+    /// The manifest is valid, but conflicts with fields that the update keeps from the live object. The string is the
+    /// server's error.
     Leftover(String),
 }
 
@@ -63,8 +63,8 @@ pub fn reject(old: &Item<'_>, new: &Item<'_>, tool: DeployTool) -> Option<Reject
         return rejection(&stored, &updated, frozen_definition_fields(&stored, &updated));
     }
     let kind = old.object.and(new.object)?.kind;
-    // Ignore the errors that also occur without a change. They come from missing server-generated fields, such as the
-    // selector of a Job.
+    // Ignore the errors that occur even if the object does not change. They arise because a manifest lacks the fields
+    // that the server generates, such as the selector of a Job.
     let unrelated = validate(kind, &updated, &updated);
     let is_related = |error: &&FieldError| unrelated.iter().all(|other| other.to_string() != error.to_string());
     match merged_spec(kind, old, new, tool) {
@@ -120,8 +120,8 @@ fn as_stored(old: &Item<'_>, new: &Item<'_>) -> (Value, Value) {
     }
     match new.key.kind.as_str() {
         // A Service with an address cannot become headless. Give the old Service an address, as a cluster would, so
-        // that validation fails. If the new manifest sets any other `clusterIP`, assume that the Service already has
-        // that address.
+        // that validation rejects the update. If the new manifest sets `clusterIP` to an address, assume that the
+        // Service already has that address.
         "Service" if text(&stored, "/spec/clusterIP").is_empty() && updated["spec"]["clusterIP"] == "None" => {
             stored["spec"]["clusterIP"] = ASSIGNED_ADDRESS.into();
         }
@@ -189,8 +189,8 @@ fn fields_of(error: &FieldError) -> Vec<String> {
     }
 }
 
-/// Returns the changed immutable fields of a CRD. Immutability depends on the CRD's status, but manifests have no
-/// status. This function therefore assumes an established CRD with stored objects.
+/// Returns the changed immutable fields of a CRD. Which fields are immutable depends on the CRD's status, but manifests
+/// have no status. This function therefore assumes an established CRD with stored objects.
 fn frozen_definition_fields(stored: &Value, updated: &Value) -> Vec<String> {
     let is_changed = |field: &&str| stored.pointer(field).is_some_and(|old| Some(old) != updated.pointer(field));
     let is_dropped = |old: &Value| items(updated, "/spec/versions").all(|new| new["name"] != old["name"]);

@@ -1,5 +1,5 @@
-//! Merges a manifest into a live object in the same way as a deploy tool. The merge uses the code of Squall's apiserver
-//! and client.
+//! Merges a manifest into a live object, as Helm, kubectl or another deploy tool does. The merge uses the code of
+//! Squall's apiserver and client.
 
 use serde_json::Value;
 use squall_api::apply::{self, Manager, OnConflict};

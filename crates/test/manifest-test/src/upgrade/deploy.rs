@@ -1,5 +1,5 @@
-//! Imitates a deploy tool, such as Helm. Applies the hooks, updates and deletions to a set of objects, in the tool's
-//! order.
+//! Imitates a deploy tool, such as Helm. Runs the tool's hooks, updates and deletions on a set of objects, in the order
+//! that the real tool uses.
 //!
 //! The result says where the tool fails, and which objects exist afterwards. `tests/compare/helm` checks the result
 //! against real Helm and a real kube-apiserver. Nothing here runs a pod. A pod is assumed to succeed if all its
@@ -21,7 +21,7 @@ use super::release::{Item, Release};
 pub struct Deploy {
     /// The updates that the cluster rejects.
     pub rejections: BTreeMap<ObjectId, Rejection>,
-    /// The other failures, each with the index of its document.
+    /// The other failures, each with the index of the YAML document that causes it.
     pub obstacles: Vec<(usize, Obstacle)>,
     /// The objects that the tool recreates instead of updating.
     pub recreated: BTreeSet<ObjectId>,
@@ -36,13 +36,13 @@ pub struct Deploy {
 pub enum Obstacle {
     /// The object is invalid, whatever the cluster already contains.
     Invalid,
-    /// The release defines the object's kind, but the cluster does not know that kind yet.
+    /// The release has the CRD for the object's kind, but the cluster does not know that kind yet.
     UnknownKind,
     /// The object exists, and does not belong to the Helm release.
     Foreign,
     /// The object exists in the cluster, but not in the release revision that Helm compares against.
     Unrecorded,
-    /// The hook exists already.
+    /// The object is a Helm hook, and already exists in the cluster.
     Exists,
     /// The tool waits for a pod that cannot start.
     Lacks(Need),
@@ -70,12 +70,12 @@ struct Run<'c, 'r, 'a> {
 }
 
 impl<'r, 'a> Cluster<'r, 'a> {
-    /// Returns a cluster in which a version is installed.
+    /// Returns a cluster in which `release` is installed.
     pub fn with(tool: DeployTool, release: &'r Release<'a>) -> Self {
         let mut cluster = Self { tool, objects: BTreeMap::new(), current: None };
         cluster.deploy(Operation::Install, release);
-        // An object from a live cluster is known to exist, regardless of the simulated installation. For tools other
-        // than Helm, assume that all objects except hooks exist too.
+        // An object that was read from a live cluster exists, even if the simulated installation did not create it. For
+        // tools other than Helm, assume that all objects except hooks exist too.
         let is_given = |item: &&Item<'_>| item.is_from_cluster() || (!tool.is_hook(item) && !tool.is_helm());
         cluster.objects.extend(release.items().filter(is_given).map(|item| (item.key.clone(), item)));
         cluster
@@ -111,8 +111,8 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
         let operation = self.operation;
         self.stages.remove(&Stage::FIRST).into_iter().flatten().for_each(|item| self.apply(item));
         let mut objects = self.stages.remove(&Stage::MAIN).unwrap_or_default();
-        // Restore Helm's order, which is by kind. This list is out of order, because the upgrade-only documents come
-        // last. Move each such document to where its object is first defined.
+        // Restore Helm's order, which is by kind. In `objects`, the documents that the chart renders only in an upgrade
+        // come last. Move each of them to where its object is first defined.
         objects.sort_by_cached_key(|item| {
             let definitions = self.release.definitions(&item.key);
             definitions.iter().find(|it| self.tool.stage(it) == Some(Stage::MAIN)).map(|it| it.index)
@@ -135,7 +135,7 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
         self.stop_if(is_refused || self.has_failure(), &[]);
         self.helm_hooks(Phase::Before);
         for item in &objects {
-            // If the chart defines an object several times, Helm sends each definition. This list has only the last
+            // If the chart defines an object several times, Helm sends each definition. `objects` has only the last
             // one, so assume that an earlier definition has created the object.
             if operation == Operation::Upgrade && self.release.repeats(self.tool, &item.key) && !self.is_invalid(item) {
                 self.cluster.objects.entry(item.key.clone()).or_insert(item);
@@ -156,7 +156,8 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
         self.helm_hooks(Phase::After);
     }
 
-    /// Runs the hooks of one event. Helm waits for each hook, and sorts hooks of equal weight by name.
+    /// Runs the hooks of one event, such as `pre-upgrade`. Helm waits for each hook, and sorts hooks of equal weight by
+    /// name.
     fn helm_hooks(&mut self, phase: Phase) {
         let stages = self.stages.iter().filter(|(stage, _)| stage.phase == phase);
         let mut hooks = Vec::from_iter(stages.flat_map(|(stage, items)| items.iter().map(|item| (stage.wave, *item))));
@@ -240,8 +241,8 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
         }
     }
 
-    /// Records an obstacle if the pods of `item` need a missing object or key. An object that neither version defines
-    /// is assumed to exist.
+    /// Records an obstacle if the pods of `item` need a missing object or key. An object is assumed to exist if neither
+    /// the old nor the new version defines it.
     fn wait_for(&mut self, item: &Item<'_>) {
         let is_missing = |need: &Need| match self.cluster.objects.get(&need.object) {
             _ if need.is_optional => false,

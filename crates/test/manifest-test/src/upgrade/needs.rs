@@ -12,14 +12,15 @@ pub struct Need {
     pub key: Option<String>,
     /// Whether the pod can start without the object or key.
     pub is_optional: bool,
-    /// Whether a container gets the value only when it starts. Otherwise the kubelet keeps a file up to date.
+    /// Whether a container gets the value only when it starts. Otherwise the value is in a mounted file, which the
+    /// kubelet keeps up to date.
     pub is_read_once: bool,
     /// The JSON pointer of the reference.
     pub pointer: String,
 }
 
 impl Need {
-    /// Whether the containers get the data. An image pull Secret goes only to the kubelet.
+    /// Whether the pod's containers get the object's data. An image pull Secret goes only to the kubelet.
     pub fn reaches_containers(&self) -> bool {
         !self.pointer.ends_with("/imagePullSecrets")
     }

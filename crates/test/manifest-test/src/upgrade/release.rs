@@ -17,14 +17,14 @@ use super::needs::{self, Need};
 #[derive(Debug, Clone)]
 pub struct Item<'a> {
     pub key: ObjectId,
-    /// The index of the document.
+    /// The index of the YAML document that defines the object.
     pub index: usize,
     pub document: &'a Document,
     pub content: &'a Content,
     /// The validated object, if the kind is built in and a cluster accepts it.
     pub object: Option<&'a Object>,
-    /// The replica count after an idle autoscaler has applied its minimum and maximum; `None` if that equals the count
-    /// in the manifest.
+    /// The manifest's replica count, clamped to the autoscaler's minimum and maximum. `None` if there is no autoscaler,
+    /// or if clamping does not change the count.
     pub scaled_to: Option<i32>,
 }
 
@@ -34,7 +34,8 @@ pub struct Release<'a> {
     pub model: &'a Model,
     /// The item of each document.
     all: Vec<Item<'a>>,
-    /// The documents that define each object. A chart may define an object both as a hook and as an ordinary object.
+    /// The documents that define each object. A chart may define an object both as a Helm hook and as an ordinary
+    /// object.
     definitions: BTreeMap<ObjectId, Vec<usize>>,
     /// The indexes of the documents that are CRDs.
     kinds: Vec<usize>,
@@ -111,8 +112,8 @@ impl<'a> Release<'a> {
         self.all.iter().filter(|item| !self.model.superseded.contains(&item.index))
     }
 
-    /// Returns the documents that `tool` may send to the cluster: every hook, and the last ordinary definition of each
-    /// object.
+    /// Returns the documents that `tool` may send to the cluster: every hook, and each object's last definition that is
+    /// not a hook.
     pub fn sent_by(&self, tool: DeployTool) -> impl Iterator<Item = &Item<'a>> {
         self.all.iter().filter(move |item| {
             let Some(indexes) = self.definitions.get(&item.key) else { return false };
@@ -188,8 +189,8 @@ impl<'a> Release<'a> {
         self.definitions.get(key).into_iter().flatten().map(|index| &self.all[*index]).collect()
     }
 
-    /// Whether the upgrade manifests define the object `key` more than once. Hooks and the directory `crds` do not
-    /// count.
+    /// Whether the manifests define the object `key` more than once in an upgrade. Hooks and the chart's `crds`
+    /// directory are ignored.
     pub fn repeats(&self, tool: DeployTool, key: &ObjectId) -> bool {
         let is_ordinary = |it: &&Item<'_>| tool.manages(it) && !it.is_install_only && !it.is_from_crds;
         !key.name.is_empty() && self.definitions(key).into_iter().filter(is_ordinary).count() > 1

@@ -1,4 +1,4 @@
-//! Pairs the workloads of two versions, and chooses which workloads to test after a change.
+//! Pairs the workloads of two versions of the manifests, and chooses which workloads to test after a change.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -35,7 +35,8 @@ pub fn attach(model: &mut Model, context: &Context) {
     let title = |index: usize| model.workloads[index].title.clone();
     let unaffected = (0..model.workloads.len()).filter(|index| !affected.contains(index)).map(title).collect();
     let upgraded = transition.pairs().filter(|(index, old, new)| {
-        // The check `rollout` already covers a version bump that keeps all names and selectors.
+        // If only the chart's version numbers change, and all names and selectors stay, the check `rollout` already
+        // covers the upgrade.
         let is_news = !transition.is_version_bump || changes_structure(&transition, old, new);
         affected.contains(index) && is_news && old.hang().is_none()
     });
@@ -45,8 +46,8 @@ pub fn attach(model: &mut Model, context: &Context) {
     model.upgrade = model.upgrade.take().map(|upgrade| Upgrade { unaffected, upgraded, can_roll_back, ..upgrade });
 }
 
-/// Like [`attach`], but for a model with fixes applied. That model gets the same checks as `original`, so that the
-/// results are comparable.
+/// Like [`attach`], but for a model with fixes applied. `fixed` gets the same checks as `original`, so that the results
+/// are comparable.
 pub fn attach_like(fixed: &mut Model, original: &Model, context: &Context) {
     fixed.upgrade = original.upgrade.clone().and_then(|upgrade| match &fixed.target.other_version {
         Some(OtherVersion::Next(_)) if upgrade.upgraded.is_empty() => None,
@@ -56,8 +57,8 @@ pub fn attach_like(fixed: &mut Model, original: &Model, context: &Context) {
     fixed.confirm_with_old_version();
 }
 
-/// Builds the model of the other version. Each workload of that version gets the title of its counterpart in `model`.
-/// The old and the new pods then count as one workload.
+/// Builds the model of the version that `model` is compared with. Each workload of that version gets the title of its
+/// counterpart in `model`, so that the checks treat the old and the new pods as one workload.
 fn paired(model: &Model, context: &Context) -> Option<Upgrade> {
     let version = model.target.other_version.as_ref()?;
     let (OtherVersion::Previous(target) | OtherVersion::Running(target) | OtherVersion::Next(target)) = version;
@@ -96,8 +97,8 @@ fn predecessors(old: &Release<'_>, new: &Release<'_>) -> BTreeMap<usize, usize> 
                 };
                 let (old_main, new_main) = (before.container(), after.container());
                 let has_same_arguments = (&old_main.command, &old_main.args) == (&new_main.command, &new_main.args);
-                // Different workers of an app often share one image. So pair two workers by image only if their
-                // arguments match too.
+                // A worker is a workload without a Service or a disk. Different workers of an app often share one
+                // image, so pair two workers by image only if their arguments match too.
                 let is_worker = before.services.is_empty() && before.placement.disks.is_empty();
                 let similarity = [
                     old_key.name == key.name,
@@ -132,7 +133,7 @@ fn affected_workloads(transition: &Transition<'_>) -> BTreeSet<usize> {
     let is_changed = |key: &&ObjectId| !is_unchanged(old.get(key), new.get(key));
     let changed: BTreeSet<&ObjectId> =
         old.items().chain(new.items()).map(|item| &item.key).filter(is_changed).collect();
-    // If no object has changed, the change must be in the settings, so test every workload.
+    // If no object has changed, the change must be in a setting outside the manifests, so test every workload.
     if transition.is_version_bump || changed.is_empty() {
         return all.collect();
     }
@@ -154,7 +155,8 @@ fn affected_workloads(transition: &Transition<'_>) -> BTreeSet<usize> {
             || namespaces.contains(workload.object.namespace.as_str())
             || new.model.quota_namespaces.contains(&workload.object.namespace)
             || workload.services.iter().any(|service| new.model.services[*service].selects_untested)
-            // Always test a real program, because the manifests do not show whether it has changed.
+            // Always test a workload that runs the user's real program, because the manifests do not show whether the
+            // program has changed.
             || workload.program().is_some()
     })
     .collect()
@@ -178,8 +180,8 @@ fn related_objects(release: &Release<'_>, workload: &Workload) -> BTreeSet<Objec
     documents.map(|document| release.item(document).key.clone()).chain(needed).collect()
 }
 
-/// Whether the upgrade is more than an ordinary rollout. It may rename or recreate the workload, change one of its
-/// Services, or be rejected.
+/// Whether the upgrade is more than an ordinary rollout: the workload is renamed or recreated, its update is rejected,
+/// or one of its Services changes.
 fn changes_structure(transition: &Transition<'_>, old: &Workload, new: &Workload) -> bool {
     let before = old.services.iter().map(|index| &transition.old.model.services[*index].object);
     let after = new.services.iter().map(|index| &transition.new.model.services[*index].object);

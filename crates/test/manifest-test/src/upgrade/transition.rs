@@ -40,7 +40,7 @@ pub enum Fate {
     Continued,
     /// The tool deletes the object.
     Deleted,
-    /// The object stays, but only because the tool deletes nothing.
+    /// The object stays, but only because the tool does not prune.
     Abandoned,
     /// The object stays, because an annotation protects it or because it never was a part of the release.
     Spared,
@@ -89,8 +89,7 @@ impl<'a> Transition<'a> {
         self.tool.program == Program::Flux && !self.rejections.is_empty()
     }
 
-    /// Returns the manifest's replica count if the upgrade scales the workload down to it. The upgrade then overwrites
-    /// the autoscaler's higher count.
+    /// Returns the manifest's replica count, if the upgrade writes it over a higher count that an autoscaler has set.
     pub fn resets_replicas(&self, old: &Workload, new: &Workload) -> Option<i32> {
         let (before, after) = (self.old.of(old), self.new.of(new));
         let is_applied = !self.tool.has(Settings::KEEP_REPLICAS) && !self.rejections.contains_key(&after.key);
@@ -106,8 +105,8 @@ impl<'a> Transition<'a> {
             && self.tool.manages(old)
             && definitions.iter().all(|new| self.tool.stage(new) < Some(Stage::MAIN));
         let tool = self.tool_of(old);
-        // Helm reads the `keep` policy from the live object. If a hook has replaced the object by then, the hook's
-        // policy counts.
+        // Before Helm deletes an object, it looks for `helm.sh/resource-policy: keep` on the live object. If a hook has
+        // replaced the object by then, Helm sees the hook's annotation.
         let is_kept_hook =
             definitions.iter().any(|new| tool.is_hook(new) && tool.stage(new).is_some() && tool.spares(new));
         if !definitions.is_empty() && (!leaves_release || is_kept_hook) {
@@ -124,7 +123,8 @@ impl<'a> Transition<'a> {
         }
     }
 
-    /// Returns the old version of an object. The two names may differ in their last part, such as a hash or a revision.
+    /// Returns the old version of an object. The old and the new name may differ in their suffix, such as a hash or a
+    /// revision.
     pub fn counterpart(&self, new: &Item<'_>) -> Option<&Item<'a>> {
         self.old.get(&new.key).or_else(|| {
             let (stem, _) = new.key.name.rsplit_once('-')?;
@@ -136,7 +136,7 @@ impl<'a> Transition<'a> {
         })
     }
 
-    /// Returns the new objects that an upgrade applies. A first installation has none.
+    /// Returns the objects of the new version that an upgrade applies. Returns nothing for a first installation.
     pub fn applied(&self) -> impl Iterator<Item = &Item<'a>> {
         let is_upgrade = self.old.items().next().is_some();
         self.new.items().filter(move |item| is_upgrade && item.lender.is_none() && self.tool.stage(item).is_some())
@@ -153,8 +153,8 @@ impl<'a> Transition<'a> {
         matches!(self.fate(old), Fate::Deleted | Fate::Abandoned)
     }
 
-    /// Returns the stage in which the cluster first rejects an object. The tool applies the other objects of that
-    /// stage, but then stops without deleting anything.
+    /// Returns the first stage of the deployment, such as an Argo CD sync wave, in which the cluster rejects an object.
+    /// The tool applies the other objects of that stage, but then stops without deleting anything.
     pub fn failing_stage(&self) -> Option<Stage> {
         if self.applies_nothing() {
             return Some(Stage::FIRST);

@@ -1,5 +1,5 @@
-//! Finds the components that the simulated copy lacks, such as the real cluster's operators and autoscalers. If one of
-//! them affects a fix, success in the simulation does not verify that fix.
+//! Finds the components that the simulated copy of a cluster lacks, such as operators and autoscalers. If one of them
+//! affects a fix, success in the simulation does not verify that fix.
 
 use serde_json::Value;
 use squall_api::core::v1::{Pod, PodSpec};
@@ -25,7 +25,8 @@ impl ClusterCopy {
         let key = Target::from(changed);
         let original = self.objects.get(&key)?;
         let differs = |pointer| field::<Value>(original, pointer) != field::<Value>(changed, pointer);
-        // A CronJob does not count as an operator, because it never changes a Job that it has created.
+        // An owner that was not copied may be an operator that undoes the fix. A CronJob is harmless, because it never
+        // changes a Job that it has created.
         let operator =
             controller_of(original.meta()).filter(|owner| owner.api_version == ABSENT_OWNER && owner.kind != "CronJob");
         if let Some(owner) = operator.filter(|_| is_workload(changed.kind()) && differs("/spec")) {

@@ -1,5 +1,6 @@
-//! Shrinks the pods of other workloads. Most such pods matter only because they take up room. Pods with the same node
-//! and priority are merged into one *aggregate* pod. The aggregate requests the sum of their resources.
+//! Reduces the number of pods to simulate. Most pods outside the diagnosed workloads matter only because they take up
+//! room on a node. Such pods are merged, for each node and priority, into one *aggregate* pod. The aggregate requests
+//! the sum of their resources.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,8 +20,8 @@ const ONE_POD: Milli = Milli(1_000);
 
 /// Returns a smaller set of pods that replaces `pods`.
 ///
-/// Merging leaves fewer pods on a node. The node's pod capacity in `environment` is lowered by the same number, so the
-/// node gains no free slots. `involved` has the workloads and pods that are copied in full.
+/// Merging leaves fewer pods on a node. The node's pod capacity in `environment` is lowered to match, so that the node
+/// gains no free slots. `involved` has the workloads and pods that the simulation copies in full.
 pub fn reduce(pods: Vec<Pod>, involved: &[Object], environment: &mut [Object]) -> Vec<Pod> {
     let interests = Interests::of(involved, environment);
     let mut kept = Vec::new();
@@ -130,7 +131,7 @@ impl Interests {
         interests
     }
 
-    /// Returns whether the pod must be copied individually.
+    /// Returns whether the pod must be copied individually instead of being merged.
     fn includes(&self, pod: &Pod) -> bool {
         let meta = &pod.metadata;
         let covers = |scope: Option<&String>, namespace: &String| scope.is_none_or(|scope| scope == namespace);

@@ -29,10 +29,10 @@ pub struct Originals {
     /// The objects whose rollout must complete.
     ///
     /// For a rollout, this is the top owner of the diagnosed object, such as a pod's Deployment. A `rolling-update` has
-    /// two subjects: the old and the new ReplicationController. For a Helm release or a drain, these are the affected
-    /// workloads.
+    /// two subjects: the old and the new ReplicationController. For a Helm release or a drain, the subjects are the
+    /// affected workloads.
     pub subjects: Vec<Target>,
-    /// The `subjects` and the targets of the proposed fixes, with their owners and revisions.
+    /// The `subjects` and the objects that the proposed fixes change, with their owners and revisions.
     pub involved: Vec<Object>,
     /// All pods of the cluster.
     pub pods: Vec<Pod>,
@@ -42,7 +42,8 @@ pub struct Originals {
     pub knows_secrets: bool,
 }
 
-/// Reads the objects that the diagnosed operation depends on. The proposed fixes change the objects in `targets`.
+/// Reads the objects that the diagnosed operation, such as a rollout or a drain, depends on. `targets` names the
+/// objects that the proposed fixes change.
 pub async fn read(source: Clients<'_>, diagnosis: &Diagnosis, targets: BTreeSet<&Target>) -> anyhow::Result<Originals> {
     let client = source.objects;
     let kind = diagnosis.object.kind();
@@ -110,8 +111,8 @@ async fn read_subjects(client: &Client, diagnosis: &Diagnosis) -> anyhow::Result
             ensure!(diagnosis.chain.iter().any(|link| subjects.contains(&link.target)), "the simulation has no Helm");
         }
         Operation::Drain => {
-            // The snapshot has the node's pods. If a budget blocks an eviction, the snapshot also has that budget's
-            // pods.
+            // The diagnosis has read the node's pods into `snapshot`. If a PodDisruptionBudget blocks an eviction,
+            // `snapshot` also has that budget's pods.
             let budgets: Vec<_> =
                 snapshot.objects().filter_map(|it| PodDisruptionBudget::try_from(it.clone()).ok()).collect();
             let pods: Vec<Pod> = snapshot.objects().filter_map(|it| Pod::try_from(it.clone()).ok()).collect();
@@ -156,8 +157,8 @@ async fn read_involved(
     Ok(Originals { operation, subjects, involved, ..Originals::default() })
 }
 
-/// Returns the object, followed by its chain of owners. The chain ends before the first owner without a simulated
-/// controller.
+/// Returns the object, followed by its chain of owners. The chain stops at an owner whose controller is not simulated,
+/// and leaves that owner out.
 async fn with_owners(client: &Client, object: Object) -> anyhow::Result<Vec<Object>> {
     let namespace = object.meta().namespace.clone();
     let mut chain = vec![object];

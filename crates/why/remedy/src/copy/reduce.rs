@@ -43,8 +43,8 @@ pub struct ClusterCopy {
 }
 
 impl ClusterCopy {
-    /// Builds the copy from the real cluster's objects. Keeps only the `events` about the copied workloads' scheduled
-    /// pods.
+    /// Builds the copy from the real cluster's objects. An event is kept only if it is about a scheduled pod of a
+    /// copied workload.
     pub fn new<'a>(originals: Originals, events: impl Iterator<Item = &'a Event>) -> Self {
         let Originals { operation, subjects, mut involved, pods, mut environment, knows_secrets } = originals;
         let owners: BTreeSet<String> = involved.iter().map(|object| object.meta().uid.clone()).collect();
@@ -81,7 +81,7 @@ impl ClusterCopy {
     }
 
     /// Stops enforcing Pod Security in the simulation. Exemptions or webhooks may let the real cluster admit pods whose
-    /// template violates the standard. The copy has neither.
+    /// template violates the standard. The copy has no exemptions or webhooks, and would reject those pods.
     pub fn lift_pod_security(&mut self) {
         for namespace in self.objects.values_mut().filter(|object| object.kind() == Kind::Namespace) {
             namespace.meta_mut().labels.remove(ENFORCE_LABEL);
@@ -132,8 +132,8 @@ fn prepare(mut object: Object, uids: &BTreeSet<String>) -> Object {
             **secret =
                 Secret { metadata: ObjectMeta { name, namespace, uid, ..ObjectMeta::default() }, ..Secret::default() };
         }
-        // Set the defaults now, because they differ between versions of Kubernetes. Otherwise, the first patch of a fix
-        // would add the missing defaults, and so start a new revision.
+        // The real cluster may run a Kubernetes version with other defaults. Add the missing defaults now. Otherwise
+        // the first patch of a fix would add them, and so start a new revision.
         workload if is_workload(workload.kind()) => workload.set_defaults(),
         Object::Kept(_) => return reencode_revision(&object).unwrap_or(object),
         _ => {}
