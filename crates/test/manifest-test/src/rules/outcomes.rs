@@ -16,7 +16,7 @@ use crate::check::Check;
 use crate::finding::{Finding, Severity, Status};
 use crate::rule::{Property, Rule};
 
-/// The maximum length of a finding's lists: the affected callers, and the changes that caused the failure.
+/// The maximum number of affected callers that a finding lists. The limit also applies to the listed causes.
 const MAX_LISTED: usize = 5;
 
 /// Adds the findings for `failures` to `findings`, which holds the findings of the other rules.
@@ -40,8 +40,8 @@ pub fn add(rules: &[Rule], model: &Model, failures: &[TracedFailure], findings: 
         // unrelated flaws.
         let is_new_image = parts(traced).iter().all(|part| part.site.pointer.ends_with("/image"));
         let key = if lines.is_empty() || (is_new_image && traced.is_evident) { &*traced.failure.key } else { "" };
-        // Report each `new-requirement` finding once, not once per workload. To do so, leave its location out of the
-        // comparison.
+        // Ignore the location of a `new-requirement` finding, so that several workloads with the same requirement share
+        // one finding.
         lines.extend((traced.failure.outcome != Outcome::NeedsNothingNew).then(|| finding.location.clone()));
         if !causes.insert((lines, key)) {
             continue;
@@ -108,8 +108,8 @@ fn finding(rule: Rule, model: &Model, traced: &TracedFailure) -> Finding {
     finding.advice_if(is_unproven)
 }
 
-/// Adds a note that lists the callers affected by a workload's outage. A finding about a drain already lists these
-/// callers, so a workload with such a finding gets no note.
+/// Adds a note that lists the callers affected by a workload's outage. The note is left out if the workload has a
+/// finding about a drain, because the report lists the callers under that finding.
 fn add_impact(rule: Rule, model: &Model, failure: &Failure, findings: &mut Vec<Finding>) {
     let workload = workload_index(model, &failure.subject);
     let verb = if failure.callers.len() == 1 { "fails" } else { "fail" };

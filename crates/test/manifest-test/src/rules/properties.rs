@@ -16,7 +16,7 @@ use crate::finding::Remedy;
 use crate::fixtures::{target, worst_behaviors};
 use crate::verification;
 
-/// The manifests, with a `@` for each choice.
+/// The manifests to generate. Each `@` is replaced by a value from [`CHOICES`].
 const TEMPLATE: &str = "
 apiVersion: apps/v1
 kind: @

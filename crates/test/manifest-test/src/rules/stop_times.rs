@@ -23,8 +23,8 @@ pub const MARGINAL_HOOK: Duration = Duration::from_secs(2);
 /// Kubernetes' default grace period.
 pub const DEFAULT_GRACE_SECONDS: u64 = 30;
 
-/// Makes the remedies of a workload agree on the grace period, so that the user can apply them in any order. Shorter
-/// periods are raised to the longest period among the fixes.
+/// Raises each grace period proposed for a workload to the longest period that any of its fixes sets. The user can then
+/// apply the changes in any order.
 pub fn align_grace_periods(case: &Case<'_>, findings: &mut [Finding]) {
     let proposed = findings.iter().filter_map(Finding::fix).flat_map(|fix| &fix.changes);
     let Some(longest) = proposed.filter_map(Change::grace_period).map(|(_, seconds)| seconds).max() else { return };
@@ -59,9 +59,9 @@ pub struct StopTimes {
 impl StopTimes {
     pub fn of(case: &Case<'_>) -> Self {
         let workload = case.workload;
-        // Ignore the known shutdown behavior in two cases. If the real program runs, Squall observes the behavior
-        // instead. If `explains_early_exit` is true, the known delay may belong to a container other than the main one.
-        // Adding that delay to the main container's hook would be wrong.
+        // If the real program runs, Squall observes its shutdown instead of relying on known behavior. If
+        // `explains_early_exit` is true, the known shutdown delay may be that of another container, such as a proxy. It
+        // must then not be added to the sleep of the main container's hook.
         let known = workload.shutdown().filter(|_| !case.runs_real_program() && !workload.chain.explains_early_exit());
         let behavior = known.as_ref().map(|known| known.behavior);
         let hook = match PreStop::of(workload.container()) {
@@ -123,8 +123,8 @@ pub fn has_strict_users(case: &Case<'_>) -> bool {
     case.is_server() && !case.workload.is_back_end
 }
 
-/// Returns the edge (the ingress controller or load balancer) if it is slow and has lost requests. A slow edge takes
-/// longer than the nodes to stop using a deleted pod.
+/// Returns the edge (the ingress controller or load balancer) if it has lost requests and takes longer than the nodes
+/// to stop using a deleted pod.
 pub fn slow_edge<'a>(case: &Case<'a>, times: &StopTimes) -> Option<&'a Edge> {
     let has_lost = case.checks_showing(EARLY_END_AT_EDGE, &CHECKS).is_some();
     case.workload.edge.as_ref().filter(|_| has_lost && times.needed > ENDPOINT_PROPAGATION_SECONDS)

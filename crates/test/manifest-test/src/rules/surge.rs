@@ -88,7 +88,8 @@ pub fn stall<'a>(case: &Case<'a>, check: Check) -> Option<&'a Obstacle> {
     case.behavior.observations.get(&check)?.stall.as_ref()
 }
 
-/// Returns the `checks` in which the rollout stalled. Ignores stalls with a known cause other than a lack of room.
+/// Returns the `checks` in which the rollout stalled. Only stalls from an unschedulable pod or from an unknown cause
+/// are included.
 pub fn stuck_checks(case: &Case<'_>, checks: &[Check]) -> Option<Vec<Check>> {
     let lacks_room = |obstacle: &Obstacle| obstacle.blocker.is_none_or(|blocker| blocker == Blocker::Unschedulable);
     let stuck: Vec<Check> =

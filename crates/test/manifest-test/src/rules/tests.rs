@@ -22,7 +22,7 @@ const CLAIM: &str = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {na
 const VOLUME: [&str; 2] =
     [POD_FIELD, "volumes: [{name: a, persistentVolumeClaim: {claimName: data}}]\n      containers:"];
 
-/// Returns the findings for the worst possible behavior, without notes and without the catch-all rule `lost-requests`.
+/// Returns the findings that result if every check goes wrong. Leaves out notes and the catch-all rule `lost-requests`.
 fn findings(model: &Model) -> Vec<Finding> {
     let mut findings = find(model, &worst_behaviors(model));
     findings.retain(|finding| finding.severity != Severity::Note && finding.rule != Rule::named("lost-requests"));
@@ -79,12 +79,12 @@ fn each_mistake_is_found_by_its_rule_and_by_no_other() {
 #[test]
 fn working_manifests_have_no_finding() {
     let cases: &[&[[&str; 2]]] = &[
-        // A budget that selects with `matchExpressions` counts too.
+        // A PodDisruptionBudget may also select its pods with `matchExpressions`.
         &[[
             "1, selector: {matchLabels: {app: web}}",
             "1, selector: {matchExpressions: [{key: app, operator: In, values: [web]}]}",
         ]],
-        // The budget does not block drains, because it also counts pods that are not tested.
+        // The budget does not block drains, because it also selects the pods of a custom resource that is not tested.
         &[["{maxUnavailable: 1", "{minAvailable: 4"], ["+", UNTESTED]],
     ];
     for edits in cases {

@@ -22,15 +22,15 @@ const MAX_VALUE_LEN: usize = 80;
 /// Everything that is known about an upgrade.
 pub struct UpgradeCase<'a> {
     pub transition: &'a Transition<'a>,
-    /// The check results of each *new workload*. That term means any workload of the new version, not only an added
-    /// one.
+    /// The check results of each workload of the new version.
     pub behaviors: &'a [Behavior],
     /// The check that the findings are about.
     pub check: Check,
 }
 
 impl UpgradeCase<'_> {
-    /// Returns an error finding at the field `pointer` of `item`. `workload` is the index of the affected new workload.
+    /// Returns an error finding at the field `pointer` of `item`. `workload` is the index of the affected workload in
+    /// the new version.
     pub fn finding(
         &self,
         rule: Rule,
@@ -53,13 +53,13 @@ impl UpgradeCase<'_> {
         self.transition.new.model.workloads.iter().position(|workload| workload.object.document == new.index)
     }
 
-    /// Returns what happened to a new workload in the check.
+    /// Returns what happened in the check to a workload of the new version.
     pub fn observation(&self, workload: usize) -> Option<&Observation> {
         self.behaviors.get(workload)?.observations.get(&self.check)
     }
 
-    /// Returns a message suffix such as ` (3 s outage)` for a new workload. Without an outage, the suffix reports
-    /// lost requests or a moment without a ready pod. It is empty if neither occurred.
+    /// Returns a message suffix such as ` (3 s outage)` for a workload of the new version. Without an outage, the
+    /// suffix reports lost requests or a moment without a ready pod. It is empty if neither occurred.
     pub fn outage(&self, workload: Option<usize>) -> String {
         let Some(observation) = workload.and_then(|index| self.observation(index)) else { return String::new() };
         match observation.outage {
@@ -73,15 +73,15 @@ impl UpgradeCase<'_> {
         }
     }
 
-    /// Adds a caveat to `finding`: the problem occurs only after an earlier upgrade has left a hook behind. The
-    /// manifests do not show whether the release was ever upgraded.
+    /// Adds a caveat to `finding`: the problem occurs only after an earlier upgrade has left a hook, such as a Helm
+    /// hook, in the cluster. The manifests do not show whether the release was ever upgraded.
     pub fn if_upgraded_before(&self, mut finding: Finding) -> Finding {
         finding.details.push("the first upgrade after an installation is not affected".to_owned());
         finding.advice_if(!self.transition.is_version_bump)
     }
 
-    /// Returns a hint if the manifests come from a kustomization. Kustomize can change a selector although its source
-    /// line stays the same.
+    /// Returns a hint if the manifests come from a kustomization. Kustomize can change a selector without any edit to
+    /// the file that defines the selector.
     pub fn selector_hint(&self) -> Option<String> {
         let hint =
             "`commonLabels` in a kustomization changes selectors too; `labels` without `includeSelectors` does not";
@@ -140,7 +140,7 @@ pub fn changed_line<'a>(new: &Item<'_>, pointers: &'a [String]) -> &'a str {
     present.or(pointers.first()).map_or("", String::as_str)
 }
 
-/// Whether the tool updates or deletes `object` only after it has rolled out `workload`.
+/// Whether the deploy tool updates or deletes `object` only after it has rolled out `workload`.
 pub fn changes_after(transition: &Transition<'_>, object: &Key, workload: &Workload) -> bool {
     let tool = transition.tool;
     let stage = match transition.new.get(object) {
@@ -150,7 +150,7 @@ pub fn changes_after(transition: &Transition<'_>, object: &Key, workload: &Workl
     tool.waits_for_workloads() && stage > tool.stage(transition.new.of(workload))
 }
 
-/// Returns the names of the claims of a workload's first pod.
+/// Returns the names of the PVCs that a workload's first pod uses.
 pub fn claims(workload: &Workload) -> BTreeSet<String> {
     let templates = workload.fields.claim_templates.iter();
     let own = templates.map(|claim| format!("{}-{}-0", claim.name, workload.object.name));

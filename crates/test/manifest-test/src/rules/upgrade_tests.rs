@@ -1,4 +1,4 @@
-//! Tests for the changes that have no example in a rule's `cases` directory. These tests run no simulation.
+//! Tests for the upgrades that have no example in a rule's `cases` directory. These tests run no simulation.
 
 use squall_manifest_files::deploy_tool::DeployTool;
 

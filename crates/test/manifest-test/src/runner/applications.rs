@@ -15,7 +15,7 @@ use crate::options::Options;
 pub struct ApplicationRunner<'a> {
     pub(super) options: &'a Options,
     pub(super) results: Rc<Results<'a>>,
-    /// One permit for each application that may be simulated at the same time.
+    /// Limits how many applications are simulated at the same time.
     pub(super) slots: Semaphore,
 }
 

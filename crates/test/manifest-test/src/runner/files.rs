@@ -1,4 +1,4 @@
-//! The directory of each run, and the files in it.
+//! Manages the directory of each run (one execution of a check on a test cluster), and the files in it.
 
 use std::cell::RefCell;
 use std::fs::{self, DirBuilder};
@@ -43,7 +43,7 @@ impl Removals {
 }
 
 impl Plan {
-    /// Writes the files that the commands of the scenario use. The files and any new directories are readable only by
+    /// Writes the files that the commands of this plan use. The files and any new directories are readable only by
     /// their owner. An existing file or link is replaced, and never written through.
     ///
     /// # Errors

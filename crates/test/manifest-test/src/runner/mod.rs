@@ -1,4 +1,4 @@
-//! Runs [`Job`]s on several clusters in parallel. This is the only module that starts clusters.
+//! Runs [`Job`]s in parallel. A job is one check to run on one cluster. This is the only module that starts clusters.
 //!
 //! Each job becomes a [`Plan`], which lists the steps of the job's check. A *run* executes one plan with one seed.
 //!
@@ -39,7 +39,8 @@ use crate::plan::{Batch, MeasurementPlan, Plan, Variant};
 use crate::redaction::SecretValues;
 use crate::schedule::Job;
 
-/// The default number of real-process clusters per CPU. Such clusters mostly wait, so several fit on one CPU.
+/// The default number of clusters per CPU, for clusters that run as real processes. Such clusters mostly wait, so
+/// several fit on one CPU.
 const PROCESS_CLUSTERS_PER_CPU: usize = 4;
 const MAX_PROCESS_CLUSTERS: usize = 16;
 /// The number of extra simulations to start, beyond the limit on parallel runs. A simulation may have to wait for its
@@ -51,7 +52,7 @@ const WAITING_SIMULATIONS: usize = 8;
 pub enum Purpose {
     /// The report shows the results, and refers to the files of the runs.
     Report,
-    /// The results are only compared with earlier ones.
+    /// The results are only compared with earlier ones, for example to verify a fix.
     Verification,
 }
 
@@ -112,7 +113,8 @@ impl<'a> Runner<'a> {
         self.reported
     }
 
-    /// Runs jobs, and returns their results in the same order. A run that fails has a warning and no workloads.
+    /// Runs jobs, and returns their results in the same order. If a run fails, its result has a warning and no data
+    /// about workloads.
     pub async fn run(&mut self, jobs: &[Job<'_>], purpose: Purpose) -> Vec<RunResult> {
         let first_number = self.next_number();
         self.runs += jobs.len();
@@ -134,8 +136,8 @@ impl<'a> Runner<'a> {
             let mut incomplete = own.clone().peekable();
             let mut batches: Vec<_> = own.map(|((job, assigned), number)| (job, &assigned.batch, number)).collect();
             if backend == Backend::Simulation {
-                // Start the slowest runs first: those that need a special kind of cluster. If they came last, the other
-                // CPUs would be idle.
+                // Start the slowest runs first: those that need a special kind of cluster. If they came last, most CPUs
+                // would be idle while they finish.
                 batches.sort_by_key(|(job, ..)| !job.setup.has_own_cluster(job.check));
             }
             let planned = parallel::map(&batches, |(job, batch, number)| plan(job, batch, *number, options));
@@ -179,7 +181,7 @@ impl<'a> Runner<'a> {
         results
     }
 
-    /// Returns the result of a run. A simulation repeats exactly, so the result of an identical simulation is reused.
+    /// Returns the result of a run. Simulations are deterministic, so the result of an identical simulation is reused.
     async fn result_of(&self, job: &Job<'_>, run: &Run, needs_timeline: bool) -> FinishedRun {
         let fresh = async {
             let mut record = run.record(self.options, &self.checkpoints).await?;
@@ -235,7 +237,7 @@ impl<'a> Runner<'a> {
         self.runs + 1
     }
 
-    /// Removes the files and the timelines of the runs from number `first` on, except for those in `kept`.
+    /// Removes the files and the HTML report sections of the runs from number `first` on, except for those in `kept`.
     pub fn keep_only(&mut self, first: usize, kept: &BTreeSet<usize>) {
         self.shapes
             .forget(|number| self.reported.runs.contains_key(&number) && number >= first && !kept.contains(&number));
@@ -260,7 +262,7 @@ impl<'a> Runner<'a> {
     }
 }
 
-/// Plans the run of `job` for `batch`; `None` if `batch` observes no workload.
+/// Plans the run of `job` for `batch`; `None` if `batch` has no workload to test.
 fn plan(job: &Job<'_>, batch: &Batch, number: usize, options: &Options) -> Option<Run> {
     let plan = (!batch.observed.is_empty()).then(|| Plan::new(job.model, batch, job.check, job.setup))?;
     Some(Run::new(plan, number, seed(options, job), options))

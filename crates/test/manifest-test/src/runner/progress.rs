@@ -33,8 +33,8 @@ pub enum Progress<'a> {
         /// An estimate of the time that the remaining targets take.
         left: Duration,
     },
-    /// The shards (the parts of a split test) had no result for this many runs. Those runs were simulated here or read
-    /// from the cache.
+    /// The parts of a split test (shards) were merged, but had no result for this many runs. The missing results were
+    /// simulated during the merge, or read from the cache.
     NotFromShards(usize),
     /// The Service of a workload responds.
     Serving {
@@ -49,14 +49,14 @@ pub enum Progress<'a> {
         workload: &'a str,
         /// The check.
         check: Check,
-        /// The seed, if it is not the first seed of the check.
+        /// The seed, if the check was repeated with another seed; `None` for the first run.
         further_seed: Option<u64>,
         /// What happened.
         observation: &'a Observation,
     },
     /// Verification of this many fixes has started.
     Verifying(usize),
-    /// The measurement of these workloads' real images has started.
+    /// Squall has started to run and measure the real images of the named workloads.
     Measuring(&'a str),
     /// The named workload is healthy. Its pods are being replaced to measure shutdown and startup.
     Replacing(&'a str),

@@ -18,15 +18,15 @@ use crate::options::{Options, Sharding};
 #[derive(Debug, Clone, Default)]
 pub struct FinishedRun {
     pub result: RunResult,
-    /// The section of the HTML report, if one was needed.
+    /// The run's section of the HTML report, if one was needed.
     pub timeline: Option<String>,
-    /// The output of the simulator, if it has simulated an application.
+    /// The output of the simulator, if the run simulated all workloads together.
     pub application: String,
 }
 
 wire_struct!(FinishedRun { result, timeline, application });
 
-/// Remembers simulations by their keys.
+/// The results of simulations, looked up by a hash of their inputs.
 pub struct Results<'a> {
     cache: Option<&'a Cache>,
     sharding: &'a Sharding,

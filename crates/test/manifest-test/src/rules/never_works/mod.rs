@@ -25,7 +25,7 @@ pub fn explains_failed_start(model: &Model, workload: &Workload) -> bool {
         || blame::failed_hook(model).is_some_and(|hook| hook.excuse.is_none())
 }
 
-/// Reports real containers that fail in the test cluster, although the old version's containers work there.
+/// Reports a new version whose real images fail in the test cluster, although the old version works there.
 fn regression(case: &Case<'_>) -> Option<Finding> {
     let failure =
         blame::regression(case.model, case.workload).filter(|one| !read_only::is_cause(case.workload, one))?;

@@ -26,8 +26,8 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Rollback(obstacles)];
 
-/// Reports what makes the rollback fail. Skips the objects that already appear in the upgrade's `findings`, because
-/// their rollback has the same problem.
+/// Reports what makes the rollback fail. Skips the objects that already appear in the upgrade's `findings`, so that one
+/// problem is not reported for both directions.
 fn obstacles(case: &UpgradeCase<'_>, findings: &[Finding]) -> Vec<Finding> {
     let transition = case.transition;
     let rollback = transition.reversed();

@@ -43,7 +43,7 @@ struct Policies {
 struct Block<'a> {
     policy: &'a Policy,
     description: String,
-    /// Whether the connection is blocked between the new pods too. A permanent block may be the purpose of the change.
+    /// Whether the connection stays blocked once all pods are replaced. The user may intend such a block.
     is_permanent: bool,
 }
 
@@ -96,16 +96,16 @@ impl Policies {
         Some(Block { policy, description, is_permanent: false })
     }
 
-    /// Finds a connection that the old policies allow but the new policies block. The connection goes from `client` to
-    /// `server`. A `client` of `None` stands for an unknown pod in another namespace.
+    /// Finds a connection from `client` to `server` that the old policies allow but the new policies block. A `client`
+    /// of `None` stands for an unknown pod in another namespace.
     fn block(&self, model: &Model, client: Option<Versions<'_>>, server: Versions<'_>) -> Option<Block<'_>> {
         let (old_client, new_client) = (client.map(|client| client.old), client.map(|client| client.new));
         let is_peer = old_client.is_some_and(|client| client.title == server.old.title);
         let entry_port = |workload: &Workload| workload.entry.as_ref()?.container_port;
         let declared = server.old.running_containers().flat_map(|container| &container.ports);
         let peer_ports = declared.filter(|port| is_peer && server.new.owner_of_port(port.container_port).is_some());
-        // Do not compare the old and the new container port if the Service port changes too. The two ports then carry
-        // different connections.
+        // If both the container port and the Service port change, the new port carries different connections than the
+        // old one. Skip such a pair.
         let [old_front, new_front] = [server.old, server.new].map(|it| it.entry.as_ref().map(|entry| entry.port.port));
         let ports = entry_port(server.old).zip(entry_port(server.new)).into_iter();
         let ports = ports.filter(|(old, new)| old == new || old_front == new_front);

@@ -43,7 +43,7 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(pre_stop), Detector::Une
 const MIN_EXIT_SECONDS: u64 = 2;
 /// The minor version of Kubernetes from which the `sleep` action is on by default.
 const SLEEP_ACTION_SINCE: u32 = 30;
-/// The first minor version of Kubernetes in which a node falls back to terminating pods when it has no ready pod.
+/// The first minor version of Kubernetes in which a node without a ready pod sends requests to its terminating pods.
 const TERMINATING_ENDPOINTS_SINCE: u32 = 26;
 
 /// Reports pods that exit too soon after their deletion. They lose the requests that still arrive from nodes or from
@@ -98,7 +98,7 @@ fn pre_stop(case: &Case<'_>) -> Option<Finding> {
     Some(finding.with_fix(changes, Symptom::Misrouted, Some(&trade_off)))
 }
 
-/// Returns a remark if the edge's retries hid the failed requests from its clients.
+/// Returns a remark if the ingress controller or load balancer hid the failed requests by retrying them.
 fn hidden_by_edge(case: &Case<'_>) -> Option<Vec<String>> {
     let edge = case.workload.edge.as_ref().filter(|edge| edge.profile.tries > 1)?;
     let rollout = case.behavior.observations.get(&Check::Rollout).filter(|rollout| EARLY_END.measure(rollout) > 0)?;

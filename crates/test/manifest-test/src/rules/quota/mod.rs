@@ -28,7 +28,7 @@ fn full_quota(case: &Case<'_>) -> Option<Finding> {
     case.shows(Symptom::Stall, Check::Quota).then(|| case.note(RULE, message))
 }
 
-/// Reports a quota that has no room for a surge pod beside the declared pods. This is computed from the manifests,
+/// Reports a quota that the declared pods fill, leaving no room for a surge pod. This is computed from the manifests,
 /// because the test cluster runs fewer pods and may never reach the limit.
 fn small_quota(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;

@@ -48,7 +48,8 @@ fn readiness_gate(case: &Case<'_>) -> Option<Finding> {
         let finding = case.finding(RULE, rollout.pointer(), message, checks);
         return Some(finding.caused_by("switch").advice_if(true).with_decision(text, Vec::new()));
     }
-    // `minReadySeconds` and long pauses can slow a rollout enough for the load balancer, but do not slow a drain.
+    // `minReadySeconds` or the pauses of an Argo Rollout can give the load balancer time to register new pods. Neither
+    // helps in a drain.
     let is_drain_only = !checks.contains(&Check::Rollout) || workload.rollout().is_some_and(shortens_pauses);
     let message = format!("old pods are removed before {} uses the new ones", edge.title());
     let label = gate_label(case);

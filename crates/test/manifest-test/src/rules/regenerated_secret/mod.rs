@@ -18,10 +18,11 @@ use crate::upgrade::{Item, Transition};
 pub const DETECTORS: &[Detector] =
     &[Detector::Upgrade(certificates::mismatches), Detector::Upgrade(regenerated), Detector::Upgrade(inline)];
 
-/// The maximum number of further keys in a finding's details. The first key is in the message.
+/// How many regenerated keys a finding lists in its details, besides the key in its message.
 const MAX_FURTHER_KEYS: usize = 4;
 
-/// Reports each Secret or ConfigMap whose values the upgrade regenerates. The finding names the most harmful key.
+/// Reports each Secret or ConfigMap whose values the upgrade regenerates. The finding's message names the key whose
+/// change does the most harm.
 fn regenerated(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let is_replaced =
@@ -78,7 +79,7 @@ fn of_key(case: &UpgradeCase<'_>, secret: &Item<'_>, key: &str) -> Option<Findin
             (format!("{} restarts with it while {} keeps the old one", name(one), name(other)), !is_certificate)
         }
         (None, None, Some(one)) => (format!("the pods of {} were started with the old one", name(one)), false),
-        // The only purpose of a random value in a ConfigMap may be to restart the pods, so do not report it.
+        // Do not report a random value in a ConfigMap here. The value may exist only to restart the pods.
         (None, _, None) if !secret.key.is("Secret") => return None,
         (None, Some(one), None) => (format!("the old pods and the clients of {} have the old one", name(one)), false),
         (None, None, None) => {
@@ -106,8 +107,8 @@ fn of_key(case: &UpgradeCase<'_>, secret: &Item<'_>, key: &str) -> Option<Findin
 
 /// Whether the workload `new` reads `key` of `secret`, and had an earlier value for it.
 ///
-/// The earlier value may come from the same object, from an object that the upgrade removes, or from a variable of the
-/// same name.
+/// The earlier value may come from the old version of `secret`, from an object that the upgrade removes, or from an
+/// environment variable that both versions set.
 fn gets_other_value(transition: &Transition<'_>, old: &Workload, new: &Workload, secret: &Item<'_>, key: &str) -> bool {
     let is_read = |need: &Need| need.object == secret.key && need.key.as_deref().is_none_or(|read| read == key);
     let has_key = |variable: &&EnvVar| {

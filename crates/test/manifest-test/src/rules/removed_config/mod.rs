@@ -101,7 +101,7 @@ fn has_hash_suffix(key: &Key) -> bool {
 fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let mut seen = BTreeSet::new();
-    // Skip Jobs and Pods that are hooks. If they cannot start, the rule `blocked-upgrade` reports them.
+    // Skip Jobs and Pods that are Helm or Argo CD hooks. If they cannot start, the rule `blocked-upgrade` reports them.
     let users = transition.applied().filter(|item| !(item.is_task() && transition.tool.is_hook(item)));
     let findings = users.filter_map(|user| {
         user.needs().iter().filter(|need| !need.is_optional).find_map(|need| {
@@ -138,7 +138,7 @@ fn recreated_accounts(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.into_iter().map(|finding| finding.recurring().advice_if(true)).collect()
 }
 
-/// Reports an object that is deployed as a hook and then deleted, although a workload still needs it.
+/// Reports an object that is deployed as a Helm or Argo CD hook and then deleted, although a workload still needs it.
 fn deleted_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let tool = case.transition.tool;
     transition_findings::needed_hooks(case, RULE, |hook, name| {

@@ -63,8 +63,8 @@ fn naming_field(transition: &Transition<'_>, old: &Item<'_>) -> Option<String> {
                     && format!("{path}{name}").to_lowercase().replace(['-', '_'], "").contains(&kind)
             })
         })?;
-        // Report nothing if the pod spec refers to the object. The caller has ruled out required references, so this
-        // reference is optional.
+        // Report nothing if the pod spec marks the object as optional. Every reference here is optional, because
+        // `deleted` skips the objects that a pod spec requires.
         let is_optional = user.needs().iter().any(|need| need.object == old.key && need.reaches_containers());
         (!is_optional).then(|| format!("`{path}` of {}", user.key))
     })

@@ -7,8 +7,8 @@ use squall_manifest_model::{DanglingBackend, Model};
 /// Reports a route that names a missing Service and probably means a similar one.
 ///
 /// A Service is similar if the two names differ only by a prefix or a suffix. For example, a chart may prefix a
-/// Service's name with the release name, and forget that prefix in the route. Services that already have a route do not
-/// count.
+/// Service's name with the release name, and forget that prefix in the route. Services that already have a route are
+/// never suggested.
 pub fn backends(model: &Model) -> Vec<Finding> {
     let findings = model.dangling_backends.iter().filter_map(|DanglingBackend { document, backend, similar }| {
         let (written, meant) = (&backend.service, &model.services[(*similar)?].object);

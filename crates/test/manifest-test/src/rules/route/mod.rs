@@ -85,7 +85,7 @@ fn with_corrected_backends(case: &Case<'_>, finding: Finding, first: &RouteFault
             .with_decision("Name the Service and one of its ports, or add the port to the Service.", Vec::new());
     };
     let is_guess = wrong.clone().any(|fault| matches!(fault.kind, FaultKind::Name { is_typo: false, .. }));
-    // The test sends requests only to the Service of `workload.entry`, so it cannot verify a fix for another Service.
+    // The test sends requests to only one Service of a workload, so it cannot verify a fix for the other Services.
     let is_entry = case.workload.entry.as_ref().is_some_and(|entry| entry.service == first.service);
     if !first.is_certain && matches!(first.kind, FaultKind::Port { .. }) {
         let text = "ingress-nginx also accepts the Service's `targetPort`, but other controllers fail every request. \

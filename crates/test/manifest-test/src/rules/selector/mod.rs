@@ -44,8 +44,8 @@ fn selector(case: &Case<'_>) -> Option<Finding> {
         case.finding_in(document, RULE, "/spec/selector", message, Vec::new()).fatal().caused_by(&service.object.name);
     let corrected: Option<Labels> =
         service.spec.selector.keys().map(|key| Some((key.clone(), labels.get(key)?.clone()))).collect();
-    // Propose a fix only for a one-letter typo. A label that is missing or very different may be set at run time, or
-    // may belong to pods that are deployed later.
+    // Propose a fix only for a one-letter typo. Any other mismatch may be intended: the label may be set at run time,
+    // or may belong to pods that are deployed later.
     match corrected.filter(|corrected| {
         edit_distance(service, workload) == Some(1) && !case.model.selects_others(corrected, workload)
     }) {
@@ -77,8 +77,7 @@ fn edit_distance(service: &Service, workload: &Workload) -> Option<usize> {
     distances.sum()
 }
 
-/// Whether a Service is evidently meant for a workload. Either the names match, or a target port matches and the
-/// selector has a single typo.
+/// Whether a Service is evidently meant for a workload, judging by their names or by a near match of the selector.
 fn is_meant_for(service: &Service, workload: &Workload) -> bool {
     let has_typo = || {
         let declares = |port: &ServicePort| {

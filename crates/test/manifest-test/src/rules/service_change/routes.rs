@@ -47,8 +47,8 @@ fn backends(route: &Item<'_>) -> Vec<(String, Key)> {
     route.content.route().into_iter().flat_map(|route| &route.services).map(backend).collect()
 }
 
-/// Reports a host name that loses its last route, although the app seems to remain. The evidence is that the route's
-/// Service still exists, or that the upgrade adds a Service.
+/// Reports a host name that loses its last route, although its app seems to remain. The app is assumed to remain if the
+/// route's Service still exists, or if the upgrade adds a Service.
 pub fn lost_hosts(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let served: BTreeSet<&str> = transition.new.items().flat_map(hosts).collect();

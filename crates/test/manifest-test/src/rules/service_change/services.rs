@@ -14,7 +14,7 @@ use squall_manifest_files::change::{self, Change};
 use squall_manifest_model::knowledge::NAMES;
 use squall_manifest_model::{Service, Workload, is_operational_port};
 
-/// A Service whose update cuts it off from all running pods.
+/// A Service that reaches none of the running pods once it is updated.
 pub struct Cutoff<'a> {
     pub old: &'a Service,
     pub new: &'a Service,
@@ -25,8 +25,8 @@ pub struct Cutoff<'a> {
     pub port: Option<usize>,
 }
 
-/// Returns the Services that lose their running pods in an upgrade or a rollback. Only Services with user traffic
-/// count.
+/// Returns the Services that lose their running pods in an upgrade or a rollback. Services without user traffic are
+/// ignored.
 pub fn cutoffs<'a>(transition: &Transition<'a>) -> Vec<Cutoff<'a>> {
     let workloads = &transition.old.model.workloads;
     let found = transition.old.model.services.iter().filter_map(|old| {
@@ -74,15 +74,16 @@ fn serves(transition: &Transition<'_>, old: usize, port: &ServicePort) -> bool {
     let workload = &model.workloads[old];
     let Some(number) = workload.resolve_port(&port.target_port) else { return false };
     let mut old_ports = workload.services.iter().flat_map(|index| &model.services[*index].spec.ports);
-    // If the pods are not replaced, the new port most likely corrects a mistake. The rule `target-port` checks it.
+    // If the upgrade keeps the pods, assume that they listen on the new target port: the change most likely corrects a
+    // mistake. The rule `target-port` checks that port.
     let successor = transition.successor(old).map(|new| &transition.new.model.workloads[new]);
     workload.owner_of_port(number).is_some()
         || old_ports.any(|old| old.target_port.as_int() == Some(number))
         || successor.is_some_and(|new| !transition.replaces_pods(workload, new))
 }
 
-/// Whether Argo CD's sync waves make the change safe. The new pods come in an earlier wave than the Service. Meanwhile,
-/// the old Service keeps serving its users.
+/// Whether Argo CD's sync waves prevent the cutoff. They do if the new pods come in an earlier wave than the Service,
+/// and the old Service keeps serving its users in between.
 fn follows_its_pods(transition: &Transition<'_>, cutoff: &Cutoff<'_>) -> bool {
     let stage = |document: usize| transition.tool.stage(transition.new.item(document));
     let fits_old_service = |new: &Workload| {
@@ -101,7 +102,7 @@ fn follows_its_pods(transition: &Transition<'_>, cutoff: &Cutoff<'_>) -> bool {
         })
 }
 
-/// Reports a selector or a target port that fits only the new pods.
+/// Reports a Service whose new selector or target port matches only the new pods.
 pub fn dropped_pods(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let findings = cutoffs(transition).into_iter().map(|cutoff| {

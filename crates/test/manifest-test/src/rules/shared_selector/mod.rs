@@ -25,8 +25,8 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(shared_selector)];
 
-/// Reports a Service that also selects the pods of another workload or a Job. Those pods do not listen on the Service's
-/// target port.
+/// Reports a Service that also selects *intruders*: pods of another workload or a Job that do not listen on the
+/// Service's target port.
 fn shared_selector(case: &Case<'_>) -> Option<Finding> {
     let model = case.model;
     let entry = case.workload.entry.as_ref().filter(|entry| is_first_server(case, entry))?;
@@ -36,7 +36,7 @@ fn shared_selector(case: &Case<'_>) -> Option<Finding> {
         selected.partition(|workload| model.is_intruder(service, &entry.port, workload));
     let jobs: Vec<_> = model.intruding_jobs(entry).collect();
     let first = intruders.first().map(|workload| &workload.object).or(jobs.first().map(|job| job.object))?;
-    // Look for `Unknown` too. That cause is recorded if a pod refuses a connection long after becoming ready.
+    // If a pod refuses a connection long after becoming ready, the recorded cause is `Unknown`, not `EarlyStart`.
     let shown = [CauseKind::Unknown, CauseKind::EarlyStart].into_iter().find_map(|cause_kind| {
         let symptom = Symptom::Lost(cause_kind);
         Some((symptom, case.checks_showing(symptom, &[Check::Rollout, Check::Drain, Check::Scale, Check::Undo])?))
@@ -87,8 +87,8 @@ fn may_listen(workload: &Workload) -> bool {
     workload.running_containers().all(|container| container.ports.is_empty())
 }
 
-/// Returns a label that separates the pods of `servers` from the `unwanted` pods. Only role labels such as `component`
-/// qualify, because other labels may change with a release.
+/// Returns a label that separates the pods of `servers` from the `unwanted` pods. Only labels that name a role, such as
+/// `component`, qualify, because other labels may change with a release.
 fn separating_label<'a>(servers: &[&'a Workload], unwanted: &[&Labels]) -> Option<(&'a str, &'a str)> {
     let labels = servers.first()?.template.metadata.labels.iter();
     let separating = labels.filter(|(key, value)| {

@@ -28,7 +28,8 @@ fn shell_signal(case: &Case<'_>, member: &Member) -> Option<Finding> {
     let workload = case.workload;
     let inspection = workload.inspections.get(&member.name).filter(|_| member.is_behind_shell)?;
     let FirstProcess::Shell { shell, file, last_command } = &inspection.first_process else { return None };
-    // Skip a container that exited by itself during the measurement. Such a container does not have to be killed.
+    // Skip a container that exited by itself when Squall ran its real image. Such a container does not have to be
+    // killed.
     if matches!(&workload.measurement, Some(Err(failure)) if failure.exited.as_ref() == Some(&member.name)) {
         return None;
     }

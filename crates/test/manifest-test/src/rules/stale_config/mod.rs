@@ -83,8 +83,8 @@ fn early_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports a changed ConfigMap or Secret that is an install-only hook. An upgrade skips such a hook, so the pods read
-/// the old content.
+/// Reports a changed ConfigMap or Secret that is an install-only Helm hook. An upgrade skips such a hook, so the pods
+/// read the old content.
 fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let is_skipped = |it: &&Item<'_>| {
@@ -99,8 +99,7 @@ fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
             let before = Some(transition.old.get(&new.key)?.data()).filter(|data| !data.is_empty())?;
             let needs =
                 Vec::from_iter(transition.applied().flat_map(Item::needs).filter(|need| need.object == new.key));
-            // A pod may refer to a key that is missing from the old object. The rule `removed-config` reports that
-            // case.
+            // Skip a key that a pod names but the old object lacks. The rule `removed-config` reports that key.
             let is_read = |key: &str| {
                 needs.iter().any(|need| need.key.as_deref().is_none_or(|it| it == key && before.contains_key(key)))
             };
@@ -117,8 +116,8 @@ fn not_applied(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings.collect()
 }
 
-/// Reports a change to an install-only hook, such as a Deployment or a Role. An upgrade skips the hook, so the cluster
-/// keeps the old version.
+/// Reports a change to an install-only Helm hook, such as a Deployment or a Role. An upgrade skips the hook, so the
+/// cluster keeps the old version.
 fn frozen_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let (transition, tool) = (case.transition, case.transition.tool);
     let is_frozen = |it: &Item<'_>| {
@@ -166,7 +165,8 @@ fn changed_entry<'a>(transition: &'a Transition<'_>, need: &Need) -> Option<Chan
         key,
         is_in_both: before.contains_key(key) && after.contains_key(key),
     });
-    // A value that moves between `stringData` and `data` changes its encoding, so its texts cannot be compared.
+    // A value that moves between `stringData` and `data` changes its encoding, so the old and the new text cannot be
+    // compared.
     let is_comparable =
         |entry: &ChangedEntry<'_>| !entry.is_in_both || old.data_pointer(entry.key) == new.data_pointer(entry.key);
     entries.filter(is_comparable).min_by_key(|entry| !entry.is_in_both)
@@ -190,7 +190,7 @@ fn is_restarted_otherwise(item: &Item<'_>, workload: &Workload) -> bool {
 
 /// Whether a sidecar or a flag suggests that the app reloads its files.
 fn reloads_files(workload: &Workload) -> bool {
-    // Match whole words, so that `--preload` does not count. Also exclude `--no-reload`.
+    // Match whole words, so that `--preload` is not taken for `reload`. Also exclude `--no-reload`.
     let suggests_it = |text: &String| {
         let words: Vec<&str> = text.split(|c: char| !c.is_ascii_alphanumeric()).collect();
         words.iter().any(|word| COMMANDS.reload_words.contains(word))

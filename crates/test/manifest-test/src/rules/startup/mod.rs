@@ -62,11 +62,11 @@ fn measured_start(case: &Case<'_>, member: &Member) -> Option<Finding> {
     Some(finding.caused_by(&member.name).with_basis(basis).advice_if(!is_certain).with_decision(text, vec![change]))
 }
 
-/// Reports a liveness probe that kills a slow-starting app. The cause is a missing startup probe.
+/// Reports a liveness probe that kills a slow-starting app because there is no startup probe.
 fn startup(case: &Case<'_>) -> Option<Finding> {
     let container = case.workload.container();
     let liveness = container.liveness_probe.as_deref().filter(|_| container.startup_probe.is_none())?;
-    // Squall merely assumes that the app may start slowly, so report this only for a workload with user traffic.
+    // The slow start is only an assumption, so the finding is worth reporting only for a workload with user traffic.
     let checks =
         case.checks_showing(Symptom::Restarts, &[Check::SlowStart]).filter(|_| case.workload.entry.is_some())?;
     let mut probe = case.declared_field(&case.in_container("/livenessProbe"))?.as_object()?.clone();

@@ -20,7 +20,7 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Workload(stuck_undo)];
 
-/// Notes that the undo of a broken version does not finish.
+/// Notes that a StatefulSet stays stuck after the rollout of a broken version is undone.
 fn stuck_undo(case: &Case<'_>) -> Option<Finding> {
     let is_stuck = case.workload.kind == WorkloadKind::StatefulSet && case.shows(Symptom::Stall, Check::NeverReady);
     is_stuck.then(|| case.note(RULE, "a StatefulSet waits for a broken pod even after an undo; delete that pod"))

@@ -28,7 +28,7 @@ fn strategy(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let limits = workload.limits();
     let is_recreate = workload.strategy == Strategy::Recreate;
-    // The strategy itself may be the only sign that two pods must not run together.
+    // The user may have chosen this strategy because two pods must not run together, even if nothing else shows that.
     let may_be_deliberate = workload.role == Role::Singleton(Singleton::NoOverlap);
     if !(case.overlaps_during_rollout() || may_be_deliberate)
         || !(is_recreate || limits.is_some_and(|limits| limits.max_unavailable >= workload.replicas))

@@ -28,7 +28,7 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(stuck), Detector::BothDi
 /// Reports an ordinary rollout that does not finish.
 fn stuck(case: &Case<'_>) -> Option<Finding> {
     let stall = case.behavior.observations.get(&Check::Rollout)?.stall.as_ref();
-    // A simulated app's rollout may time out without a known blocker. The test cluster is then at fault, so Squall
+    // If a rollout of simulated containers times out for no known reason, the test cluster is at fault. Squall then
     // prints a warning instead of a finding.
     let obstacle = stall.filter(|obstacle| obstacle.blocker.is_some() || case.runs_real_program())?;
     let is_for_lack_of_nodes =

@@ -27,14 +27,14 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(target_port), Detector::
 const CORRECT_OR_REMOVE: &str = "Correct the name, or remove the port if nothing uses it.";
 
 /// Reports a Service whose target port is not mentioned anywhere in the pod. An unknown port name is always a mistake,
-/// but an app can listen on an undeclared port number. A number is therefore reported only if the pod declares another
-/// port, to which no Service points.
+/// but an app can listen on an undeclared port number. Reporting a number therefore needs more evidence: the pod must
+/// declare another port that no Service uses.
 fn target_port(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let entry = workload.entry.as_ref()?;
     let service = &case.model.services[entry.service].object;
-    // Clients of a headless Service choose the pod's port themselves. The target port matters only if a route names the
-    // Service.
+    // Clients of a headless Service choose the pod's port themselves. The target port of such a Service matters only if
+    // a route names the Service.
     let is_informational = case.model.services[entry.service].is_headless() && !entry.is_exposed;
     let target = &entry.port.target_port;
     let pointer = format!("/spec/ports/{}/targetPort", entry.port_index);
@@ -125,8 +125,8 @@ fn unused_port<'a>(case: &Case<'a>) -> Option<&'a ContainerPort> {
     unused.next().filter(|_| unused.next().is_none())
 }
 
-/// Whether a port evidently serves users. A named port does if it is called `http` or `web`. An unnamed port does if it
-/// has a probe, unless that probe requests an HTTP path other than `/`.
+/// Whether a port evidently serves users: it is named `http` or `web`, or it is unnamed and has a probe. An HTTP probe
+/// is evidence only if it requests `/`.
 fn serves_users(workload: &Workload, port: &ContainerPort) -> bool {
     let is_probed = workload.running_containers().flat_map(probes).any(|probe| {
         let is_this_port =

@@ -46,8 +46,8 @@ fn webhook(case: &Case<'_>) -> Option<Finding> {
     Some(finding.advice_if(is_deliberate).with_decision(text, Vec::new()))
 }
 
-/// Reports a webhook that this workload serves and that blocks new pods in `kube-system` during an outage. If the
-/// workload has only one pod, blocked pods in other namespaces count too.
+/// Reports a webhook, served by this workload, whose outage blocks new pods in `kube-system`. If the workload has only
+/// one pod, the webhook is also reported for blocking pods in other namespaces.
 fn single_point_of_failure(case: &Case<'_>) -> Option<Finding> {
     let sees_pods_in = |webhook: &Webhook, namespace: &str| {
         let namespace_labels = &Labels::from([(NAMESPACE_NAME_LABEL.to_owned(), namespace.to_owned())]);

@@ -17,8 +17,8 @@ pub const RULE: Rule = Rule(&Declaration {
 
 pub const DETECTORS: &[Detector] = &[Detector::Unexplained(wrong_guess)];
 
-/// Notes the errors that appear only if Squall's lenient guesses are wrong. A lenient guess makes the test easier to
-/// pass. For example, Squall may guess that the workload has no users.
+/// Notes the errors that a wrong guess would hide. For example, Squall may guess that the workload has no users, which
+/// makes the test easier to pass.
 fn wrong_guess(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
     let errors = case.behavior.errors_without_guesses.iter();
     let errors: Vec<_> = errors.filter(|(rule, _)| findings.iter().all(|finding| finding.rule.id != **rule)).collect();
