@@ -69,7 +69,7 @@ checks! {
     NeverReady { "never-ready", "new version never ready", BrokenVersion, "if a new version never listens",
         "The new version runs but never listens. The rollout is undone after 20 seconds." }
     Crash { "crash", "new version crashes", BrokenVersion, "if a new version crashes",
-        "The new version listens, and exits after eight seconds each time. \
+        "The new version listens, but exits eight seconds after each start. \
          The rollout is undone after 30 seconds." }
     Errors { "errors", "new version returns errors", BrokenVersion, "if a new version returns errors",
         "The new version passes its probes but fails all client requests. The rollout is undone after 20 seconds." }

@@ -196,8 +196,8 @@ const APPLICATION: CheckText = CheckText {
         scripts, Jobs, stored data, workers with background tasks, or a quorum",
     problem: "Workloads that each work alone can fail together: an address is wrong, a wait never ends, or data is \
         not where a new pod looks for it. See [the application](../../concepts/application.md).",
-    limits: "The check always runs in the simulation, and has no scenario to export. It does not run for a target with \
-        real programs or images.",
+    limits: "The check needs the simulation, so it is skipped for a target with real programs or images. Its runs \
+        cannot be exported as scenario files.",
 };
 
 const COLD_START: CheckText = CheckText {

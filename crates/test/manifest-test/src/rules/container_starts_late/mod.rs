@@ -15,7 +15,7 @@ use squall_manifest_model::{ContainerRole, Member, MeshKind};
 pub const RULE: Rule = Rule(&Declaration {
     id: "container-starts-late",
     problem: "A pod receives requests before one of its containers listens.",
-    remedy: "Give that container a probe, or make it a native sidecar with a startup probe.",
+    remedy: "Give the late container a probe, or make it a native sidecar with a startup probe.",
     page: include_str!("page.md"),
     checks: &[
         Check::Rollout,
