@@ -6,7 +6,7 @@ use crate::rule::{Declaration, Harm, Proof, Property, Rule};
 pub const RULE: Rule = Rule(&Declaration {
     id: "blocked-upgrade",
     problem: "A hook or a sync wave never finishes, so the upgrade hangs or fails.",
-    remedy: "Create the objects that a hook or sync wave needs in an earlier one. Let all containers of a hook exit.",
+    remedy: "If a hook or sync wave needs an object, create the object earlier. Let all containers of a hook exit.",
     page: include_str!("page.md"),
     checks: &[Check::Upgrade],
     proof: Proof::Manifests,
