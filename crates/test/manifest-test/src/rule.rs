@@ -92,8 +92,8 @@ pub enum Property {
     DependsOnCluster,
     /// The findings depend on how an app starts and stops, so a run with real containers can refute them.
     Refutable,
-    /// The fix also guards against a broken future version of the app, which checks such as `crash` simulate. The
-    /// findings of those checks stand even if the current version passes with real containers.
+    /// The fix also guards against a broken future version of the app, which checks such as `never-ready` simulate.
+    /// The findings of those checks stand even if the current version passes with real containers.
     GuardsBrokenVersions,
     /// The rule explains only one kind of loss: requests that are in flight when a pod stops. A real app may respond
     /// too quickly to show that loss.
