@@ -51,7 +51,7 @@ pub struct Member {
     pub overruled: Option<Shutdown>,
     /// Whether its command runs in a shell that might keep the stop signal from reaching the program.
     pub is_behind_shell: bool,
-    /// Whether the real container was seen to be still running at the end of its grace period.
+    /// Whether the sleeps of its `preStop` hook plus its measured shutdown time use up the grace period.
     pub outlasts_grace: bool,
     /// Its stop signal; `None` if nothing sets one, which means SIGTERM.
     pub stop_signal: Option<String>,

@@ -128,7 +128,8 @@ impl Finder<'_> {
             edge.profile.registration_delay = Duration::ZERO;
         }
         edge.has_readiness_gates = !edge.is_broken && !is_switched && self.has_gates(workload, &edge.profile);
-        // Do not turn an unset `readinessGates` into `false`, which would mean that the cluster adds no gates.
+        // Set `readinessGates: false` only if the profile has gates to turn off. The rule `readiness-gate` takes that
+        // value to mean that the cluster adds no gates.
         if edge.has_readiness_gates || edge.profile.readiness_gates {
             edge.settings.readiness_gates = Some(edge.has_readiness_gates);
             edge.profile.readiness_gates = edge.has_readiness_gates;

@@ -19,7 +19,7 @@ const AWS_THRESHOLD: u64 = 2;
 /// The assumed time until an unknown load balancer drops a node: three checks of 8 s, as in Google's cloud provider.
 const ASSUMED_SECONDS: u64 = 24;
 
-/// What is known about a load balancer's health checks of nodes. A node passes if it has a pod of the Service.
+/// What is known about a load balancer's health checks of nodes. A node passes if it has a ready pod of the Service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeChecks {
     /// The manifests or the user say how long the checks take to drop a node.

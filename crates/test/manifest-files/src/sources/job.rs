@@ -22,8 +22,7 @@ pub struct Job {
     /// Extra objects for the resulting target. For example, in `squall test chart secret.yaml`, the file supplies a
     /// Secret that the chart expects to exist.
     pub supplement: Option<Arc<Target>>,
-    /// Whether this source is the only one on the command line. It is then a usage error if Helm or kustomize is not
-    /// installed.
+    /// Whether the user named this source and no other. It is then a usage error if Helm or kustomize is not installed.
     pub is_alone: bool,
 }
 
