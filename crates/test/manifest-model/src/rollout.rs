@@ -18,8 +18,8 @@ pub struct Rollout {
     pub method: Method,
     /// The other fields of `strategy.canary` or `strategy.blueGreen`.
     pub options: RolloutOptions,
-    /// The steps, except `setHeaderRoute` and `setMirrorRoute`. A blue-green strategy has at most one step: the wait
-    /// before its promotion.
+    /// The steps, except `setHeaderRoute` and `setMirrorRoute`, which do not affect ordinary requests. A blue-green
+    /// strategy has at most one step: the wait before its promotion.
     pub steps: Vec<CanaryStep>,
 }
 

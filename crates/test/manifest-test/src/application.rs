@@ -20,7 +20,7 @@ pub struct ApplicationResult {
     pub connections: Vec<Connection>,
     /// Maps each workload to the names of its direct and indirect callers.
     pub callers: BTreeMap<ObjectId, Vec<String>>,
-    /// Why the application was not simulated; `None` if it was simulated, or needed no simulation.
+    /// Why the application was not simulated. It is set only if the simulation could have found a problem.
     pub untested: Option<String>,
 }
 

@@ -284,8 +284,8 @@ async fn observe(models: Vec<Model>, options: &Options, runner: &mut Runner<'_>)
     Outcome { targets, warnings, ..Outcome::default() }
 }
 
-/// Repeats a run of the `node-dies` check with retries of refused connections. This shows how many failures an ingress
-/// controller can hide.
+/// Plans a second run of the `node-dies` check, with retries of refused connections. This shows how many failures an
+/// ingress controller can hide.
 fn with_retries<'a>(job: &Job<'a>) -> Option<Job<'a>> {
     let has_server = job.batch.observed.iter().any(|index| job.model.workloads[*index].role == Role::Server);
     let setup = Setup { variant: Variant::Retries, ..job.setup };
@@ -296,8 +296,8 @@ fn with_retries<'a>(job: &Job<'a>) -> Option<Job<'a>> {
     })
 }
 
-/// Repeats a simulated rollout with other reactions to SIGTERM, such as exiting at once. These runs cover only the
-/// servers whose real reaction is unknown.
+/// Plans further runs of a simulated rollout, with other reactions to SIGTERM, such as exiting at once. These runs
+/// cover only the servers whose real reaction is unknown.
 fn with_other_shutdowns<'a>(job: &Job<'a>) -> Vec<Job<'a>> {
     let is_unknown = |index: &usize| {
         let workload = &job.model.workloads[*index];

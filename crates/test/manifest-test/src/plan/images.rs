@@ -38,8 +38,8 @@ const PULL_SECONDS: u64 = 3;
 /// The port on which the first container of a path receives forwarded requests. Later containers use the next port
 /// numbers.
 const FIRST_HOP_PORT: u16 = 28_900;
-/// An app without a probe is assumed to start more slowly than the proxy in front of it. The app's startup time
-/// therefore grows by the proxy's probe period, up to this many seconds.
+/// An app without a probe is assumed to be still starting when the proxy in front of it becomes ready. The app's
+/// startup time therefore grows by the proxy's probe period, up to this many seconds.
 const MAX_OUTLASTED_PERIOD_SECONDS: i32 = 10;
 /// How much later each container of a path stops than the previous one, given equally long preStop hooks.
 ///

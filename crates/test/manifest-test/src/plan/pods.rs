@@ -252,8 +252,8 @@ fn declare_probed_ports(container: &mut Container, workload: &Workload, index: u
     add_ports(container, &missing);
 }
 
-/// Makes each probe succeed when the container listens. A probe that connects to another workload instead succeeds when
-/// that workload listens.
+/// Makes each probe succeed when the container listens. If a probe connects to another workload, it succeeds when that
+/// workload listens.
 fn simulate_probes(container: &mut Container, model: &Model, workload: &Workload, allowance: Duration) {
     let own_port =
         container.ports.iter().find(|port| port.protocol == "TCP").map_or(SPARE_PORT, |port| port.container_port);
