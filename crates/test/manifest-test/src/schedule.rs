@@ -65,9 +65,9 @@ pub fn jobs<'a>(subjects: &[Subject<'a>]) -> Vec<Job<'a>> {
 }
 
 impl<'a> Subject<'a> {
-    /// Makes a separate group of each set of workloads that a simulation cannot tell apart (see `plan::shape`). Other
-    /// manifests in the test probably have a matching workload too. If it has been simulated, the group's jobs are
-    /// skipped.
+    /// Makes a separate group wherever two or more workloads look the same to a simulation (see `plan::shape`). A
+    /// workload that repeats here probably occurs in other manifests of the test too. If it has been simulated there,
+    /// the group's jobs are skipped.
     fn split_by_shape(&self, workloads: &[usize]) -> Vec<Vec<usize>> {
         if self.is_exhaustive || workloads.len() < 3 {
             return vec![workloads.to_vec()];

@@ -73,8 +73,8 @@ impl UpgradeCase<'_> {
         }
     }
 
-    /// Adds a caveat to `finding`: the problem occurs only after an earlier upgrade has left a hook, such as a Helm
-    /// hook, in the cluster. The manifests do not show whether the release was ever upgraded.
+    /// Adds a caveat to `finding`: the problem occurs only after an earlier upgrade has left a Helm or Argo CD hook in
+    /// the cluster. The manifests do not show whether the release was ever upgraded.
     pub fn if_upgraded_before(&self, mut finding: Finding) -> Finding {
         finding.details.push("the first upgrade after an installation is not affected".to_owned());
         finding.advice_if(!self.transition.is_version_bump)

@@ -39,8 +39,8 @@ impl Behavior {
 
     /// Predicts whether `pod` will fail. If so, returns the name of the broken real pod that it resembles.
     ///
-    /// An image can fail because of its settings. So a broken image is ignored if a real pod works with the
-    /// configuration of `pod`.
+    /// Two pods resemble each other if they share a configuration or an image. But an image may fail only with certain
+    /// settings, so a shared image is ignored if a real pod works with the configuration of `pod`.
     pub fn fails_like(&self, pod: &Pod) -> Option<&String> {
         let configuration = configuration(pod);
         let by_image = containers(&pod.spec).find_map(|container| self.broken_images.get(short_image(container)));
