@@ -78,8 +78,8 @@ pub enum Event {
     Drain,
     /// All pods are lost at once.
     ColdStart,
-    /// Imitates a new cluster. The deploy tool may have left objects in the cluster that the new version removes. These
-    /// objects are deleted, and all pods start again.
+    /// Imitates a new cluster. Objects that were removed from the manifests but not from the cluster are deleted, and
+    /// all pods start again.
     NewCluster,
     /// The old version is deployed again.
     Rollback,

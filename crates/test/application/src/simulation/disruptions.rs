@@ -81,7 +81,7 @@ impl Cluster {
         let is_needed_alone = |it: &Component| it.pods == 1 && !world.plan.callers(it.id()).is_empty();
         let workloads =
             Vec::from_iter(self.working(ComponentKind::Workload).filter(|it| it.has_state() || is_needed_alone(it)));
-        // Leave out Jobs such as Helm hooks. They run only during a deploy, where someone would notice a failure.
+        // Leave out Helm and Argo CD hooks. They run only during a deploy, where someone would notice a failure.
         let plain_jobs = self.working(ComponentKind::Job).filter(|job| job.manifest.upgrade == Some(MAIN_STEP));
         let jobs = Vec::from_iter(self.working(ComponentKind::CronJob).chain(plain_jobs));
         let own_entry = |workload: &'static Component| {

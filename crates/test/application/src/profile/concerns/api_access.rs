@@ -1,8 +1,8 @@
 //! Checks that a client of the Kubernetes API has what it needs: a role binding, a token, a network path to the
 //! apiserver, and permission for its leader election lock.
 //!
-//! An app does not name the apiserver in its configuration. It is assumed to be a client if the manifests have a role
-//! for it.
+//! An app's configuration does not name the apiserver, so an app is assumed to be a client if the manifests have a role
+//! for that app.
 
 use serde_json::Value;
 use squall_manifest_model::{Details, Object, items, text};

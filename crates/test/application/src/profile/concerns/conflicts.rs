@@ -20,8 +20,8 @@ struct Conflict {
     hint: &'static str,
 }
 
-/// Returns the conflicts of a container. Skips a conflict that the old version has with an identical program, because
-/// the old version is known to work.
+/// Returns the conflicts of a container. The old version is known to work, so a conflict is skipped if the old version
+/// runs the same program and also has that conflict.
 pub fn find(view: View<'_>, old: Option<View<'_>>) -> [Option<Failure>; 7] {
     // Many runtimes let any user bind a low port inside a pod. So report a low port only if the pod uses the host
     // network, or if the old version did not have the problem.
