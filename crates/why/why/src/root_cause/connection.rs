@@ -214,7 +214,7 @@ impl<'a> Caller<'a> {
             })
     }
 
-    /// Finds a NetworkPolicy that blocks a call to `host`, which is a pod's IP address or an unknown host.
+    /// Finds a NetworkPolicy that blocks a call to `host`, which is a pod's IP address or a host without known pods.
     fn call_elsewhere(&self, host: &str, port: u16) -> Option<Finding> {
         let (snapshot, namespace) = (self.workload.snapshot, &self.pod.metadata.namespace);
         let policies = policies(snapshot, namespace);

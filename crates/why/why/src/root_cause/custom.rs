@@ -276,8 +276,8 @@ pub fn unobserved(snapshot: &Snapshot, object: &Object, status: &Value) -> Optio
     // Some controllers update `status.observedGeneration` only after a success. They update the `observedGeneration` of
     // each condition immediately. So take the highest value.
     let newest = conditions(status).chain([status]).filter_map(observed_in).max();
-    // A success such as `Ready=True` may be outdated. In that case, its `observedGeneration` or the status's is behind,
-    // so take the lower of the two.
+    // A success such as `Ready=True` may describe an earlier generation. So if a condition reports success, take the
+    // lower `observedGeneration` of that condition and of the status.
     let succeeded = conditions(status).find(|it| is_true_summary(it)).into_iter().flat_map(|it| [it, status]);
     let observed = succeeded
         .filter_map(observed_in)

@@ -105,7 +105,7 @@ fn in_other_namespaces<'a>(snapshot: &'a Snapshot, namespace: &str) -> Vec<&'a O
     all.filter(|it| it.meta().namespace != namespace && is_from_here(it)).collect()
 }
 
-/// Reports that the previous revision failed recently, as it has after an `--atomic` rollback.
+/// Reports that the previous revision failed recently. That is the case after an `--atomic` rollback.
 fn rolled_back(snapshot: &Snapshot, release: &Object, record: &Record<'_>) -> Option<Finding> {
     let (meta, before) = (release.meta(), record.revision.saturating_sub(1));
     let failed = (snapshot.age(record.secret) < RECENT_SECONDS && before > 0)

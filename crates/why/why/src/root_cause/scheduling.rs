@@ -31,7 +31,7 @@ const DEFAULT_SCHEDULER: &str = "default-scheduler";
 const REACTION_SECONDS: i64 = 60;
 /// The default `--max-node-provision-time` of the Cluster Autoscaler.
 const PROVISIONING_SECONDS: i64 = 900;
-/// If more nodes than this could take the pod, only the pods on the first of these nodes are read.
+/// If more nodes than this would suit the pod apart from their resources, only the first one has its pods read.
 const MAX_NODES_TO_READ: usize = 8;
 
 /// Diagnoses a pod that has no node.

@@ -110,8 +110,8 @@ impl Facts {
         Some(facts)
     }
 
-    /// Adds the events, storage and node that refine the explanation `first`. Only the pod that `first` names has its
-    /// events read, because each request for events makes the apiserver scan all events of the namespace.
+    /// Adds the events, storage and node that refine the explanation `first`. Each request for events makes the
+    /// apiserver scan all events of the namespace, so only one pod's events are read: those of the pod in `first`.
     pub fn add_details(&mut self, snapshot: &Snapshot, object: &Object, first: &Explanation) {
         let meta = object.meta();
         let pod = self.pods.iter().find(|pod| first.pod() == Some(&pod.metadata.name));
