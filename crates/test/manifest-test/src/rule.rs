@@ -30,14 +30,15 @@ pub struct Declaration {
     pub proof: Proof,
     /// The identifiers of the rules that this rule supersedes, because it explains the problem better.
     ///
-    /// A finding of this rule hides the findings of those rules for the same workload. If this rule lists `checks`, a
-    /// finding stays visible when it occurred in a check that this rule's finding does not cover.
+    /// A finding of this rule hides the findings of those rules for the same workload. If [`Self::checks`] is not
+    /// empty, the superseding finding must also cover every check in which the superseded finding occurred. For
+    /// example, a finding from `drain` alone does not hide a finding from both `drain` and `rollout`.
     pub supersedes: &'static [&'static str],
     /// Whether the rule is still being tried out. Such a rule reports advice instead of errors, so it never fails a test.
     pub is_preview: bool,
     /// The attributes that affect how the rule's findings are verified, compared with real runs, and reported.
     pub properties: &'static [Property],
-    /// The manual pages of these checks show this rule's failing example.
+    /// The checks whose manual pages reuse the "Failing example" section of this rule's [`Self::page`].
     pub example_of: &'static [Check],
     /// The existing fields that the rule's fix may overwrite. Each entry is the suffix of a JSON pointer. The fix may
     /// also add new fields.

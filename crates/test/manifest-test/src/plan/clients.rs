@@ -73,7 +73,8 @@ pub struct ClientArm {
     pub kind: ClientKind,
     /// The index of the arm in the scenario.
     pub arm: usize,
-    /// The index of the step at which the arms wait for each other. The check starts after it, and ends with the arm.
+    /// The index of the step at which the arms wait for each other. The check lasts from the end of that step until
+    /// the end of this arm.
     pub start: usize,
 }
 
@@ -304,8 +305,8 @@ fn held(load: Load, hold: Duration) -> Load {
 
 /// Returns the simulated duration of a request that really takes `time`.
 ///
-/// The simulation shortens a long grace period to [`MAX_DELAY`]. The skipped time is subtracted from the request too,
-/// and the result is capped slightly above [`MAX_DELAY`].
+/// The simulation shortens a long grace period to [`MAX_DELAY`]. The request's duration is shortened by the same
+/// amount, and then capped slightly above [`MAX_DELAY`].
 fn simulated_hold(workload: &Workload, time: Duration) -> Duration {
     let skipped = grace_period(workload).saturating_sub(MAX_DELAY);
     time.saturating_sub(skipped).clamp(KEPT_HOLD, MAX_DELAY + FREQUENT_LONG_REQUEST)

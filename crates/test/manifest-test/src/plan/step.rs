@@ -104,8 +104,10 @@ pub fn barrier_after(check: Check) -> Step {
     barrier(&format!("{check} is over"))
 }
 
-/// Returns the barrier that ends a check for a workload and its clients. It waits for the other workloads only if the
-/// rest of the check can affect this workload.
+/// Returns the barrier that ends a check for a workload and its clients.
+///
+/// The barrier also waits for the other workloads if checking them can affect this workload. That is the case if the
+/// check changes shared resources, such as nodes, or if this workload calls its dependencies.
 pub fn barrier_after_workload(model: &Model, workload: &Workload, check: Check) -> Step {
     match check.changes_only_workloads() && !calls_dependencies(model, workload) {
         true => barrier(&format!("{check} of {} is over", workload.title)),

@@ -34,8 +34,8 @@ impl Census {
                 (Object::Pod(_), _) => meta.name == *name,
                 (_, None) => claims(pod).any(|claim| claim == *name),
                 // A matching selector is not enough, because selectors can overlap. For example, `web` may select the
-                // pods of `web-canary`. Check the owner too, because the owners of unrelated pods are usually not
-                // copied into the simulation.
+                // pods of `web-canary`. So also require that the pod's owner was copied into the simulation. This
+                // excludes most unrelated pods, because their owners are usually not copied.
                 (_, Some(selector)) => selector.matches(&meta.labels) && has_copied_owner(pod),
             }
         })

@@ -25,8 +25,8 @@ pub struct OldVersion {
     pub tree: OldTree,
     /// The paths and options for the search of the old version.
     pub requests: Vec<Request>,
-    /// The paths and options from the old `squall.yaml`. The paths point into the new version. They are used to detect
-    /// a change that edits a file and also excludes that file from the test.
+    /// The paths and options from the old `squall.yaml`, with the paths resolved against the new version's directory.
+    /// They are used to detect a change that edits a file and also excludes that file from the test.
     pub earlier_requests: Vec<Request>,
 }
 

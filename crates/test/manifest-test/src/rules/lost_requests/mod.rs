@@ -108,7 +108,8 @@ fn loss(case: &Case<'_>, check: Check, client: Option<ClientKind>, cause: &Cause
 enum Suspect {
     /// The field of the workload at this JSON pointer.
     Field(String),
-    /// A setting of the ingress controller or load balancer. `document` has the route or the Service.
+    /// A setting of the ingress controller or load balancer. `document` is the index of the manifest that defines the
+    /// route, or the Service if there is no route.
     Edge { document: usize, hint: String },
 }
 
