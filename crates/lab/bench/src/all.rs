@@ -35,7 +35,7 @@ pub enum Benchmark {
     Workloads,
     /// Cost of storing 150,000 objects
     Size,
-    /// 150,000 pods on 5,000 nodes (needs 6 GiB of memory)
+    /// 150,000 pods on 5,000 nodes (needs 8 GiB of memory)
     Scale,
     /// CPU time to create 1,000 pods, as a ratio that is similar on any machine
     Cost,
