@@ -110,7 +110,7 @@ pub enum ContainerRole {
     App,
     /// Serves the app during a request. An example is a database proxy.
     Backend,
-    /// Plays no part in a request. An example is a log shipper.
+    /// Is not involved in requests. An example is a log shipper.
     Bystander,
 }
 
