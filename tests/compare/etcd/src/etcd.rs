@@ -1,4 +1,5 @@
-//! Starts three etcd members on loopback with default settings, and runs load against the leader.
+//! Starts three etcd members on loopback, and runs load against the leader. Only the storage quota differs from etcd's
+//! defaults.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -22,6 +23,8 @@ mod pb {
 const MEMBERS: u16 = 3;
 const FIRST_PORT: u16 = 23790;
 const TIMEOUT: Duration = Duration::from_secs(30);
+/// The largest quota that etcd recommends. etcd keeps every revision, so 1 MB values fill the default of 2 GiB in seconds.
+const QUOTA_BYTES: u64 = 8 << 30;
 
 /// A running etcd cluster.
 pub struct Etcd {
@@ -48,6 +51,7 @@ impl Etcd {
                 .args(["--name", &format!("m{member}"), "--initial-cluster", &cluster.join(",")])
                 .args(["--listen-client-urls", &client(member), "--advertise-client-urls", &client(member)])
                 .args(["--listen-peer-urls", &peer(member), "--initial-advertise-peer-urls", &peer(member)])
+                .args(["--quota-backend-bytes", &QUOTA_BYTES.to_string()])
                 .args(certificates.iter().flat_map(Certificates::flags))
                 .arg("--data-dir")
                 .arg(dir.path().join(format!("m{member}")))
