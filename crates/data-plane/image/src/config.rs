@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use oci_spec::image::Digest;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use crate::digest;
+use crate::digest::{self, Digest};
 use crate::error::{Error, Result, excerpt};
 
 const MAX_LAYERS: usize = 512;

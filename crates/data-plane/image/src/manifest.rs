@@ -1,12 +1,11 @@
 //! Finds the image for this machine's platform in a manifest or a tree of indexes. Registries and layouts share this.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use oci_spec::image::{Arch, Descriptor};
 use serde::Deserialize;
 
 use crate::config::ConfigBlob;
-use crate::digest;
+use crate::digest::{self, Digest};
 use crate::error::{Error, ErrorKind, Result, excerpt};
 
 /// The maximum size of an index, a manifest or a configuration.
@@ -26,6 +25,26 @@ pub struct Document {
     pub manifests: Option<Vec<Descriptor>>,
     config: Option<Descriptor>,
     layers: Option<Vec<Descriptor>>,
+}
+
+/// A reference to a manifest, a configuration or a layer.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Descriptor {
+    media_type: String,
+    pub digest: Digest,
+    pub size: u64,
+    /// Other places that serve the content.
+    pub urls: Option<Vec<String>>,
+    pub annotations: Option<BTreeMap<String, String>>,
+    platform: Option<Platform>,
+}
+
+#[derive(Debug, Clone, Deserialize)]
+struct Platform {
+    os: String,
+    architecture: String,
+    variant: Option<String>,
 }
 
 /// An image for this platform.
@@ -75,13 +94,13 @@ impl Search<'_> {
             return Err(Error::invalid("the manifest has no configuration")
                 .hint("if it has Docker's obsolete schema 1, push the image again with a current tool"));
         };
-        let media_type = config.media_type().to_string();
+        let media_type = &config.media_type;
         if !CONFIG_MEDIA_TYPES.contains(&media_type.as_str()) {
             return Err(Error::not_found(format!("this is not a container image, but {}", excerpt(media_type))));
         }
         let config = ConfigBlob::parse(self.read(Endpoint::Blobs, &config)?)?;
         // The index has the last word: cross-compiled images often keep the architecture of their base image.
-        if entry.is_none_or(|entry| entry.platform().is_none()) {
+        if entry.is_none_or(|entry| entry.platform.is_none()) {
             check_platform(&config.os, &config.architecture)?;
         }
         let layers = document.layers.unwrap_or_default();
@@ -91,7 +110,7 @@ impl Search<'_> {
 
     fn visit_index(&mut self, entries: &[Descriptor]) -> Result<Manifest> {
         let mut first_error = None;
-        for entry in candidates(entries, &Arch::default().to_string()) {
+        for entry in candidates(entries, native_architecture()) {
             let too_many = || Error::invalid(format!("no image is among the first {MAX_DOCUMENTS} manifests"));
             self.documents_left = self.documents_left.checked_sub(1).ok_or_else(too_many)?;
             let bytes = self.read(Endpoint::Manifests, entry);
@@ -102,8 +121,8 @@ impl Search<'_> {
             }
         }
         Err(first_error.unwrap_or_else(|| {
-            let platforms = entries.iter().filter_map(|entry| entry.platform().as_ref());
-            let names = platforms.map(|platform| format!("{}/{}", platform.os(), platform.architecture()));
+            let platforms = entries.iter().filter_map(|entry| entry.platform.as_ref());
+            let names = platforms.map(|platform| format!("{}/{}", platform.os, platform.architecture));
             let names: BTreeSet<_> = names.filter(|name| name != "unknown/unknown").collect();
             match names.is_empty() {
                 true => Error::not_found("the index lists no image"),
@@ -114,7 +133,7 @@ impl Search<'_> {
 
     fn read(&self, endpoint: Endpoint, descriptor: &Descriptor) -> Result<Vec<u8>> {
         let bytes = (self.fetch)(endpoint, descriptor)?;
-        digest::verify(&bytes, descriptor.digest())?;
+        digest::verify(&bytes, &descriptor.digest)?;
         Ok(bytes)
     }
 }
@@ -125,22 +144,32 @@ impl Search<'_> {
 /// Attestations have the platform `unknown/unknown`, and so never match.
 fn candidates<'a>(entries: &'a [Descriptor], architecture: &str) -> Vec<&'a Descriptor> {
     let fits = |entry: &&Descriptor| {
-        entry.platform().as_ref().is_none_or(|platform| {
-            platform.os().to_string() == "linux" && go_name(&platform.architecture().to_string()) == architecture
-        })
+        entry
+            .platform
+            .as_ref()
+            .is_none_or(|platform| platform.os == "linux" && go_name(&platform.architecture) == architecture)
     };
     let mut candidates: Vec<_> = entries.iter().filter(fits).collect();
     candidates.sort_by_key(|entry| {
-        let platform = entry.platform().as_ref();
-        (platform.is_none(), platform.and_then(|platform| platform.variant().as_deref()))
+        let platform = entry.platform.as_ref();
+        (platform.is_none(), platform.and_then(|platform| platform.variant.as_deref()))
     });
     candidates
 }
 
 /// Checks that an image runs on this machine. An empty value matches any machine.
 pub fn check_platform(os: &str, architecture: &str) -> Result<()> {
-    let is_native = architecture.is_empty() || go_name(architecture) == Arch::default().to_string();
+    let is_native = architecture.is_empty() || go_name(architecture) == native_architecture();
     if is_native && matches!(os, "" | "linux") { Ok(()) } else { Err(wrong_platform(&format!("{os}/{architecture}"))) }
+}
+
+/// Returns the architecture of this machine, as images name it.
+pub fn native_architecture() -> &'static str {
+    match std::env::consts::ARCH {
+        "powerpc64" if cfg!(target_endian = "little") => "ppc64le",
+        "powerpc64" => "ppc64",
+        other => go_name(other),
+    }
 }
 
 /// Returns the name that Go, and therefore OCI, has for an architecture.
@@ -153,7 +182,7 @@ fn go_name(architecture: &str) -> &str {
 }
 
 fn wrong_platform(available: &str) -> Error {
-    let native = format!("linux/{}", Arch::default());
+    let native = format!("linux/{}", native_architecture());
     Error::not_found(format!("the image is for {}, but this machine is {native}", excerpt(available)))
         .hint(format!("build it with --platform {native}"))
 }
@@ -176,7 +205,7 @@ mod tests {
             serde_json::from_value(entry).unwrap()
         });
         let order = |architecture| -> Vec<String> {
-            candidates(&entries, architecture).iter().map(|entry| entry.media_type().to_string()).collect()
+            candidates(&entries, architecture).iter().map(|entry| entry.media_type.clone()).collect()
         };
         assert_eq!(order("amd64"), ["linux/amd64", "linux/amd64/v3", ""]);
         assert_eq!(order("arm64"), ["linux/arm64/v8", ""]);

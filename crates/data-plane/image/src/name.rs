@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-use oci_spec::image::Digest;
 use squall_names::image::{DOCKER_HUB, NameParts};
 
+use crate::digest::Digest;
 use crate::error::{Error, Result, excerpt};
 
 const MAX_NAME_BYTES: usize = 255;
@@ -26,7 +26,10 @@ impl Name {
     pub fn parse(text: &str) -> Result<Self> {
         let invalid = |reason| Error::invalid(format!("invalid image name \"{}\": {reason}", excerpt(text)));
         let NameParts { name, registry, repository, tag, digest, .. } = NameParts::split(text);
-        let digest = digest.map(str::parse::<Digest>).transpose().map_err(|_| invalid("the digest is malformed"))?;
+        let digest = digest
+            .map(|text| Digest::try_from(text.to_owned()))
+            .transpose()
+            .map_err(|_| invalid("the digest is malformed"))?;
         let tag = tag.or(digest.is_none().then_some("latest"));
         if name.len() > MAX_NAME_BYTES {
             return Err(invalid("it is longer than 255 characters"));

@@ -4,7 +4,6 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use oci_spec::image::Descriptor;
 use serde::Deserialize;
 
 use super::files::Archive;
@@ -13,7 +12,7 @@ use crate::config::ConfigBlob;
 use crate::digest;
 use crate::error::{Error, ErrorKind, Result, excerpt};
 use crate::image::Image;
-use crate::manifest::{Document, check_platform};
+use crate::manifest::{Descriptor, Document, check_platform};
 use crate::name::Name;
 
 const MAX_IMAGES: usize = 1000;
@@ -84,7 +83,7 @@ impl Listing<'_> {
             let bytes = self.document(&entry.config)?;
             // The format has no field for the digest of the configuration, but tools name the file after it.
             let stem = Path::new(&entry.config).file_stem().unwrap_or_default().to_string_lossy();
-            if let Ok(expected) = format!("sha256:{}", stem.trim_start_matches("sha256:")).parse() {
+            if let Ok(expected) = format!("sha256:{}", stem.trim_start_matches("sha256:")).try_into() {
                 digest::verify(&bytes, &expected)?;
             }
             let config = ConfigBlob::parse(bytes)?;
@@ -99,12 +98,12 @@ impl Listing<'_> {
         // Entries with the same name are the platforms of one image.
         let mut groups = BTreeMap::<String, Vec<Descriptor>>::new();
         for entry in Document::parse(bytes)?.manifests.into_iter().flatten() {
-            let key = name_of(&entry, repository).map_or_else(|| entry.digest().to_string(), |name| name.to_string());
+            let key = name_of(&entry, repository).map_or_else(|| entry.digest.to_string(), |name| name.to_string());
             groups.entry(key).or_default().push(entry);
         }
         for entries in groups.into_values() {
             let name = entries.first().and_then(|entry| name_of(entry, repository));
-            let digest = if let [only] = entries.as_slice() { Some(only.digest().to_string()) } else { None };
+            let digest = if let [only] = entries.as_slice() { Some(only.digest.to_string()) } else { None };
             let manifest = Document::index(entries).select(&|_, descriptor| self.document(&blob_file(descriptor)));
             let image = manifest.map(|manifest| Listed {
                 names: name.iter().cloned().collect(),
@@ -161,7 +160,7 @@ impl Listing<'_> {
 
 /// Returns the name of an entry of `index.json`. OCI allows labels that are not image names, and those give `None`.
 fn name_of(entry: &Descriptor, repository: Option<&str>) -> Option<Name> {
-    let annotations = entry.annotations().as_ref()?;
+    let annotations = entry.annotations.as_ref()?;
     if let Some(name) = annotations.get("io.containerd.image.name") {
         return Name::parse(name).ok();
     }
@@ -172,7 +171,7 @@ fn name_of(entry: &Descriptor, repository: Option<&str>) -> Option<Name> {
 }
 
 fn blob_file(descriptor: &Descriptor) -> String {
-    format!("blobs/{}/{}", descriptor.digest().algorithm(), descriptor.digest().digest())
+    format!("blobs/{}/{}", descriptor.digest.algorithm(), descriptor.digest.encoded())
 }
 
 fn optional(document: Result<Vec<u8>>) -> Result<Option<Vec<u8>>> {

@@ -1,10 +1,10 @@
 //! Tests the archive formats that versions of Docker and other tools write.
 
-use oci_spec::image::Arch;
 use serde_json::{Value, json};
 
 use crate::digest::sha256_hex;
 use crate::error::assert_fails;
+use crate::manifest::native_architecture;
 use crate::testing::{self, Blobs, ImageBuilder, Layer, gzip};
 use crate::{ErrorKind, Loaded, Result};
 
@@ -72,7 +72,7 @@ fn docker_manifest_wins_over_an_incomplete_index() {
 #[test]
 fn nested_index_skips_attestations_other_platforms_and_absent_manifests() {
     let mut blobs = Blobs::default();
-    let native = |variant| json!({"os": "linux", "architecture": Arch::default(), "variant": variant});
+    let native = |variant| json!({"os": "linux", "architecture": native_architecture(), "variant": variant});
     let entries = [
         with(image("proof").add_to(&mut blobs), "platform", json!({"os": "unknown", "architecture": "unknown"})),
         with(image("other").add_to(&mut blobs), "platform", json!({"os": "linux", "architecture": "mips"})),

@@ -4,7 +4,6 @@ use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use oci_spec::image::Digest;
 use serde::Serialize;
 use tempfile::{NamedTempFile, TempDir};
 
@@ -12,7 +11,7 @@ use super::directory::{
     BLOBS, CONFIG_FILE, Cache, ImageRecord, LOCK_FILE, LOCKS, METADATA_FILE, NameRecord, RECORD_FILE, ROOT_DIR, TMP,
 };
 use crate::config::ConfigBlob;
-use crate::digest::sha256_hex;
+use crate::digest::{Digest, sha256_hex};
 use crate::error::{Error, FileResult, Result};
 use crate::image::Image;
 use crate::lock::Lock;
@@ -52,7 +51,7 @@ impl<'a> Update<'a> {
     }
 
     pub fn blob_path(&self, digest: &Digest) -> PathBuf {
-        self.cache.dir.join(BLOBS).join(digest.digest())
+        self.cache.dir.join(BLOBS).join(digest.encoded())
     }
 
     /// Adds a blob unless it exists. `download` must write and verify its content.
@@ -82,7 +81,7 @@ impl<'a> Update<'a> {
             layer.and_then(|layer| unpacker.apply(layer, diff_id)).map_err(|error| error.context(step))?;
         }
         let size_bytes = unpacker.finish(&temp.path().join(METADATA_FILE))?;
-        let blobs = blobs.iter().map(|digest| digest.digest().to_owned()).collect();
+        let blobs = blobs.iter().map(|digest| digest.encoded().to_owned()).collect();
         write_record(&temp.path().join(RECORD_FILE), &ImageRecord { size_bytes, blobs })?;
         fs::write(temp.path().join(CONFIG_FILE), &config.bytes).at("writing to", temp.path())?;
         if self.settings.is_durable {

@@ -7,7 +7,6 @@ use std::panic::resume_unwind;
 use std::sync::OnceLock;
 use std::thread;
 
-use oci_spec::image::Descriptor;
 use parking_lot::Mutex;
 use reqwest::header::{HeaderValue, RANGE};
 use reqwest::{Method, StatusCode};
@@ -20,7 +19,7 @@ use crate::cache::Update;
 use crate::digest::{self, Verifier};
 use crate::error::{Error, ErrorKind, FileResult, Result};
 use crate::image::Image;
-use crate::manifest::{Document, Endpoint, Manifest};
+use crate::manifest::{Descriptor, Document, Endpoint, Manifest};
 use crate::name::Name;
 use crate::paths;
 use crate::progress::Progress;
@@ -68,7 +67,7 @@ pub fn pull(name: &Name, known: Option<Version>, update: &Update) -> Result<Vers
         if let Some(expected) = &name.digest {
             digest::verify(&bytes, expected)?;
         }
-        let fetch = |endpoint, descriptor: &Descriptor| session.document(endpoint, descriptor.digest().as_ref());
+        let fetch = |endpoint, descriptor: &Descriptor| session.document(endpoint, descriptor.digest.as_ref());
         let manifest = Document::parse(&bytes)?.select(&fetch)?;
         Ok(Version { digest: digest::sha256(&bytes), image: add_image(&manifest, &session, update)? })
     };
@@ -92,7 +91,7 @@ fn add_image(manifest: &Manifest, session: &Session, update: &Update) -> Result<
         return Ok(image);
     }
     download_layers(&manifest.layers, session, update)?;
-    let digests: Vec<_> = manifest.layers.iter().map(Descriptor::digest).collect();
+    let digests: Vec<_> = manifest.layers.iter().map(|layer| &layer.digest).collect();
     let mut last_opened = None;
     let layers = digests.iter().map(|digest| {
         let path = last_opened.insert(update.blob_path(digest));
@@ -110,9 +109,9 @@ fn add_image(manifest: &Manifest, session: &Session, update: &Update) -> Result<
 
 fn download_layers(layers: &[Descriptor], session: &Session, update: &Update) -> Result<()> {
     let mut seen = HashSet::new();
-    let is_missing = |layer: &&Descriptor| !update.blob_path(layer.digest()).exists();
-    let missing: Vec<_> = layers.iter().filter(|layer| seen.insert(layer.digest())).filter(is_missing).collect();
-    let total_bytes = missing.iter().map(|layer| layer.size()).fold(0, u64::saturating_add);
+    let is_missing = |layer: &&Descriptor| !update.blob_path(&layer.digest).exists();
+    let missing: Vec<_> = layers.iter().filter(|layer| seen.insert(&layer.digest)).filter(is_missing).collect();
+    let total_bytes = missing.iter().map(|layer| layer.size).fold(0, u64::saturating_add);
     update.settings.limits.check_bytes(total_bytes)?;
     let download = Download { session, update, total_bytes, done_bytes: Mutex::new(0), error: OnceLock::new() };
     let queue = Mutex::new(missing.into_iter());
@@ -121,7 +120,7 @@ fn download_layers(layers: &[Descriptor], session: &Session, update: &Update) ->
         for _ in 0..PARALLEL_DOWNLOADS {
             scope.spawn(|| {
                 while let Some(layer) = next() {
-                    if let Err(error) = update.add_blob(layer.digest(), |file| download.layer(layer, file)) {
+                    if let Err(error) = update.add_blob(&layer.digest, |file| download.layer(layer, file)) {
                         download.error.get_or_init(|| error.context("downloading a layer"));
                     }
                 }
@@ -133,10 +132,10 @@ fn download_layers(layers: &[Descriptor], session: &Session, update: &Update) ->
 
 impl Download<'_> {
     fn layer(&self, layer: &Descriptor, file: &NamedTempFile) -> Result<()> {
-        let mut partial = Partial { layer, file, verifier: Verifier::new(layer.digest())?, bytes: 0 };
+        let mut partial = Partial { layer, file, verifier: Verifier::new(&layer.digest)?, bytes: 0 };
         let mut fetch = |request: Request| self.session.retry(|| self.resume(request.clone(), &mut partial));
-        let mut result = fetch(self.session.request(Endpoint::Blobs, layer.digest().as_ref())?);
-        for url in layer.urls().iter().flatten().take(MAX_FOREIGN_URLS) {
+        let mut result = fetch(self.session.request(Endpoint::Blobs, layer.digest.as_ref())?);
+        for url in layer.urls.iter().flatten().take(MAX_FOREIGN_URLS) {
             result = result.or_else(|_| fetch(Request::get(parse_url(url)?)));
         }
         result?;
@@ -157,7 +156,7 @@ impl Download<'_> {
             repeated = repeated.saturating_sub(chunk.len());
             self.append(partial, new)
         });
-        let is_complete = partial.bytes == partial.layer.size();
+        let is_complete = partial.bytes == partial.layer.size;
         match streamed {
             // The connection failed after the last byte, so there is no range left to request.
             Err(failure) if is_complete && failure.retry_after.is_some() => Ok(()),
@@ -169,7 +168,7 @@ impl Download<'_> {
     fn append(&self, partial: &mut Partial, chunk: &[u8]) -> Result<()> {
         self.check_not_stopped()?;
         let end = partial.bytes.saturating_add(chunk.len() as u64);
-        if end > partial.layer.size() {
+        if end > partial.layer.size {
             return Err(Error::invalid("the layer is larger than its manifest says"));
         }
         partial.file.as_file().write_all_at(chunk, partial.bytes).at("writing", partial.file.path())?;

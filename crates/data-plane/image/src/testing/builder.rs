@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use oci_spec::image::Arch;
 use serde_json::{Value, json};
 
 use super::layer::{Layer, gzip};
 use crate::digest::sha256;
 use crate::error::Result;
 use crate::image::Image;
+use crate::manifest::native_architecture;
 use crate::settings::{Limits, Settings};
 use crate::store::Store;
 
@@ -76,7 +76,7 @@ impl ImageBuilder {
     pub(crate) fn config_blob(&self) -> Value {
         let diff_ids: Vec<_> = self.layers.iter().map(|layer| sha256(layer)).collect();
         let rootfs = json!({"type": "layers", "diff_ids": diff_ids});
-        json!({"os": "linux", "architecture": Arch::default(), "config": self.config, "rootfs": rootfs})
+        json!({"os": "linux", "architecture": native_architecture(), "config": self.config, "rootfs": rootfs})
     }
 }
 

@@ -3,11 +3,9 @@
 use std::io::{self, BufReader, Read};
 use std::path::Path;
 
-use oci_spec::image::Digest;
-
 use super::tree::Tree;
 use crate::compression::{BUFFER_BYTES, decompress};
-use crate::digest::Verifier;
+use crate::digest::{Digest, Verifier};
 use crate::error::{Error, Result, excerpt};
 use crate::settings::Limits;
 use crate::tar_reader::TarReader;
