@@ -1,91 +1,31 @@
-//! The Squall CLI. It is installed as `squall`, and as `ctl` for scripts that use that name.
+//! The full command line. It is installed as `squall` and as `ctl`.
+//!
+//! The commands for a cluster and the crash lab are in [`squall_ctl_core`], in the directory `ctl/core`. This crate adds
+//! the *tools* (`test`, `explore`, `envtest` and `bench`), and access to clusters other than Squall's.
 
 mod cli;
 mod commands;
-mod context;
-#[expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "a simulated command reads no URLs")]
-mod download;
 mod envtest;
-mod failure;
-mod interruption;
-mod kinds;
-mod kubeconfig;
-mod lookup;
-mod manifests;
-mod modify;
-mod output;
-mod point_in_time;
-mod request_log;
-mod selection;
-mod simulation;
-mod sorting;
-mod suggest;
-mod topology;
+mod profile;
 
 use std::process::ExitCode;
 
-use tokio::runtime::Builder;
+use squall_ctl_core::Extension;
 
-use cli::{Cli, Command};
-pub use simulation::simulated;
+/// What this crate adds to [`squall_ctl_core`].
+pub const EXTENSION: Extension = Extension {
+    add_arguments: cli::add_arguments,
+    run_tool: |name, global, matches| Box::pin(commands::run(name, global, matches)),
+    connect: squall_remote::connect,
+    profiler: profile::infer,
+};
 
-/// The number of worker threads for the commands that run many background tasks: `chaos`, `ui` and `watch`.
-const WORKER_THREADS: usize = 3;
-
-/// Parses the command line and runs the command. Messages use the name by which the binary was invoked.
+/// Parses the command line and runs the command.
 #[must_use]
 pub fn main() -> ExitCode {
     if let Some(program) = std::env::args_os().next().as_deref().and_then(envtest::EnvtestBinary::from_arg0) {
         return program.main();
     }
-    // A minimal container may have no temporary directory. If the directory cannot be created, the code that needs it
-    // reports the error later.
-    drop(std::fs::create_dir_all(std::env::temp_dir()));
-    // The simulator inherits this limit, and the default of macOS is too low for the files of a whole cluster.
-    if !squall_platform::linux::IS_AVAILABLE
-        && let Err(error) = squall_server::raise_soft_file_limit()
-    {
-        output::line_error(&format!("warning: raising the limit on open files: {error:#}; raise it with ulimit -n"));
-    }
-    let cli = match Cli::from_args(std::env::args_os().collect()) {
-        Ok(cli) => cli,
-        Err(error) => return report_usage(error).into(),
-    };
-    // These commands use several threads. In `chaos`, fault injection must not delay the clients and recorders. In `ui`
-    // and `watch`, polling the cluster must not delay the display.
-    let runtime = match cli.command {
-        Command::Chaos(_) | Command::Ui(_) | Command::Watch(_) => {
-            Builder::new_multi_thread().worker_threads(WORKER_THREADS).enable_all().build()
-        }
-        _ => Builder::new_current_thread().enable_all().build(),
-    };
-    let result = match runtime {
-        Ok(runtime) => runtime.block_on(traced(commands::run(cli))),
-        Err(error) => Err(failure::Failure::from(anyhow::Error::from(error))),
-    };
-    exit_code(result).into()
-}
-
-/// Reports a command line that clap rejects, and returns the exit code.
-fn report_usage(error: clap::Error) -> u8 {
-    let args = squall_platform::process::args();
-    let args: Vec<String> = args.iter().skip(1).map(|arg| arg.to_string_lossy().into_owned()).collect();
-    output::report_usage(&cli::with_hint(error, &args))
-}
-
-/// Reports the failure of a command, if any, and returns the exit code.
-fn exit_code(result: Result<(), failure::Failure>) -> u8 {
-    match result.and_then(|()| output::check_stdout()) {
-        Ok(()) => 0,
-        Err(failure) => output::report(&failure),
-    }
-}
-
-/// Runs a command and exports its traces, if tracing is enabled.
-async fn traced(command: impl Future<Output = Result<(), failure::Failure>>) -> Result<(), failure::Failure> {
-    let traces = squall_server::traces::init("ctl");
-    output::warnings(&traces.warnings);
-    let result = command.await;
-    traces.finish().await;
-    result
+    EXTENSION.install();
+    squall_ctl_core::main()
 }

@@ -1,81 +1,18 @@
-//! The multi-call `squall` binary, which contains the CLI and every server.
-//!
-//! The binary runs a server when it is invoked under that server's name, for example through a symlink named
-//! `apiserver`. It also runs a server when the first argument is the server's name, as in `squall apiserver serve`.
-//! Otherwise it runs the CLI. Under the internal name `simulator`, it hosts a simulation of all these programs.
+//! The `squall` binary: everything in [`squall_lite`], with the full command line.
 
-use std::ffi::OsStr;
-use std::io::Write;
-use std::os::unix::process::CommandExt;
-use std::path::Path;
-use std::process::{Command, ExitCode};
-
-use mimalloc::MiMalloc;
-use squall_cluster::Programs;
-use squall_lab::simulator;
-use squall_platform::sim;
-
-/// Use mimalloc, because with glibc's allocator a busy server spent more than a quarter of its time allocating.
-#[global_allocator]
-static ALLOCATOR: MiMalloc = MiMalloc;
-
-type Main = fn() -> ExitCode;
+use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    Programs::are_this_one();
-    let mut args = std::env::args_os();
-    let arg0 = args.next().unwrap_or_default();
-    if let Some(main) = entry_point(Path::new(&arg0).file_name()) {
-        return main();
-    }
-    match args.next() {
-        Some(name) if entry_point(Some(&name)).is_some() => exec_as(&name, args),
-        _ => squall_ctl::main(),
-    }
+    squall_lite::main(squall_ctl::main, simulator)
 }
 
-/// Returns the entry point of the binary with this name.
-fn entry_point(name: Option<&OsStr>) -> Option<Main> {
-    match name?.to_str()? {
-        "ctl" => Some(squall_ctl::main),
-        "apiserver" => Some(squall_apiserver::program::main),
-        "controller-manager" => Some(squall_controller_manager::program::main),
-        "kubelet-sim" => Some(squall_kubelet_sim::program::main),
-        "link-proxy" => Some(squall_cluster::link_proxy::main),
-        "simulator" => Some(simulator),
-        _ => None,
-    }
-}
-
-/// Hosts a simulation of a scenario, of an application, or of a fix that `squall why` tries.
+/// Hosts the simulation of an application, or any simulation of [`squall_lite::simulator`].
 fn simulator() -> ExitCode {
-    let job: simulator::Job = match std::env::args_os().nth(1).as_deref().and_then(OsStr::to_str) {
-        Some(squall_remedy::TRIAL_ARGUMENT) => squall_remedy::trial_job,
-        Some(squall_application::JOB_ARGUMENT) => |_, request, _| squall_application::simulate(request),
-        _ => return simulator::main(simulated_program, squall_entropy::seed_this_thread),
-    };
-    simulator::host(simulated_program, squall_entropy::seed_this_thread, job)
-}
-
-/// Returns the entry point of the simulated program with this name.
-fn simulated_program(name: &str) -> Option<sim::Main> {
-    match name {
-        "ctl" => Some(squall_ctl::simulated),
-        "apiserver" => Some(squall_apiserver::program::simulated),
-        "controller-manager" => Some(squall_controller_manager::program::simulated),
-        "kubelet-sim" => Some(squall_kubelet_sim::program::simulated),
-        "link-proxy" => Some(squall_cluster::link_proxy::simulated),
-        _ => None,
+    squall_ctl::EXTENSION.install();
+    match std::env::args_os().nth(1) {
+        Some(argument) if argument == squall_application::JOB_ARGUMENT => {
+            squall_lite::simulate(|_, request, _| squall_application::simulate(request))
+        }
+        _ => squall_lite::simulator(),
     }
-}
-
-/// Re-executes this binary under another name, so that `ps` and the cluster can identify it. Returns only on failure.
-fn exec_as(name: &OsStr, args: std::env::ArgsOs) -> ExitCode {
-    let error = match std::env::current_exe() {
-        Ok(current_exe) => Command::new(current_exe).arg0(name).args(args).exec(),
-        Err(error) => error,
-    };
-    // If writing fails, there is nowhere else to report it.
-    drop(writeln!(std::io::stderr(), "error: starting {}: {error}", name.display()));
-    ExitCode::FAILURE
 }

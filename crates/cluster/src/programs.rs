@@ -104,13 +104,14 @@ pub fn empty_stdin() -> anyhow::Result<Stdio> {
     Ok(reader.into())
 }
 
-/// Returns the name by which the user calls this binary: `ctl` or `squall`.
+/// Returns the name by which the user calls this binary: `ctl`, `squall` or `squall-lite`.
 #[must_use]
 pub fn own_name() -> &'static str {
     let called = std::env::args_os().next();
     let called = called.as_deref().map(Path::new).and_then(Path::file_name);
     match called.and_then(OsStr::to_str) {
         Some("ctl") => "ctl",
+        Some("squall-lite") => "squall-lite",
         _ if IS_MULTI_CALL.get().is_some() => MULTI_CALL_NAME,
         _ => "ctl",
     }

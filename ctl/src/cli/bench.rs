@@ -8,9 +8,8 @@ use squall_bench::all::Benchmark;
 use squall_bench::store::{Target, Workload};
 use squall_bench::workloads;
 use squall_cluster::TimingProfile;
+use squall_ctl_core::cli::{LabArgs, StatusOutput};
 use squall_lab::help::{examples, examples_below};
-
-use super::lab::{LabArgs, StatusOutput};
 
 #[derive(Debug, Args)]
 pub struct BenchArgs {

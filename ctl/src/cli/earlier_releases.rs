@@ -34,7 +34,7 @@ type Entries = BTreeMap<String, BTreeSet<String>>;
 
 #[test]
 fn earlier_release_commands_and_flags_are_accepted() {
-    check(&entries_of(super::command()), "flags");
+    check(&entries_of(super::tests::command()), "flags");
 }
 
 #[test]

@@ -6,9 +6,8 @@ use std::time::Duration;
 use clap::Args;
 use squall_api::duration;
 use squall_cluster::Part;
+use squall_ctl_core::cli::StatusOutput;
 use squall_explore::{Plan, Shard};
-
-use super::lab::StatusOutput;
 
 /// The flags of `squall explore`.
 #[derive(Debug, Args)]

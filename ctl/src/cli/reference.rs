@@ -8,11 +8,10 @@ use std::path::Path;
 use clap::{Arg, ArgAction, Command, CommandFactory};
 use expect_test::expect_file;
 use squall_cluster::own_name;
-
-use super::Cli;
+use squall_ctl_core::cli::Cli;
 
 const INTRODUCTION: &str = "\
-<!-- Generated from ctl/src/cli. To update: UPDATE_EXPECT=1 cargo test -p squall-ctl reference -->
+<!-- Generated from ctl/core/src/cli and ctl/src/cli. To update: UPDATE_EXPECT=1 ./check ctl -->
 
 # Commands
 
@@ -30,6 +29,7 @@ fn markdown_is_escaped_outside_code_spans() {
 }
 
 fn page() -> String {
+    crate::EXTENSION.install();
     let mut root = Cli::command();
     root.build();
     let globals: Vec<&Arg> = root.get_arguments().filter(|arg| arg.is_global_set() && is_listed(arg)).collect();

@@ -5,11 +5,10 @@ use std::path::PathBuf;
 use clap::builder::{FalseyValueParser, PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use squall_cluster::ProcessImages;
+use squall_ctl_core::cli::Shard;
 use squall_manifest_files::deploy_tool::DeployTool;
 use squall_manifest_test::Check;
 use squall_manifest_test::real_images::ImageSource;
-
-use super::chaos::Shard;
 
 const CHANGE: &str = "Testing a change";
 const IMAGES: &str = "Real images";

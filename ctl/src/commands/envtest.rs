@@ -4,10 +4,11 @@ use std::io::ErrorKind;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
-use crate::cli::EnvtestArgs;
+use squall_ctl_core::failure::Failure;
+use squall_ctl_core::output::line;
+
+use crate::cli::{EnvtestArgs};
 use crate::envtest::BINARY_NAMES;
-use crate::failure::Failure;
-use crate::output::line;
 
 /// Creates the symlinks and prints the `export` line that points a test suite at them.
 pub fn run(args: &EnvtestArgs) -> Result<(), Failure> {

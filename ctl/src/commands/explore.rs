@@ -5,15 +5,16 @@ use std::path::{Path, PathBuf};
 use squall_api::manifest;
 use squall_client::files;
 use squall_cluster::own_name;
+use squall_ctl_core::cli::Global;
+use squall_ctl_core::failure::{EXIT_USAGE, Failure};
+use squall_ctl_core::interruption::Interruption;
+use squall_ctl_core::output::{line, line_error, text};
 use squall_explore::{
     self as explore, Document, MANIFEST_DIRS, ManifestSource, Options, Outcome, Progress, Project, Report,
     ReproduceCommand,
 };
 
-use crate::cli::{ExploreArgs, Global};
-use crate::failure::{EXIT_USAGE, Failure};
-use crate::interruption::Interruption;
-use crate::output::{line, line_error, text};
+use crate::cli::{ExploreArgs};
 
 /// The default number of parallel clusters per CPU, up to `MAX_CLUSTERS`. Several clusters fit on one CPU because they
 /// are mostly idle.

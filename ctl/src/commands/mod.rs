@@ -1,168 +1,25 @@
-//! The command implementations, one module each.
+//! The implementations of the tools, one module each.
 
-mod api_resources;
-mod apply;
-mod auth;
-mod autoscale;
 mod bench;
-mod change_cause;
-mod chaos;
-mod cluster;
-mod config;
-mod create;
-mod delete;
-mod demo;
-mod describe;
-mod diff;
-mod doctor;
-mod edit;
 mod envtest;
-mod events;
-mod explain;
 mod explore;
-mod expose;
-mod fault;
-mod get;
-mod history;
-mod image;
-mod logs;
-mod metadata;
-mod node;
-mod patch;
-mod replace;
-mod rolling_update;
-mod rollout;
-mod run;
-mod scale;
-mod set;
-mod snapshot;
-mod soak;
 mod test;
-mod top;
-mod ui;
-mod version;
-mod wait;
-mod watch;
-mod why;
 
-use std::path::Path;
+use clap::{ArgMatches, FromArgMatches};
+use squall_ctl_core::cli::Global;
+use squall_ctl_core::failure::{EXIT_USAGE, Failure};
 
-use squall_cluster::own_name;
-use squall_lab::runner::Backend;
-
-use crate::cli::{self, ChangeCommand, ChaosCommand, Cli, Command, Global, ReadCommand, TestBackend};
-use crate::context::Context;
-use crate::failure::{EXIT_USAGE, Failure};
-use crate::output::text;
-
-/// Runs a command.
-pub async fn run(cli: Cli) -> Result<(), Failure> {
-    if let Some(name) = linux_command(&cli.command) {
-        let refusal = |error| Failure::error(error).with_code(EXIT_USAGE);
-        squall_platform::linux::require(&format!("\"{} {name}\"", own_name())).map_err(refusal)?;
-    }
-    let global = &cli.global;
-    match cli.command {
-        Command::Bench(command) => bench::run(command).await,
-        Command::Chaos(command) => chaos::run(command).await,
-        Command::Fault(command) => fault::run(command).await,
-        Command::Soak(args) => soak::run(args).await,
-        Command::Test(args) => test::run(global, *args).await,
-        Command::Explore(args) => explore::run(global, *args).await,
-        Command::Envtest(args) => envtest::run(&args),
-        Command::Doctor(args) => doctor::run(&args),
-        Command::Demo(args) => demo::run(args).await,
-        Command::Ui(args) => ui::run(args).await,
-        Command::Watch(args) => watch::run(global, args).await,
-        Command::Cluster(command) => cluster::run(command).await,
-        Command::Snapshot(command) => snapshot::run(global, command).await,
-        Command::Image(command) => image::run(command),
-        Command::Explain(args) => explain::run(global, &args).await,
-        Command::ApiResources(args) => api_resources::run(global, &args).await,
-        Command::Version(args) => version::run(global, args).await,
-        Command::Config(command) => config::run(global, command),
-        Command::Completion { shell } => completion(shell),
-        Command::ManPages { dir } => man_pages(&dir),
-        Command::Read(command) => read(&Context::find(global).await?, command).await,
-        Command::Change(command) => change(global, command).await,
+/// Runs the tool with this name.
+pub async fn run(name: &str, global: &Global, matches: &ArgMatches) -> Result<(), Failure> {
+    match name {
+        "bench" => bench::run(arguments(matches)?).await,
+        "envtest" => envtest::run(&arguments(matches)?),
+        "explore" => explore::run(global, arguments(matches)?).await,
+        "test" => test::run(global, arguments(matches)?).await,
+        _ => Err(Failure::error(format!("unknown command {name:?}"))),
     }
 }
 
-/// Returns the name of a command that needs a cluster of real processes.
-fn linux_command(command: &Command) -> Option<&'static str> {
-    Some(match command {
-        Command::Bench(_) => "bench",
-        Command::Cluster(_) => "cluster",
-        Command::Envtest(_) => "envtest",
-        Command::Explore(_) => "explore",
-        Command::Fault(_) => "fault",
-        Command::Soak(_) => "soak",
-        Command::Ui(_) => "ui",
-        Command::Test(args) if args.backend == TestBackend::Processes => "test --backend processes",
-        Command::Chaos(ChaosCommand::Run(args)) if args.backend == Backend::Processes => {
-            "chaos run --backend processes"
-        }
-        Command::Chaos(ChaosCommand::Random(args)) if args.backend == Backend::Processes => {
-            "chaos random --backend processes"
-        }
-        _ => return None,
-    })
-}
-
-async fn read(context: &Context, command: ReadCommand) -> Result<(), Failure> {
-    match command {
-        ReadCommand::Get(args) => get::run(&context.as_of(args.at.as_deref()).await?, args).await,
-        ReadCommand::Describe(args) => describe::run(&context.as_of(args.at.as_deref()).await?, args).await,
-        ReadCommand::History(args) => history::run(context, args).await,
-        ReadCommand::Why(args) => why::run(context, args).await,
-        ReadCommand::Events(args) => events::run(context, args).await,
-        ReadCommand::Logs(args) => logs::run(context, args).await,
-        ReadCommand::Wait(args) => wait::run(context, args).await,
-        ReadCommand::Diff(args) => diff::run(context, args).await,
-        ReadCommand::Top(command) => top::run(context, command).await,
-        ReadCommand::Auth(command) => auth::run(context, command).await,
-    }
-}
-
-async fn change(global: &Global, command: ChangeCommand) -> Result<(), Failure> {
-    // Report argument errors before connecting to a cluster.
-    if let ChangeCommand::RollingUpdate(args) = &command {
-        rolling_update::check(args)?;
-    }
-    let context = &Context::find(global).await?;
-    match command {
-        ChangeCommand::Create(args) => create::run(context, args).await,
-        ChangeCommand::Apply(args) => apply::run(context, args).await,
-        ChangeCommand::Replace(args) => replace::run(context, args).await,
-        ChangeCommand::Delete(args) => delete::run(context, args).await,
-        ChangeCommand::Edit(args) => edit::run(context, args).await,
-        ChangeCommand::Scale(args) => scale::run(context, args).await,
-        ChangeCommand::Set(command) => set::run(context, command).await,
-        ChangeCommand::Run(args) => run::run(context, args).await,
-        ChangeCommand::Expose(args) => expose::run(context, args).await,
-        ChangeCommand::Autoscale(args) => autoscale::run(context, args).await,
-        ChangeCommand::Patch(args) => patch::run(context, args).await,
-        ChangeCommand::Label(args) => metadata::run(context, metadata::MetadataField::Label, args).await,
-        ChangeCommand::Annotate(args) => metadata::run(context, metadata::MetadataField::Annotation, args).await,
-        ChangeCommand::Rollout(command) => rollout::run(context, command).await,
-        ChangeCommand::RollingUpdate(args) => rolling_update::run(context, args).await,
-        ChangeCommand::Cordon(args) => node::cordon(context, args, node::Scheduling::Stopped).await,
-        ChangeCommand::Uncordon(args) => node::cordon(context, args, node::Scheduling::Allowed).await,
-        ChangeCommand::Drain(args) => node::drain(context, args).await,
-        ChangeCommand::Taint(args) => node::taint(context, args).await,
-    }
-}
-
-fn completion(shell: clap_complete::Shell) -> Result<(), Failure> {
-    let mut script = Vec::new();
-    clap_complete::generate(shell, &mut cli::command(), own_name(), &mut script);
-    text(&String::from_utf8_lossy(&script));
-    Ok(())
-}
-
-/// Writes a man page for the binary and for each of its commands.
-fn man_pages(dir: &Path) -> Result<(), Failure> {
-    std::fs::create_dir_all(dir)
-        .and_then(|()| clap_mangen::generate_to(cli::command(), dir))
-        .map_err(|error| Failure::error(format!("writing to {}: {error}", dir.display())))
+fn arguments<T: FromArgMatches>(matches: &ArgMatches) -> Result<T, Failure> {
+    T::from_arg_matches(matches).map_err(|error| Failure::plain(error.to_string()).with_code(EXIT_USAGE))
 }

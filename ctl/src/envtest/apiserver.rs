@@ -6,12 +6,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use squall_cluster::{Cluster, Lifetime, Options, Suite, wait_until_ready, write_private};
+use squall_ctl_core::failure::Failure;
+use squall_ctl_core::output::line_error;
 use squall_server::flags::Cidr;
 
 use super::Shutdown;
 use super::flags::Flags;
-use crate::failure::Failure;
-use crate::output::line_error;
 
 /// The environment variable that selects the [`Mode`].
 const MODE_ENV: &str = "SQUALL_ENVTEST";

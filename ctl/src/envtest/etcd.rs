@@ -8,11 +8,11 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
+use squall_ctl_core::failure::Failure;
 use tokio::net::TcpListener;
 
 use super::Shutdown;
 use super::flags::Flags;
-use crate::failure::Failure;
 
 /// Responds to every request with a healthy status, until shutdown.
 pub async fn serve(flags: &Flags, mut shutdown: Shutdown) -> Result<(), Failure> {

@@ -15,11 +15,11 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use squall_cluster::ended;
+use squall_ctl_core::failure::Failure;
+use squall_ctl_core::interruption::Interruption;
+use squall_ctl_core::output::{line, report};
 use tokio::runtime::Builder;
 
-use crate::failure::Failure;
-use crate::interruption::Interruption;
-use crate::output::{line, report};
 use flags::Flags;
 
 /// The binary names that a suite looks for. All of them are symlinks to Squall. When invoked as `kubectl`, Squall runs

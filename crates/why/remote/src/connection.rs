@@ -5,38 +5,34 @@ use std::time::Duration;
 
 use squall_api::Error;
 use squall_client::{Client, ClusterEntry, Connect};
+use squall_kubeconfig::{Connection, Secrets, Target, Warnings, is_connection_error};
 use tonic::transport::{Certificate, ClientTlsConfig, Identity};
 use url::{Position, Url};
 
-use crate::bridge::{Bridge, Secrets, Warnings};
-use crate::config::Target;
+use crate::bridge::Bridge;
 use crate::login::Prompts;
-use crate::transport::{JSON, Transport, is_connection_error};
+use crate::transport::{JSON, Transport};
 
-/// A read-only connection to a cluster's REST API. Nothing is sent until a request is made.
-#[derive(Clone)]
-pub struct Connection {
-    target: Arc<Target>,
+struct RestConnection {
+    target: Target,
     url: Url,
     transport: Arc<Transport>,
     warnings: Warnings,
 }
 
-impl Connection {
-    /// Checks the target's settings. `timeout` limits each wait for the server. A login has no such limit.
-    pub fn new(target: &Target, timeout: Option<Duration>, warnings: Warnings) -> anyhow::Result<Self> {
-        let transport = Arc::new(Transport::new(target.clone(), timeout)?);
-        Ok(Self { target: Arc::new(target.clone()), url: target.url()?, transport, warnings })
-    }
+/// Checks the target's settings, but sends nothing. `timeout` limits each wait for the server. A login has no such limit.
+pub fn connect(target: &Target, timeout: Option<Duration>, warnings: Warnings) -> anyhow::Result<Arc<dyn Connection>> {
+    let transport = Arc::new(Transport::new(target.clone(), timeout)?);
+    Ok(Arc::new(RestConnection { target: target.clone(), url: target.url()?, transport, warnings }))
+}
 
-    /// Returns the URL of the apiserver.
-    #[must_use]
-    pub fn server(&self) -> &str {
+#[tonic::async_trait]
+impl Connection for RestConnection {
+    fn server(&self) -> &str {
         self.url.as_str().trim_end_matches('/')
     }
 
-    /// Logs in now, so that a login plugin can prompt the user before the command prints anything.
-    pub async fn log_in(&self) -> Result<(), Error> {
+    async fn log_in(&self) -> Result<(), Error> {
         let renewals = match self.warnings {
             Warnings::Print(_) => Prompts::Allowed,
             Warnings::FullScreen => Prompts::Forbidden,
@@ -44,8 +40,7 @@ impl Connection {
         self.transport.log_in(renewals).await
     }
 
-    /// Returns a client whose reads go to the cluster, and whose writes fail without being sent.
-    pub fn client(&self, secrets: Secrets) -> Result<Client, squall_client::Error> {
+    fn client(&self, secrets: Secrets) -> Result<Client, squall_client::Error> {
         // The address is only a label, because the client talks to the in-process `Bridge`.
         let label = format!("http://{}", &self.url[Position::BeforeHost..Position::AfterPort]);
         let bridge = Bridge::new(self.transport.clone(), secrets, self.warnings);
@@ -53,16 +48,12 @@ impl Connection {
         Ok(Client::connect(&[label], bridge.into_connector())?.persistent())
     }
 
-    /// Returns the version of the apiserver, such as `v1.36.3`.
-    pub async fn version(&self) -> Result<String, Error> {
+    async fn version(&self) -> Result<String, Error> {
         let version = self.transport.read("/version", JSON).await?;
         Ok(version["gitVersion"].as_str().unwrap_or_default().to_owned())
     }
 
-    /// Returns a gRPC client if the server is a Squall cluster. This detects Squall even if another program, such as
-    /// envtest, wrote the kubeconfig. If the gRPC client cannot use this kubeconfig, returns `None` and sends no
-    /// request.
-    pub async fn squall_client(&self) -> anyhow::Result<Option<Client>> {
+    async fn squall_client(&self) -> anyhow::Result<Option<Client>> {
         let Ok(entry) = self.target.to_squall_kubeconfig()?.current() else { return Ok(None) };
         match self.version().await {
             Ok(version) if version.contains("+squall") => self.grpc_client(&entry).map(Some),
@@ -71,7 +62,9 @@ impl Connection {
             Ok(_) | Err(_) => Ok(None),
         }
     }
+}
 
+impl RestConnection {
     fn grpc_client(&self, entry: &ClusterEntry) -> anyhow::Result<Client> {
         if entry.certificate.is_empty() {
             return Ok(Client::new(entry)?);

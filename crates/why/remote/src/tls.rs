@@ -1,6 +1,6 @@
 //! TLS settings that accept the same certificates as kubectl.
 //!
-//! `kube` uses the defaults of rustls, which are stricter. They reject X.509 version 1 client certificates. They also
+//! The defaults of rustls are stricter. They reject X.509 version 1 client certificates. They also
 //! reject a server that presents its CA certificate as its own.
 
 use std::sync::Arc;

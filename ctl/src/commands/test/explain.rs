@@ -5,6 +5,8 @@ use std::fs::File;
 use std::io::Write;
 use std::path::Path;
 
+use squall_ctl_core::failure::Failure;
+use squall_ctl_core::output::{line, line_error};
 use anyhow::{Context, anyhow};
 use squall_cluster::own_name;
 use squall_manifest_files::boundary::Boundary;
@@ -18,8 +20,6 @@ use squall_manifest_test::{ASSUMPTIONS, Check, Rule, describe_application, manua
 use squall_objects::escape::shell_word;
 
 use super::usage_error;
-use crate::failure::Failure;
-use crate::output::{line, line_error};
 
 /// The `--explain` topic that lists the test's assumptions.
 const ASSUMPTIONS_TOPIC: &str = "assumptions";

@@ -1,12 +1,12 @@
 //! `--fix` and `--diff`.
 
+use squall_ctl_core::failure::Failure;
+use squall_ctl_core::output::{line_error, text};
 use squall_manifest_test::Edits;
 use squall_manifest_test::report::{FindingReport, Report, Verdict, visible};
 
 use super::{INCONCLUSIVE, exit_code};
 use crate::cli::{FailOn, TestArgs};
-use crate::failure::Failure;
-use crate::output::{line_error, text};
 
 /// Makes or prints the edits if the flags ask for that. Returns the exit code of the test.
 pub fn finish(args: &TestArgs, edits: &Edits, mut report: Report) -> Result<u8, Failure> {

@@ -20,6 +20,10 @@ mod watch;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
+use squall_ctl_core::cli::{Global};
+use squall_ctl_core::failure::{EXIT_USAGE, Failure};
+use squall_ctl_core::interruption::Interruption;
+use squall_ctl_core::output::{line, line_error};
 use kept_runs::RunDirectory;
 use outputs::Outputs;
 use real_images::Shortfalls;
@@ -34,10 +38,7 @@ use squall_manifest_test::project::{self, Project};
 use squall_manifest_test::report::{FindingReport, Report, Verdict, visible};
 use squall_manifest_test::{Cache, Check, Edits, Neighbors, Options, Progress};
 
-use crate::cli::{FailOn, Global, TestArgs, TestBackend};
-use crate::failure::{EXIT_USAGE, Failure};
-use crate::interruption::Interruption;
-use crate::output::{line, line_error};
+use crate::cli::{FailOn, TestArgs, TestBackend};
 
 /// The maximum number of workloads across all targets. A target is a set of objects that are deployed together, such as
 /// a chart.
@@ -47,6 +48,9 @@ const INCONCLUSIVE: u8 = 4;
 
 /// Runs the command.
 pub async fn run(global: &Global, args: TestArgs) -> Result<(), Failure> {
+    if args.backend == TestBackend::Processes {
+        squall_ctl_core::require_linux("test --backend processes")?;
+    }
     let mut interruption = Interruption::listen()?;
     let working_directory =
         std::env::current_dir().map_err(|error| usage_error(format!("reading the working directory: {error}")))?;

@@ -1,5 +1,9 @@
 //! Finds the targets of a test, with the old version that `--from`, `--base` or `--from-cluster` names.
 
+use squall_ctl_core::cli::{Global};
+use squall_ctl_core::context::Context;
+use squall_ctl_core::failure::{EXIT_USAGE, Failure};
+use squall_ctl_core::output::line_error;
 use anyhow::Context as _;
 use squall_api::{Kind, Object};
 use squall_client::{Error, Reason, ResourceRef};
@@ -11,10 +15,7 @@ use squall_manifest_test::project::{FILE_NAME, Project};
 use squall_manifest_test::report::visible;
 
 use super::usage_error;
-use crate::cli::{Global, OldVersionArgs};
-use crate::context::Context;
-use crate::failure::{EXIT_USAGE, Failure};
-use crate::output::line_error;
+use crate::cli::{OldVersionArgs};
 
 /// Returns the targets to test. `flags` has the paths and options of the command line.
 pub async fn discover(

@@ -4,6 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::time::SystemTime;
 
+use squall_ctl_core::failure::Failure;
+use squall_ctl_core::output::{line_error, status, text};
 use squall_manifest_files::boundary::Boundary;
 use squall_manifest_files::repository::Repository;
 use squall_manifest_test::report::{self, Report, Terminal};
@@ -12,8 +14,6 @@ use squall_manifest_test::{Baseline, Outcome};
 use super::destination::{self, Readers};
 use super::{INCONCLUSIVE, usage_error};
 use crate::cli::{TestArgs, TestOutput};
-use crate::failure::Failure;
-use crate::output::{line_error, status, text};
 
 /// The text at the start of every file that `--fixed` writes. Earlier releases wrote the same text.
 const FIXED_MARK: &str = "# Written by \"squall test";

@@ -3,12 +3,12 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use squall_ctl_core::output::{line_error, status};
 use squall_manifest_test::Progress;
 use squall_manifest_test::report::visible;
 use squall_platform::process::ProcessLocal;
 
-use crate::cli::TestArgs;
-use crate::output::{line_error, status};
+use crate::cli::{TestArgs};
 
 /// The events that stay in the status line while later ones pass.
 #[derive(Default)]

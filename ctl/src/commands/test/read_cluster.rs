@@ -2,6 +2,10 @@
 
 use std::path::Path;
 
+use squall_ctl_core::cli::{Global};
+use squall_ctl_core::context::Context;
+use squall_ctl_core::failure::Failure;
+use squall_ctl_core::output::{line, line_error};
 use anyhow::Context as _;
 use serde_json::Value;
 use squall_api::core::v1::{Node, Pod};
@@ -14,10 +18,6 @@ use squall_manifest_test::report::visible;
 
 use super::destination::{self, Readers};
 use super::usage_error;
-use crate::cli::Global;
-use crate::context::Context;
-use crate::failure::Failure;
-use crate::output::{line, line_error};
 
 /// Reads the cluster of the kubeconfig, and replaces the `cluster` block of the closest project file. Creates the file
 /// in the working directory if there is none.

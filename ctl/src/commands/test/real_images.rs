@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use squall_ctl_core::failure::Failure;
+use squall_ctl_core::output::{line_error, with_image_progress};
 use squall_cluster::ProcessImages;
 use squall_image::{ProgressCallback, Selection};
 use squall_lab::host::{SandboxFeature, probe, probe_namespaces};
@@ -15,8 +17,6 @@ use squall_manifest_test::report::visible;
 
 use super::{INCONCLUSIVE, usage_error};
 use crate::cli::{TestArgs, TestBackend};
-use crate::failure::Failure;
-use crate::output::{line_error, with_image_progress};
 
 /// What the user asked for and did not get, one sentence each.
 #[derive(Default)]

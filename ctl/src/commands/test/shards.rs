@@ -1,14 +1,15 @@
 //! `--shard` and `--merge`: a test that is split over several machines.
 
+use squall_ctl_core::cli::{Shard};
+use squall_ctl_core::failure::Failure;
+use squall_ctl_core::output::{line, line_error};
 use squall_manifest_files::boundary::Boundary;
 use squall_manifest_model::Model;
 use squall_manifest_test::report::visible;
 use squall_manifest_test::{Cache, Options, Sharding, select_shard};
 
 use super::{INCONCLUSIVE, progress, usage_error};
-use crate::cli::{Shard, TestArgs, TestBackend};
-use crate::failure::Failure;
-use crate::output::{line, line_error};
+use crate::cli::{TestArgs, TestBackend};
 
 /// Opens the directory that `--results` or `--merge` names.
 pub fn open(args: &TestArgs, boundary: &Boundary) -> Result<Sharding, Failure> {

@@ -6,14 +6,14 @@ use std::io::{IsTerminal, Write, stdout};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use squall_ctl_core::failure::Failure;
+use squall_ctl_core::output::{check_stdout, line_error};
 use squall_manifest_files::boundary::Boundary;
 use squall_manifest_files::stamps::Stamps;
 use tokio::time::{Instant, sleep};
 
 use super::usage_error;
-use crate::cli::TestArgs;
-use crate::failure::Failure;
-use crate::output::{check_stdout, line_error};
+use crate::cli::{TestArgs};
 
 /// The shortest pause between two polls.
 const MIN_PAUSE: Duration = Duration::from_millis(200);

@@ -6,32 +6,39 @@ use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{APIGroupList, APIResource, APIResourceList};
-use kube::client::{APIGroupDiscoveryList, APIResourceDiscovery};
-use kube::core::discovery::v2::ACCEPT_AGGREGATED_DISCOVERY_V2;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use squall_api::apiextensions::v1::CustomResourceDefinition;
 use squall_api::{Error, Kind};
+use squall_kubeconfig::Warnings;
 
-use super::Warnings;
 use crate::transport::{JSON, Transport};
 
+/// Asks for aggregated discovery, which lists all resources in one response. An older server lists only its groups.
+const ACCEPT_AGGREGATED: &str = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,\
+    application/json;g=apidiscovery.k8s.io;v=v2beta1;as=APIGroupDiscoveryList,application/json";
 /// Without aggregated discovery, each group version needs a request. This is the maximum number of concurrent requests.
 const CONCURRENT_REQUESTS: usize = 32;
 /// The time limit of each of those requests. An aggregated API whose server is down may never respond.
 const GROUP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The resources of a group version. If it is unavailable, the error holds its name.
-type Resources = Result<APIResourceList, String>;
+type Resources = Result<ResourceList, String>;
+
+/// The resources of a group version, each as an `APIResource` of unaggregated discovery.
+#[derive(Debug, PartialEq)]
+struct ResourceList {
+    group_version: String,
+    resources: Vec<Value>,
+}
 
 /// Returns the synthesized definitions in the server's order of preference. An unavailable group is skipped with a
 /// warning.
 pub async fn definitions(transport: &Transport, warnings: Warnings) -> Result<Vec<CustomResourceDefinition>, Error> {
-    let document = transport.read("/apis", ACCEPT_AGGREGATED_DISCOVERY_V2).await?;
+    let document = transport.read("/apis", ACCEPT_AGGREGATED).await?;
     let groups = match document["kind"].as_str() {
-        Some("APIGroupDiscoveryList") => from_aggregated(decode(document)?),
-        _ => read_each_group(transport, decode(document)?).await,
+        Some("APIGroupDiscoveryList") => from_aggregated(&document),
+        _ => read_each_group(transport, &document).await,
     };
     let mut lists = Vec::new();
     for group in groups {
@@ -43,16 +50,15 @@ pub async fn definitions(transport: &Transport, warnings: Warnings) -> Result<Ve
     to_definitions(&lists)
 }
 
-fn from_aggregated(document: APIGroupDiscoveryList) -> Vec<Resources> {
+fn from_aggregated(document: &Value) -> Vec<Resources> {
     let mut lists = Vec::new();
-    for group in document.items {
-        let name = group.metadata.and_then(|metadata| metadata.name).unwrap_or_default();
-        for version in group.versions {
-            let group_version = format!("{name}/{}", version.version.unwrap_or_default());
-            let resources = version.resources.into_iter().flat_map(with_subresources).collect();
-            lists.push(match version.freshness.as_deref() {
-                Some("Stale") => Err(group_version),
-                _ => Ok(APIResourceList { group_version, resources }),
+    for group in items(&document["items"]) {
+        for version in items(&group["versions"]) {
+            let group_version = format!("{}/{}", text(&group["metadata"]["name"]), text(&version["version"]));
+            let resources = items(&version["resources"]).iter().flat_map(with_subresources).collect();
+            lists.push(match text(&version["freshness"]) {
+                "Stale" => Err(group_version),
+                _ => Ok(ResourceList { group_version, resources }),
             });
         }
     }
@@ -60,50 +66,54 @@ fn from_aggregated(document: APIGroupDiscoveryList) -> Vec<Resources> {
 }
 
 /// Converts a resource to the format of unaggregated discovery, which lists a subresource as `PLURAL/NAME`.
-fn with_subresources(resource: APIResourceDiscovery) -> Vec<APIResource> {
-    let name = resource.resource.unwrap_or_default();
-    let subresources = resource.subresources.into_iter().filter_map(|subresource| subresource.subresource);
-    let mut all: Vec<_> =
-        subresources.map(|own| APIResource { name: format!("{name}/{own}"), ..APIResource::default() }).collect();
-    all.push(APIResource {
-        name,
-        singular_name: resource.singular_resource.unwrap_or_default(),
-        kind: resource.response_kind.and_then(|response| response.kind).unwrap_or_default(),
-        namespaced: resource.scope.as_deref() == Some("Namespaced"),
-        verbs: resource.verbs,
-        short_names: Some(resource.short_names),
-        categories: Some(resource.categories),
-        ..APIResource::default()
-    });
+fn with_subresources(resource: &Value) -> Vec<Value> {
+    let name = text(&resource["resource"]);
+    let subresources = items(&resource["subresources"]).iter().map(|subresource| text(&subresource["subresource"]));
+    let mut all: Vec<_> = subresources.map(|own| json!({"name": format!("{name}/{own}")})).collect();
+    all.push(json!({
+        "name": name,
+        "singularName": resource["singularResource"],
+        "kind": resource["responseKind"]["kind"],
+        "namespaced": resource["scope"] == "Namespaced",
+        "verbs": resource["verbs"],
+        "shortNames": resource["shortNames"],
+        "categories": resource["categories"],
+    }));
     all
 }
 
-async fn read_each_group(transport: &Transport, list: APIGroupList) -> Vec<Resources> {
-    let versions = list.groups.into_iter().flat_map(|group| group.versions);
-    let requests: Vec<_> = versions.map(|version| read_group(transport, version.group_version)).collect();
+async fn read_each_group(transport: &Transport, document: &Value) -> Vec<Resources> {
+    let versions = items(&document["groups"]).iter().flat_map(|group| items(&group["versions"]));
+    let requests: Vec<_> =
+        versions.map(|version| read_group(transport, text(&version["groupVersion"]).to_owned())).collect();
     stream::iter(requests).buffered(CONCURRENT_REQUESTS).collect().await
 }
 
 async fn read_group(transport: &Transport, name: String) -> Resources {
     match tokio::time::timeout(GROUP_TIMEOUT, transport.read(&format!("/apis/{name}"), JSON)).await {
-        Ok(response) => response.and_then(decode).map_err(|error| format!("{name} ({error})")),
+        Ok(Ok(list)) if list["groupVersion"].is_string() => {
+            Ok(ResourceList { group_version: name, resources: items(&list["resources"]).to_vec() })
+        }
+        Ok(Ok(_)) => Err(format!("{name} (invalid discovery document)")),
+        Ok(Err(error)) => Err(format!("{name} ({error})")),
         Err(_) => Err(format!("{name} (no response)")),
     }
 }
 
-fn to_definitions(lists: &[APIResourceList]) -> Result<Vec<CustomResourceDefinition>, Error> {
+fn to_definitions(lists: &[ResourceList]) -> Result<Vec<CustomResourceDefinition>, Error> {
     let mut definitions: Vec<CustomResourceDefinition> = Vec::new();
     let mut positions = HashMap::new();
     for list in lists {
         let Some((group, version)) = list.group_version.split_once('/') else { continue };
         let with_status: HashSet<&str> =
-            list.resources.iter().filter_map(|resource| resource.name.strip_suffix("/status")).collect();
+            list.resources.iter().filter_map(|resource| text(&resource["name"]).strip_suffix("/status")).collect();
         for resource in &list.resources {
-            let is_listable = !resource.name.contains('/') && resource.verbs.iter().any(|verb| verb == "list");
-            if !is_listable || Kind::find(group, &resource.name).is_some() {
+            let name = text(&resource["name"]);
+            let is_listable = !name.contains('/') && items(&resource["verbs"]).iter().any(|verb| verb == "list");
+            if !is_listable || Kind::find(group, name).is_some() {
                 continue;
             }
-            let position = *positions.entry((group, &resource.name)).or_insert(definitions.len());
+            let position = *positions.entry((group, name)).or_insert(definitions.len());
             if position == definitions.len() {
                 definitions.push(without_versions(group, resource)?);
             }
@@ -112,7 +122,7 @@ fn to_definitions(lists: &[APIResourceList]) -> Result<Vec<CustomResourceDefinit
                 "name": version,
                 "served": true,
                 "storage": versions.is_empty(),
-                "subresources": with_status.contains(resource.name.as_str()).then(|| json!({"status": {}})),
+                "subresources": with_status.contains(name).then(|| json!({"status": {}})),
                 "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}},
             }))?);
         }
@@ -120,20 +130,30 @@ fn to_definitions(lists: &[APIResourceList]) -> Result<Vec<CustomResourceDefinit
     Ok(definitions)
 }
 
-fn without_versions(group: &str, resource: &APIResource) -> Result<CustomResourceDefinition, Error> {
-    let APIResource { name, singular_name, kind, .. } = resource;
+fn without_versions(group: &str, resource: &Value) -> Result<CustomResourceDefinition, Error> {
+    let [name, singular_name, kind] = ["name", "singularName", "kind"].map(|field| text(&resource[field]));
+    let scope = if resource["namespaced"] == true { "Namespaced" } else { "Cluster" };
     let names = json!({
         "plural": name,
-        "singular": if singular_name.is_empty() { kind.to_lowercase() } else { singular_name.clone() },
+        "singular": if singular_name.is_empty() { kind.to_lowercase() } else { singular_name.to_owned() },
         "kind": kind,
-        "shortNames": resource.short_names.as_deref().unwrap_or_default(),
-        "categories": resource.categories.as_deref().unwrap_or_default(),
+        "shortNames": items(&resource["shortNames"]),
+        "categories": items(&resource["categories"]),
     });
     decode(json!({
         "metadata": {"name": format!("{name}.{group}")},
-        "spec": {"group": group, "names": names, "scope": if resource.namespaced { "Namespaced" } else { "Cluster" }},
+        "spec": {"group": group, "names": names, "scope": scope},
         "status": {"conditions": [{"type": "Established", "status": "True"}]},
     }))
+}
+
+/// Returns the items of a list. The apiserver omits an empty list, or writes it as `null`.
+fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
 }
 
 fn decode<T: DeserializeOwned>(document: Value) -> Result<T, Error> {
@@ -159,7 +179,7 @@ mod tests {
                 {"version": "v1", "resources": [resource("boxes", "list")]}]},
             {"metadata": {"name": "metrics.k8s.io"}, "versions": [{"version": "v1beta1", "freshness": "Stale"}]},
         ]});
-        let mut groups = from_aggregated(decode(document).unwrap());
+        let mut groups = from_aggregated(&document);
         assert_eq!(groups.pop(), Some(Err("metrics.k8s.io/v1beta1".to_owned())));
         let definitions = to_definitions(&groups.into_iter().flatten().collect::<Vec<_>>()).unwrap();
         assert_eq!(definitions.len(), 1);

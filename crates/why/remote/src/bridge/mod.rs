@@ -10,6 +10,4 @@ mod secrets;
 mod services;
 mod watch;
 
-pub use reader::Warnings;
-pub use secrets::Secrets;
 pub use services::Bridge;

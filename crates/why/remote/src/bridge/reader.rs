@@ -2,31 +2,23 @@
 
 use std::sync::Arc;
 
-use kube::client::Body;
 use prost_types::Any;
 use serde_json::Value;
 use squall_api::apiextensions::v1::CustomResourceDefinition;
 use squall_api::error::Reason;
 use squall_api::kinds::Definition;
 use squall_api::{Error, Kind, Object};
+use squall_kubeconfig::{Secrets, Warnings};
 use squall_proto::squall::api::v1 as proto;
 use tokio::sync::OnceCell;
 
 use super::objects::{object, path};
-use super::{Secrets, discovery, protobuf, secrets};
+use super::{discovery, protobuf, secrets};
+use crate::connector::Body;
 use crate::transport::{JSON, PROTOBUF_PREFIX, Transport};
 
 /// The default page size of a list, as in kubectl.
 const PAGE_SIZE: i64 = 500;
-
-/// How the user learns of a problem that does not end the command.
-#[derive(Debug, Clone, Copy)]
-pub enum Warnings {
-    /// Warnings are printed with this function. A watch continues after an outage.
-    Print(fn(&str)),
-    /// The command shows a full-screen view, so nothing may be printed. During an outage, a watch returns an error.
-    FullScreen,
-}
 
 /// Reads the objects of one cluster.
 pub struct Reader {
@@ -35,15 +27,6 @@ pub struct Reader {
     secrets: Secrets,
     /// The kinds that are not built in, fetched on first use.
     discovered: OnceCell<Vec<CustomResourceDefinition>>,
-}
-
-impl Warnings {
-    pub(super) fn print(self, line: &str) {
-        match self {
-            Self::Print(print) => print(line),
-            Self::FullScreen => {}
-        }
-    }
 }
 
 impl Reader {

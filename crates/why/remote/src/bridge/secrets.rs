@@ -11,15 +11,6 @@ use squall_api::Error;
 pub const TABLE: &str = "application/json;as=Table;v=v1;g=meta.k8s.io";
 pub const WITHOUT_OBJECTS: (&str, &str) = ("includeObject", "None");
 
-/// What a client reads of a Secret.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Secrets {
-    /// The whole object.
-    Complete,
-    /// Only its name, type and age, in one namespace at a time. Secrets cannot be watched.
-    NamesOnly,
-}
-
 /// Converts each row of a table to a Secret that has no data.
 pub fn from_table(table: &Value, namespace: &str) -> Result<Vec<Value>, Error> {
     let column = |name: &str| {

@@ -8,10 +8,10 @@ use futures_util::StreamExt;
 use futures_util::stream::{BoxStream, Pending};
 use http_body_util::BodyExt;
 use hyper_util::rt::TokioIo;
-use kube::client::Body;
 use prost::Message;
 use prost_types::Any;
 use squall_client::Connect;
+use squall_kubeconfig::{Secrets, Warnings};
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::access_server::{Access, AccessServer};
 use squall_proto::squall::api::v1::objects_server::{Objects, ObjectsServer};
@@ -24,7 +24,7 @@ use super::objects::status;
 use super::reader::{Reader, read_only};
 use super::resumable::Resumable;
 use super::watch::Watches;
-use super::{Secrets, Warnings};
+use crate::connector::Body;
 use crate::transport::Transport;
 
 /// The capacity of the in-memory connection between a client and the bridge.

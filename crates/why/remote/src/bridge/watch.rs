@@ -14,10 +14,10 @@ use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt};
 use http_body_util::BodyExt;
-use kube::client::Body;
 use parking_lot::Mutex;
 use squall_api::error::Reason;
 use squall_api::{Error, Kind};
+use squall_kubeconfig::Warnings;
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::watch_reply::Type;
 use tokio::sync::mpsc;
@@ -26,9 +26,9 @@ use tokio_util::codec::{FramedRead, LinesCodec, LinesCodecError};
 use tokio_util::io::StreamReader;
 use tonic::Status;
 
-use super::Warnings;
 use super::objects::{event, path, status};
 use super::reader::{Reader, collection};
+use crate::connector::Body;
 use crate::transport::JSON;
 
 const INITIAL_BACKOFF: Duration = Duration::from_millis(800);

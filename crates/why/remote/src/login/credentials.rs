@@ -2,12 +2,10 @@
 
 use anyhow::{Context as _, bail};
 use jiff::Timestamp;
-use kube::config::AuthInfo;
-use secrecy::ExposeSecret;
 use squall_client::files;
+use squall_kubeconfig::{Target, User, inline_or_file};
 
 use super::{Prompts, oidc, plugin};
-use crate::config::{Target, inline_or_file};
 use crate::connector::basic_auth;
 use crate::tls::Identity;
 
@@ -45,27 +43,27 @@ pub async fn log_in(target: &Target, prompts: Prompts) -> anyhow::Result<Credent
     }
 }
 
-fn authorization(user: &AuthInfo) -> anyhow::Result<Option<String>> {
+fn authorization(user: &User) -> anyhow::Result<Option<String>> {
     let read = |file: &String| files::text(file).with_context(|| format!("reading the tokenFile {file}"));
     // Prefer `tokenFile` to `token`, because the token in the file may have been renewed.
     let token = match (user.token_file.as_ref().map(read), &user.token) {
         (Some(Ok(token)), _) => token,
-        (_, Some(token)) => token.expose_secret().to_owned(),
+        (_, Some(token)) => token.clone(),
         (Some(Err(error)), None) => return Err(error),
         (None, None) => {
-            let password = user.password.as_ref().map_or("", ExposeSecret::expose_secret);
+            let password = user.password.as_deref().unwrap_or_default();
             return Ok(user.username.as_ref().map(|name| basic_auth(name, password)));
         }
     };
     Ok(Some(format!("Bearer {}", token.trim())))
 }
 
-fn identity(user: &AuthInfo) -> anyhow::Result<Option<Identity>> {
+fn identity(user: &User) -> anyhow::Result<Option<Identity>> {
     let data = user.client_certificate_data.as_deref();
     let Some(certificate) = inline_or_file("client-certificate", data, user.client_certificate.as_deref())? else {
         return Ok(None);
     };
-    let data = user.client_key_data.as_ref().map(ExposeSecret::expose_secret);
+    let data = user.client_key_data.as_deref();
     let key = inline_or_file("client-key", data, user.client_key.as_deref())?;
     Ok(Some(Identity { certificate, key: key.context("the client certificate has no client-key")? }))
 }

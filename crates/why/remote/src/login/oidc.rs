@@ -1,7 +1,7 @@
 //! The `oidc` auth provider (client-go: `plugin/pkg/client/auth/oidc`).
 //!
 //! Like kubectl, it saves refreshed tokens in the kubeconfig. Many issuers accept a refresh token only once, so losing
-//! the new token would log the user out. The `kube` crate keeps the new token only in memory.
+//! the new token would log the user out.
 
 use std::collections::HashMap;
 use std::io::Write;
@@ -17,12 +17,13 @@ use http_body_util::{BodyExt, Limited};
 use jiff::Timestamp;
 use serde_json::Value;
 use squall_client::{Trust, files};
+use squall_kubeconfig::{Kubeconfigs, Target, inline_or_file};
 use tempfile::NamedTempFile;
 use url::{Position, Url, form_urlencoded};
 
 use super::Credentials;
-use crate::config::{Kubeconfigs, Target, inline_or_file};
-use crate::{connector, proxy};
+use crate::connector::{self, HttpClient, Server};
+use crate::proxy;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 const MAX_RESPONSE_BYTES: usize = 1 << 20;
@@ -93,10 +94,11 @@ async fn refresh(settings: &Settings, refresh_token: &str) -> anyhow::Result<Val
 /// Sends one request to the issuer.
 async fn exchange(url: &str, trust: &Trust, request: request::Builder, form: &[(&str, &str)]) -> anyhow::Result<Value> {
     let url = Url::parse(url).with_context(|| format!("invalid URL {url:?}"))?;
-    let config = kube::Config::new(url[..Position::BeforePath].parse()?);
-    let client = connector::client(config, trust, None, proxy::find(&url, None)?.as_ref())?;
+    let server = Server { url: url[..Position::BeforePath].to_owned(), ..Server::default() };
+    let client = HttpClient::new(server, trust, None, proxy::find(&url, None)?.as_ref())?;
     let body = form_urlencoded::Serializer::new(String::new()).extend_pairs(form).finish().into_bytes();
-    let response = client.send(request.uri(&url[Position::BeforePath..]).body(body.into())?).await?;
+    let response = client.send(request.uri(&url[Position::BeforePath..]).body(body.into())?).await;
+    let response = response.map_err(|error| anyhow!(error))?;
     ensure!(response.status().is_success(), "{url} responded with {}; log in again", response.status());
     let body =
         Limited::new(response.into_body(), MAX_RESPONSE_BYTES).collect().await.map_err(|error| anyhow!(error))?;

@@ -4,14 +4,15 @@ use std::io::{self, IsTerminal};
 use std::process::Stdio;
 
 use anyhow::{Context as _, bail, ensure};
-use kube::config::{ExecAuthCluster, ExecConfig, ExecInteractiveMode};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use squall_api::manifest;
+use squall_kubeconfig::{InteractiveMode, LoginPlugin, Target};
 use tokio::io::AsyncReadExt;
 use tokio::process::Command;
 
 use super::Credentials;
-use crate::config::Target;
 use crate::tls::Identity;
 
 const V1: &str = "client.authentication.k8s.io/v1";
@@ -29,16 +30,16 @@ pub enum Prompts {
 }
 
 /// Runs the plugin without a time limit, because it may be waiting for the user.
-pub async fn run(exec: &ExecConfig, target: &Target, prompts: Prompts) -> anyhow::Result<Credentials> {
+pub async fn run(exec: &LoginPlugin, target: &Target, prompts: Prompts) -> anyhow::Result<Credentials> {
     let version = exec.api_version.as_deref().unwrap_or_default();
     ensure!([V1, V1BETA1].contains(&version), "invalid exec.apiVersion {version:?}; use {V1} or {V1BETA1}");
     let has_terminal = prompts == Prompts::Allowed && io::stdin().is_terminal();
     let is_interactive = match exec.interactive_mode {
         None if version == V1 => bail!("exec.interactiveMode is missing; set it to Never, IfAvailable or Always"),
-        Some(ExecInteractiveMode::Always) if !has_terminal => {
+        Some(InteractiveMode::Always) if !has_terminal => {
             bail!("exec.interactiveMode is Always, but no terminal is available as standard input")
         }
-        Some(ExecInteractiveMode::Never) => false,
+        Some(InteractiveMode::Never) => false,
         _ => has_terminal,
     };
     let mut spec = json!({"interactive": is_interactive});
@@ -75,15 +76,16 @@ pub async fn run(exec: &ExecConfig, target: &Target, prompts: Prompts) -> anyhow
 }
 
 fn cluster_info(target: &Target) -> anyhow::Result<Value> {
-    let cluster = target.cluster.clone();
-    Ok(serde_json::to_value(ExecAuthCluster {
-        server: cluster.server,
-        insecure_skip_tls_verify: cluster.insecure_skip_tls_verify,
-        certificate_authority_data: target.authority()?,
-        proxy_url: cluster.proxy_url,
-        tls_server_name: cluster.tls_server_name,
-        config: target.extension(CLUSTER_EXTENSION).cloned(),
-    })?)
+    let cluster = &target.cluster;
+    let fields = [
+        ("server", json!(cluster.server)),
+        ("insecure-skip-tls-verify", json!(cluster.insecure_skip_tls_verify)),
+        ("certificate-authority-data", json!(target.authority()?.map(|pem| STANDARD.encode(pem)))),
+        ("proxy-url", json!(cluster.proxy_url)),
+        ("tls-server-name", json!(cluster.tls_server_name)),
+        ("config", json!(target.extension(CLUSTER_EXTENSION))),
+    ];
+    Ok(fields.into_iter().filter(|(_, value)| !value.is_null()).collect())
 }
 
 /// Parses an `ExecCredential`. The errors do not quote the output, because it may contain credentials.

@@ -10,24 +10,8 @@ use squall_api::runtime::Unknown;
 
 /// The first bytes of a response in the protobuf encoding.
 pub const PROTOBUF_PREFIX: &[u8] = b"k8s\0";
-/// The `status.reason` of a local error, such as a failed connection. Local errors are disguised as API errors, because
-/// the `bridge` module can pass only API errors to its client.
-const CONNECTION_FAILED: &str = "ConnectionFailed";
 /// If a response is not a `Status`, the error quotes up to this many of its characters.
 const MAX_QUOTED_CHARS: usize = 200;
-
-/// Returns whether the error comes from a failed connection or login, rather than from a response of the server.
-#[must_use]
-pub fn is_connection_error(error: &Error) -> bool {
-    error.status.reason == CONNECTION_FAILED
-}
-
-/// Returns an error for which [`is_connection_error`] holds. It has the status code of `similar`.
-pub fn connection_error(similar: Reason, message: String) -> Error {
-    let mut error = Error::new(similar, message, None);
-    CONNECTION_FAILED.clone_into(&mut error.status.reason);
-    error
-}
 
 /// Converts a failed response to an API error. The response may come from a load balancer instead of the apiserver.
 pub fn from_response(code: StatusCode, body: &[u8]) -> Error {

@@ -7,17 +7,17 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::header::{ACCEPT, RETRY_AFTER};
 use http::{Request, Response, StatusCode};
-use http_body_util::{BodyExt, Limited};
+use http_body_util::{BodyExt, Full, Limited};
 use hyper_util::client::legacy::Error as HttpError;
-use kube::client::Body;
 use serde_json::Value;
 use squall_api::Error;
 use squall_api::error::Reason;
+use squall_kubeconfig::{Target, connection_error};
 use tokio::sync::Mutex;
 
-use super::errors::{connection_error, from_response};
+use super::errors::from_response;
 use super::session::{Session, Sessions};
-use crate::config::Target;
+use crate::connector::Body;
 use crate::login::Prompts;
 use crate::proxy;
 
@@ -125,7 +125,7 @@ impl Transport {
     async fn send(&self, session: &Session, path: &str, accept: &str) -> Result<Response<Body>, Error> {
         let mut reconnects = 0..MAX_RECONNECTS;
         loop {
-            let request = Request::get(path).header(ACCEPT, accept).body(Body::empty());
+            let request = Request::get(path).header(ACCEPT, accept).body(Full::default());
             let request = request.map_err(|error| Error::bad_request(error.to_string()))?;
             match self.in_time(session.client.send(request)).await? {
                 Ok(response) => {
@@ -134,8 +134,8 @@ impl Transport {
                     }
                     return Ok(response);
                 }
-                Err(error) if was_connected(&error) && reconnects.next().is_some() => {}
-                Err(error) => return Err(self.broken(&error)),
+                Err(error) if was_connected(&*error) && reconnects.next().is_some() => {}
+                Err(error) => return Err(self.broken(&*error)),
             }
         }
     }
@@ -160,7 +160,7 @@ fn retry_after(response: &Response<Body>) -> Option<Duration> {
     Some(Duration::from_secs(seconds))
 }
 
-fn was_connected(error: &kube::Error) -> bool {
+fn was_connected(error: &(dyn StdError + 'static)) -> bool {
     !causes(error).any(|cause| cause.downcast_ref().is_some_and(HttpError::is_connect))
 }
 

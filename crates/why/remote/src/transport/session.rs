@@ -11,12 +11,12 @@ use jiff::Timestamp;
 use squall_api::Error;
 use squall_api::error::Reason;
 use squall_client::Trust;
+use squall_kubeconfig::{Target, connection_error};
 use tokio::time::Instant;
 use url::Url;
 
-use super::errors::connection_error;
-use crate::config::Target;
-use crate::connector;
+use super::impersonation;
+use crate::connector::{HttpClient, Server};
 use crate::login::{self, Credentials, Prompts};
 
 /// The pause between logins if a login fails or the server rejects the new credentials. Without the pause, every
@@ -25,7 +25,7 @@ const LOGIN_PAUSE: Duration = Duration::from_secs(10);
 
 /// A client with fixed credentials. It has its own connections, because a certificate is sent only in the handshake.
 pub struct Session {
-    pub client: kube::Client,
+    pub client: HttpClient,
     pub credentials: Credentials,
     /// Whether this session replaces a rejected one, and the server has not accepted it yet.
     is_in_doubt: AtomicBool,
@@ -80,16 +80,19 @@ impl Sessions {
         // If new credentials seem to have expired, a clock is wrong. Use them until the server rejects them.
         credentials.expiry = credentials.expiry.filter(|expiry| *expiry > Timestamp::now());
 
-        let mut config = kube::Config::new(self.target.url()?.as_str().parse()?);
-        config.auth_info = user.clone();
-        config.tls_server_name.clone_from(&cluster.tls_server_name);
-        config.disable_compression = cluster.disable_compression.unwrap_or_default();
+        let mut headers = impersonation::headers(user).context("invalid impersonation")?;
         if let Some(authorization) = &credentials.authorization {
             let mut value = HeaderValue::try_from(authorization).context("the token contains invalid characters")?;
             value.set_sensitive(true);
-            config.headers.push((AUTHORIZATION, value));
+            headers.insert(AUTHORIZATION, value);
         }
-        let client = connector::client(config, &trust, credentials.identity.as_ref(), self.proxy.as_ref())?;
+        let server = Server {
+            url: self.target.url()?.into(),
+            tls_name: cluster.tls_server_name.clone(),
+            headers,
+            disable_compression: cluster.disable_compression.unwrap_or_default(),
+        };
+        let client = HttpClient::new(server, &trust, credentials.identity.as_ref(), self.proxy.as_ref())?;
         Ok(Session { client, credentials, is_in_doubt: false.into() })
     }
 }

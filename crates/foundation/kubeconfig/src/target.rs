@@ -5,10 +5,11 @@ use std::path::PathBuf;
 use anyhow::{Context as _, bail, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use kube::config::{AuthInfo, Cluster};
 use serde_json::{Value, json};
 use squall_client::{Client, Kubeconfig, files};
 use url::Url;
+
+use crate::entries::{Cluster, User, remove_unset};
 
 /// The extension that marks the clusters in Squall's own kubeconfig files.
 const SQUALL_EXTENSION: &str = "squall.dev/endpoints";
@@ -20,12 +21,12 @@ pub struct Target {
     pub context: Option<String>,
     /// The default namespace of the context.
     pub namespace: Option<String>,
-    pub(crate) cluster_name: String,
-    pub(crate) cluster: Cluster,
-    pub(crate) user_name: String,
-    pub(crate) user: AuthInfo,
+    pub cluster_name: String,
+    pub cluster: Cluster,
+    pub user_name: String,
+    pub user: User,
     /// The kubeconfig that defines the user.
-    pub(crate) user_file: Option<PathBuf>,
+    pub user_file: Option<PathBuf>,
 }
 
 impl Target {
@@ -38,30 +39,33 @@ impl Target {
     /// Returns a kubeconfig with only this cluster and user, for Squall's own client.
     pub fn to_squall_kubeconfig(&self) -> anyhow::Result<Kubeconfig> {
         let context = json!({"cluster": self.cluster_name, "user": self.user_name, "namespace": self.namespace});
+        let [mut cluster, mut user] = [json!(self.cluster), json!(self.user)];
+        remove_unset(&mut cluster);
+        remove_unset(&mut user);
         Ok(serde_json::from_value(json!({
             "current-context": "selected",
             "contexts": [{"name": "selected", "context": context}],
-            "clusters": [{"name": self.cluster_name, "cluster": self.cluster}],
-            "users": [{"name": self.user_name, "user": self.user}],
+            "clusters": [{"name": self.cluster_name, "cluster": cluster}],
+            "users": [{"name": self.user_name, "user": user}],
         }))?)
     }
 
     /// Returns whether requests are made in the name of another user.
     #[must_use]
     pub fn is_impersonating(&self) -> bool {
-        self.user.impersonate.is_some()
+        self.user.as_user.is_some()
     }
 
     /// Applies the impersonation, if any, to the client of a Squall cluster.
     pub fn impersonate(&self, client: Client) -> anyhow::Result<Client> {
         self.validate_impersonation()?;
-        let Some(user) = &self.user.impersonate else { return Ok(client) };
-        let groups: Vec<&str> = self.user.impersonate_groups.iter().flatten().map(String::as_str).collect();
+        let Some(user) = &self.user.as_user else { return Ok(client) };
+        let groups: Vec<&str> = self.user.as_groups.iter().flatten().map(String::as_str).collect();
         Ok(client.acting_as(user, &groups))
     }
 
     /// Returns the URL of the apiserver. As in kubectl, the default scheme is `http`.
-    pub(crate) fn url(&self) -> anyhow::Result<Url> {
+    pub fn url(&self) -> anyhow::Result<Url> {
         let server = self.cluster.server.as_deref().unwrap_or_default();
         let scheme = if server.contains("://") { "" } else { "http://" };
         let mut url = Url::parse(&format!("{scheme}{server}")).with_context(|| format!("invalid server {server:?}"))?;
@@ -76,17 +80,19 @@ impl Target {
     }
 
     /// Returns the cluster's certificate authority (PEM).
-    pub(crate) fn authority(&self) -> anyhow::Result<Option<Vec<u8>>> {
+    pub fn authority(&self) -> anyhow::Result<Option<Vec<u8>>> {
         let Cluster { certificate_authority_data: data, certificate_authority: file, .. } = &self.cluster;
         inline_or_file("certificate-authority", data.as_deref(), file.as_deref())
     }
 
-    pub(crate) fn extension(&self, name: &str) -> Option<&Value> {
+    /// Returns the value of one of the cluster's extensions.
+    #[must_use]
+    pub fn extension(&self, name: &str) -> Option<&Value> {
         self.cluster.extensions.iter().flatten().find(|named| named.name == name).map(|named| &named.extension)
     }
 
     /// Rejects conflicting settings in the user entry, such as a token together with a password.
-    pub(crate) fn validate(&self) -> anyhow::Result<()> {
+    pub fn validate(&self) -> anyhow::Result<()> {
         let Self { user, user_name, .. } = self;
         let has_basic_auth = user.username.is_some() || user.password.is_some();
         ensure!(user.token.is_none() || !has_basic_auth, "the user {user_name:?} has both a token and a password");
@@ -98,9 +104,9 @@ impl Target {
     }
 
     fn validate_impersonation(&self) -> anyhow::Result<()> {
-        let has_details = self.user.impersonate_groups.is_some()
-            || self.user.impersonate_uid.is_some()
-            || self.user.impersonate_user_extra.as_ref().is_some_and(|extra| !extra.is_empty());
+        let has_details = self.user.as_groups.is_some()
+            || self.user.as_uid.is_some()
+            || self.user.as_user_extra.as_ref().is_some_and(|extra| !extra.is_empty());
         ensure!(self.is_impersonating() || !has_details, "impersonating a group or UID requires a user; add --as");
         Ok(())
     }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use squall_client::files;
 
-use super::{Overrides, Target};
+use crate::{Overrides, Target};
 
 const DIRECTORY: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 

@@ -134,7 +134,7 @@ fn is_transient(error: &Error) -> bool {
 
 fn text(error: &Error, file: Option<(&str, &str)>) -> String {
     let api = match error {
-        Error::Api(api) if squall_remote::is_connection_error(api) => return format!("error: {api}"),
+        Error::Api(api) if squall_kubeconfig::is_connection_error(api) => return format!("error: {api}"),
         Error::Api(api) => api,
         Error::Config(text) => return format!("error: {text}"),
         Error::Unreachable { endpoints, refused: true, .. } => {

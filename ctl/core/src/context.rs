@@ -9,10 +9,11 @@ use squall_api::{Kind, Object};
 use squall_client::{Client, ClusterEntry, Kubeconfig};
 use squall_cluster::Cluster;
 use squall_platform::is_simulated;
-use squall_remote::{Connection, Secrets, Target, Warnings};
+use squall_kubeconfig::{Connection, Secrets, Target, Warnings};
 use tokio::sync::OnceCell;
 
-use crate::cli::{DirArgs, Global, Intent};
+use crate::cli::{DirArgs, Global, Intent, not_in_this_build};
+use crate::extension::Extension;
 use crate::failure::Failure;
 use crate::kinds::Kinds;
 use crate::output::line_error;
@@ -28,7 +29,7 @@ pub struct Context {
     /// The cluster and the user.
     target: Arc<Target>,
     /// The REST connection behind `client`, if the cluster is external.
-    pub connection: Option<Connection>,
+    pub connection: Option<Arc<dyn Connection>>,
     /// The flags that select this cluster in a command that is shown to the user. They are not quoted.
     pub connection_flags: Vec<String>,
     /// The name of the kubeconfig context, or empty.
@@ -76,7 +77,7 @@ impl Context {
     }
 
     /// Returns a client that reads only the names and types of Secrets. It needs the REST API, so there is none in a
-    /// simulation, or with settings that only the gRPC client accepts.
+    /// simulation, in `squall-lite`, or with settings that only the gRPC client accepts.
     pub fn secret_names(&self) -> Option<Client> {
         if is_simulated() {
             return None;
@@ -92,7 +93,7 @@ impl Context {
 
     /// Returns a kubeconfig with only this cluster and user.
     pub fn kubeconfig(&self) -> Result<Kubeconfig, Failure> {
-        squall_kubeconfig(&self.global, &self.target)
+        native_kubeconfig(&self.global, &self.target)
     }
 
     /// Fails under impersonation, which Squall's gRPC client applies only to requests for objects.
@@ -170,13 +171,13 @@ impl Context {
 }
 
 /// Returns the client of a cluster. For an external cluster, also returns the connection that the client uses.
-async fn connect(global: &Global, target: &Target) -> Result<(Client, Option<Connection>), Failure> {
+async fn connect(global: &Global, target: &Target) -> Result<(Client, Option<Arc<dyn Connection>>), Failure> {
     let native = |client: Client| {
         let client = target.impersonate(client)?.with_field_manager(FIELD_MANAGER);
         Ok((request_timeout(global).map(|timeout| client.with_deadline(timeout)).unwrap_or(client), None))
     };
     if target.is_squall() || is_simulated() {
-        return native(Client::new(&squall_kubeconfig(global, target)?.current()?)?);
+        return native(Client::new(&native_kubeconfig(global, target)?.current()?)?);
     }
     let connection = rest_connection(global, target)?;
     // Other commands work with any server, so they do not spend a request on finding out whether it is Squall.
@@ -200,13 +201,14 @@ async fn connect(global: &Global, target: &Target) -> Result<(Client, Option<Con
     Ok((connection.client(secrets)?, Some(connection)))
 }
 
-fn rest_connection(global: &Global, target: &Target) -> anyhow::Result<Connection> {
+fn rest_connection(global: &Global, target: &Target) -> anyhow::Result<Arc<dyn Connection>> {
     let warnings = if global.intent == Intent::Monitor { Warnings::FullScreen } else { Warnings::Print(line_error) };
-    Connection::new(target, request_timeout(global), warnings)
+    let missing = || anyhow::anyhow!(not_in_this_build("the client for clusters that it did not create"));
+    (Extension::installed().ok_or_else(missing)?.connect)(target, request_timeout(global), warnings)
 }
 
 /// Returns the kubeconfig of a Squall cluster. `--server` replaces its list of apiservers.
-fn squall_kubeconfig(global: &Global, target: &Target) -> Result<Kubeconfig, Failure> {
+fn native_kubeconfig(global: &Global, target: &Target) -> Result<Kubeconfig, Failure> {
     let config = target.to_squall_kubeconfig()?;
     Ok(match &global.connection.server {
         Some(server) => Kubeconfig::of(&ClusterEntry { endpoints: vec![server.clone()], ..config.current()? }),

@@ -8,14 +8,16 @@ use squall_why::{Clients, Diagnosis};
 
 use crate::cli::WhyArgs;
 use crate::context::Context;
+use crate::extension::Extension;
 use crate::failure::Failure;
 use crate::selection::{self, Namespaces, Target};
 
 /// What `--wait` follows if no object is named.
 const ROLLOUTS: &str = "deployments,statefulsets,daemonsets";
 
-pub const fn clients<'a>(context: &'a Context, args: &WhyArgs, secret_names: Option<&'a Client>) -> Clients<'a> {
-    Clients { objects: &context.client, secret_names, reads_logs: !args.no_logs, profiler: Some(super::profile::infer) }
+pub fn clients<'a>(context: &'a Context, args: &WhyArgs, secret_names: Option<&'a Client>) -> Clients<'a> {
+    let profiler = Extension::installed().map(|extension| extension.profiler);
+    Clients { objects: &context.client, secret_names, reads_logs: !args.no_logs, profiler }
 }
 
 pub async fn diagnose(context: &Context, args: &WhyArgs, object: &Object) -> Result<Diagnosis, Failure> {

@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use super::Target;
+use crate::Target;
 
 const HEADING: &str = "Connection options";
 
@@ -79,7 +79,7 @@ impl Overrides {
         flags.chain(self.as_group.iter().map(|group| format!("--as-group={group}"))).collect()
     }
 
-    pub(super) fn apply(&self, Target { cluster, user, .. }: &mut Target) {
+    pub(crate) fn apply(&self, Target { cluster, user, .. }: &mut Target) {
         if let Some(server) = given(&self.server) {
             cluster.server = Some(server);
             cluster.tls_server_name = None;
@@ -91,7 +91,7 @@ impl Overrides {
             cluster.certificate_authority_data = None;
         }
         if let Some(token) = given(&self.token) {
-            user.token = Some(token.into());
+            user.token = Some(token);
             user.token_file = None;
         }
         if let Some(file) = given(&self.client_certificate) {
@@ -102,10 +102,10 @@ impl Overrides {
             user.client_key = Some(file);
             user.client_key_data = None;
         }
-        user.impersonate = given(&self.as_user).or(user.impersonate.take());
-        user.impersonate_uid = given(&self.as_uid).or(user.impersonate_uid.take());
+        user.as_user = given(&self.as_user).or(user.as_user.take());
+        user.as_uid = given(&self.as_uid).or(user.as_uid.take());
         if !self.as_group.is_empty() {
-            user.impersonate_groups = Some(self.as_group.clone());
+            user.as_groups = Some(self.as_group.clone());
         }
     }
 }

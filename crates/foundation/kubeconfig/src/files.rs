@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
-use kube::config::AuthInfo;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use squall_api::manifest;
 use squall_client::files;
 
-use super::{Overrides, Target};
+use crate::entries::{User, remove_unset};
+use crate::{Overrides, Target};
 
 /// The fields that hold a file path. A relative path starts from the directory of the kubeconfig.
 const PATH_FIELDS: [&str; 4] = ["certificate-authority", "client-certificate", "client-key", "tokenFile"];
@@ -30,7 +30,7 @@ struct Entry {
     file: PathBuf,
 }
 
-/// A kubeconfig context. Unlike in the `kube` crate, its cluster is optional, because a flag can supply it.
+/// A kubeconfig context. Its cluster is optional, because a flag can supply it.
 #[derive(Default, Deserialize)]
 struct Context {
     cluster: Option<String>,
@@ -83,7 +83,8 @@ impl Kubeconfigs {
         Ok(None)
     }
 
-    pub(crate) fn user(&self, name: &str) -> anyhow::Result<AuthInfo> {
+    /// Returns the entry of a user.
+    pub fn user(&self, name: &str) -> anyhow::Result<User> {
         self.decode("user", name)
     }
 
@@ -126,25 +127,6 @@ impl Kubeconfigs {
         let decoded: Option<T> = serde_json::from_value(fields)
             .with_context(|| format!("invalid {section} {name:?} in {}", entry.file.display()))?;
         Ok(decoded.unwrap_or_default())
-    }
-}
-
-/// Removes null and empty fields, because kubectl treats them as missing. The contents of extensions are left as they
-/// are.
-fn remove_unset(value: &mut Value) {
-    match value {
-        Value::Object(fields) => fields.retain(|name, field| {
-            match field.as_array_mut() {
-                Some(extensions) if name == "extensions" => {
-                    extensions.retain(|named| named["name"].is_string() && !named["extension"].is_null());
-                }
-                _ => remove_unset(field),
-            }
-            let is_empty = field.as_array().is_some_and(Vec::is_empty) || field == "";
-            !field.is_null() && !is_empty
-        }),
-        Value::Array(items) => items.iter_mut().for_each(remove_unset),
-        _ => {}
     }
 }
 

@@ -1,11 +1,9 @@
 //! `squall why`: explains what an object is waiting for, and prints a fix that was tried in a simulation.
 //!
 //! `lookup` finds the objects, `wait` follows them for `--wait`, and `printer` verifies and prints each diagnosis.
-//! `profile` gives the diagnosis what `squall test` knows about containers.
 
 mod lookup;
 mod printer;
-mod profile;
 mod wait;
 
 use squall_platform::is_simulated;

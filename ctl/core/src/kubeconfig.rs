@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use squall_client::Kubeconfig;
 use squall_cluster::own_name;
 use squall_platform::{is_simulated, process};
-use squall_remote::{Kubeconfigs, ServiceAccount, Target};
+use squall_kubeconfig::{Kubeconfigs, ServiceAccount, Target};
 
 use crate::cli::{Global, Intent};
 use crate::failure::Failure;

@@ -1,0 +1,42 @@
+//! What the full command line adds to this crate. `squall-lite` runs without it.
+
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use clap::ArgMatches;
+use futures_util::future::LocalBoxFuture;
+use squall_kubeconfig::{Connection, Target, Warnings};
+use squall_why::Profiler;
+
+use crate::cli::{Global, define_tools};
+use crate::failure::Failure;
+
+static INSTALLED: OnceLock<Extension> = OnceLock::new();
+
+/// Runs the tool with this name.
+type RunTool = for<'a> fn(&'a str, &'a Global, &'a ArgMatches) -> LocalBoxFuture<'a, Result<(), Failure>>;
+/// Prepares a connection with a timeout for each request.
+type Connect = fn(&Target, Option<Duration>, Warnings) -> anyhow::Result<Arc<dyn Connection>>;
+
+/// The entry points of the code that a local cluster does not need.
+pub struct Extension {
+    /// Adds its arguments to the command of a tool, such as `test`.
+    pub add_arguments: fn(clap::Command) -> clap::Command,
+    pub run_tool: RunTool,
+    /// The client for clusters other than Squall's.
+    pub connect: Connect,
+    /// Tells `why` what `test` knows about a container.
+    pub profiler: Profiler,
+}
+
+impl Extension {
+    /// Extends the command line of this process. Call this before the command line is parsed.
+    pub fn install(self) {
+        define_tools(self.add_arguments);
+        INSTALLED.get_or_init(|| self);
+    }
+
+    pub(crate) fn installed() -> Option<&'static Self> {
+        INSTALLED.get()
+    }
+}

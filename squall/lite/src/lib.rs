@@ -1,0 +1,83 @@
+//! The entry point of the multi-call binaries `squall` and `squall-lite`. Each contains a CLI and every server.
+//!
+//! The binary runs a server when it is invoked under that server's name, for example through a symlink named
+//! `apiserver`. It also runs a server when the first argument is the server's name, as in `squall apiserver serve`.
+//! Otherwise it runs the CLI. Under the internal name `simulator`, it hosts a simulation of all these programs.
+
+use std::ffi::OsStr;
+use std::io::Write;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Command, ExitCode};
+
+use mimalloc::MiMalloc;
+use squall_cluster::Programs;
+use squall_lab::simulator;
+use squall_platform::sim;
+
+/// Use mimalloc, because with glibc's allocator a busy server spent more than a quarter of its time allocating.
+#[global_allocator]
+static ALLOCATOR: MiMalloc = MiMalloc;
+
+type Main = fn() -> ExitCode;
+
+/// Runs the program that the command line names. `cli` and `simulator` are the programs that differ between binaries.
+pub fn main(cli: Main, simulator: Main) -> ExitCode {
+    Programs::are_this_one();
+    let entry_point = |name: &OsStr| -> Option<Main> {
+        match name.to_str()? {
+            "ctl" => Some(cli),
+            "apiserver" => Some(squall_apiserver::program::main),
+            "controller-manager" => Some(squall_controller_manager::program::main),
+            "kubelet-sim" => Some(squall_kubelet_sim::program::main),
+            "link-proxy" => Some(squall_cluster::link_proxy::main),
+            "simulator" => Some(simulator),
+            _ => None,
+        }
+    };
+    let mut args = std::env::args_os();
+    let arg0 = args.next().unwrap_or_default();
+    if let Some(main) = Path::new(&arg0).file_name().and_then(entry_point) {
+        return main();
+    }
+    match args.next() {
+        Some(name) if entry_point(&name).is_some() => exec_as(&name, args),
+        _ => cli(),
+    }
+}
+
+/// Hosts a simulation of a scenario, or of a fix that `squall why` tries.
+pub fn simulator() -> ExitCode {
+    match std::env::args_os().nth(1) {
+        Some(argument) if argument == squall_remedy::TRIAL_ARGUMENT => simulate(squall_remedy::trial_job),
+        _ => simulator::main(simulated_program, squall_entropy::seed_this_thread),
+    }
+}
+
+/// Hosts a simulation that runs this job.
+pub fn simulate(job: simulator::Job) -> ExitCode {
+    simulator::host(simulated_program, squall_entropy::seed_this_thread, job)
+}
+
+/// Returns the entry point of the simulated program with this name.
+fn simulated_program(name: &str) -> Option<sim::Main> {
+    match name {
+        "ctl" => Some(squall_ctl_core::simulated),
+        "apiserver" => Some(squall_apiserver::program::simulated),
+        "controller-manager" => Some(squall_controller_manager::program::simulated),
+        "kubelet-sim" => Some(squall_kubelet_sim::program::simulated),
+        "link-proxy" => Some(squall_cluster::link_proxy::simulated),
+        _ => None,
+    }
+}
+
+/// Re-executes this binary under another name, so that `ps` and the cluster can identify it. Returns only on failure.
+fn exec_as(name: &OsStr, args: std::env::ArgsOs) -> ExitCode {
+    let error = match std::env::current_exe() {
+        Ok(current_exe) => Command::new(current_exe).arg0(name).args(args).exec(),
+        Err(error) => error,
+    };
+    // If writing fails, there is nowhere else to report it.
+    drop(writeln!(std::io::stderr(), "error: starting {}: {error}", name.display()));
+    ExitCode::FAILURE
+}
