@@ -8,13 +8,12 @@ use bytes::Bytes;
 use http::header::{CONTENT_TYPE, HOST};
 use http::{Method, Request, Uri};
 use http_body_util::{BodyExt, Full, Limited};
-use hyper::client::conn::http1;
-use hyper_util::rt::TokioIo;
 use serde_json::Value;
 use squall_api::apiextensions::v1::{ServiceReference, WebhookClientConfig};
 use squall_api::timing::later;
 use squall_api::{Kind, Object};
 use squall_server::tls;
+use squall_server::transport;
 use tokio::time::{Instant, timeout_at};
 
 use crate::keys;
@@ -83,7 +82,8 @@ async fn post(registry: &Registry, target: &Target, ca: &[u8], document: &Value)
     let problem = |error: &dyn std::fmt::Display| target.format_error(error);
     let stream = registry.network().gateway().dial(target.address).await.map_err(|error| problem(&error))?;
     let stream = tls::handshake(stream, &target.name, ca).await.map_err(|error| problem(&error))?;
-    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(|error| problem(&error))?;
+    let (mut sender, connection) =
+        transport::http1_client(transport::boxed(stream)).await.map_err(|error| problem(&error))?;
     let request = Request::builder()
         .method(Method::POST)
         .uri(&target.path)

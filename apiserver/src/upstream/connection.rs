@@ -16,7 +16,7 @@ use hyper_util::rt::TokioIo;
 use squall_platform::task;
 use squall_server::Gateway;
 use squall_server::tls::{CertificateListVerifier, InsecureVerifier};
-use tokio::io::{AsyncRead, AsyncWrite};
+use squall_server::transport;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::ClientConfig;
 use tokio_rustls::rustls::client::danger::ServerCertVerifier;
@@ -120,8 +120,8 @@ impl Tls<'_> {
     }
 }
 
-async fn start_http(stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static) -> anyhow::Result<SendRequest<Body>> {
-    let (sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
+async fn start_http(stream: impl transport::Duplex) -> anyhow::Result<SendRequest<Body>> {
+    let (sender, connection) = http1::handshake(transport::boxed(stream)).await?;
     // The connection reports its errors through the response, and ends with it.
     task::spawn(connection.with_upgrades());
     Ok(sender)

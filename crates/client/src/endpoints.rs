@@ -6,10 +6,8 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioIo;
 use squall_platform::is_simulated;
 use squall_platform::net::TcpStream;
-use squall_platform::task::Executor;
 use squall_server::identity::Caller;
 use squall_server::{direct, grpc};
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint, Error as TransportError, Uri};
@@ -157,14 +155,13 @@ pub fn over_tls(tls: ClientTlsConfig, link_port: Option<u16>) -> Connect {
     // With tonic's own connector, the connect timeout would cover only TCP.
     Arc::new(move |endpoint| {
         let endpoint = endpoint.tls_config(tls.clone())?;
-        let connector = tower::service_fn(move |address: Uri| async move {
+        Ok(grpc::channel(endpoint, move |address: Uri| async move {
             let address = match link_port {
                 Some(port) => with_port(address, port)?,
                 None => address,
             };
-            connect(address).await.map(TokioIo::new)
-        });
-        Ok(endpoint.executor(Executor).connect_with_connector_lazy(connector))
+            connect(address).await
+        }))
     })
 }
 

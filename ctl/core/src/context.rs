@@ -8,8 +8,8 @@ use jiff::Timestamp;
 use squall_api::{Kind, Object};
 use squall_client::{Client, ClusterEntry, Kubeconfig};
 use squall_cluster::Cluster;
-use squall_platform::is_simulated;
 use squall_kubeconfig::{Connection, Secrets, Target, Warnings};
+use squall_platform::is_simulated;
 use tokio::sync::OnceCell;
 
 use crate::cli::{DirArgs, Global, Intent, not_in_this_build};

@@ -3,11 +3,11 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use http_body_util::{BodyExt, Empty, Limited};
+use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Bytes;
 use hyper::{Request, Uri};
-use hyper_util::rt::TokioIo;
 use squall_api::encoding;
+use squall_server::transport;
 use tokio::net::TcpStream;
 
 use crate::failure::Failure;
@@ -35,13 +35,13 @@ pub async fn text(url: &str) -> Result<String, Failure> {
 }
 
 async fn fetch(address: SocketAddr, uri: &Uri) -> anyhow::Result<String> {
-    let stream = TokioIo::new(TcpStream::connect(address).await?);
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await?;
+    let stream = transport::boxed(TcpStream::connect(address).await?);
+    let (mut sender, connection) = transport::http1_client(stream).await?;
     // The connection task ends with the response. Connection errors surface through the response.
     tokio::spawn(connection);
     let path = uri.path_and_query().map_or("/", |path| path.as_str());
     let host = uri.authority().map_or("", |authority| authority.as_str());
-    let request = Request::get(path).header("host", host).body(Empty::<Bytes>::new())?;
+    let request = Request::get(path).header("host", host).body(Full::<Bytes>::default())?;
     let response = sender.send_request(request).await?;
     anyhow::ensure!(response.status().is_success(), "server reported {}", response.status());
     let body = Limited::new(response.into_body(), MAX_BYTES).collect().await.map_err(|error| anyhow::anyhow!(error))?;

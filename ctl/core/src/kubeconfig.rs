@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use squall_client::Kubeconfig;
 use squall_cluster::own_name;
-use squall_platform::{is_simulated, process};
 use squall_kubeconfig::{Kubeconfigs, ServiceAccount, Target};
+use squall_platform::{is_simulated, process};
 
 use crate::cli::{Global, Intent};
 use crate::failure::Failure;

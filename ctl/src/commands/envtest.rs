@@ -7,7 +7,7 @@ use std::path::Path;
 use squall_ctl_core::failure::Failure;
 use squall_ctl_core::output::line;
 
-use crate::cli::{EnvtestArgs};
+use crate::cli::EnvtestArgs;
 use crate::envtest::BINARY_NAMES;
 
 /// Creates the symlinks and prints the `export` line that points a test suite at them.

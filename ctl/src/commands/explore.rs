@@ -14,7 +14,7 @@ use squall_explore::{
     ReproduceCommand,
 };
 
-use crate::cli::{ExploreArgs};
+use crate::cli::ExploreArgs;
 
 /// The default number of parallel clusters per CPU, up to `MAX_CLUSTERS`. Several clusters fit on one CPU because they
 /// are mostly idle.

@@ -8,14 +8,13 @@ use bytes::Bytes;
 use futures_util::stream;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::Request;
-use hyper_util::rt::TokioIo;
 use prost::Message;
 use squall_api::core::v1::{Container, ExecAction, GrpcAction, HttpGetAction, LifecycleHandler, TcpSocketAction};
 use squall_api::intstr::IntOrString;
-use squall_platform::task::Executor;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_input::Input;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
+use squall_server::transport;
 use squall_server::{Timing, privileged_ports};
 use tonic::Status;
 
@@ -177,8 +176,8 @@ impl Target {
 /// Calls `grpc.health.v1.Health/Check`. Each message has only field 1, so the request is encoded as a plain string (the
 /// service name) and the response is decoded as a plain integer (the status).
 async fn serving_status(address: SocketAddr, service: &str) -> anyhow::Result<&'static str> {
-    let stream = TokioIo::new(privileged_ports::connect(address).await?);
-    let (mut sender, connection) = hyper::client::conn::http2::handshake(Executor, stream).await?;
+    let stream = transport::boxed(privileged_ports::connect(address).await?);
+    let (mut sender, connection) = transport::http2_client(stream).await?;
     let message = service.to_owned().encode_to_vec();
     let body = [&[0][..], &u32::try_from(message.len())?.to_be_bytes(), &message].concat();
     let request = Request::post(format!("http://{address}/grpc.health.v1.Health/Check"));

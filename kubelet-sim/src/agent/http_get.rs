@@ -5,13 +5,12 @@ use std::net::SocketAddr;
 
 use anyhow::{Context, anyhow, bail};
 use bytes::Bytes;
-use http_body_util::Empty;
+use http_body_util::Full;
 use hyper::header::LOCATION;
 use hyper::{Request, Response};
-use hyper_util::rt::TokioIo;
 use squall_api::core::v1::HttpHeader;
+use squall_server::transport;
 use squall_server::{privileged_ports, tls};
-use tokio::io::{AsyncRead, AsyncWrite};
 use url::{Position, Url};
 
 /// The number of redirects after which Go's HTTP client gives up.
@@ -77,8 +76,8 @@ impl Get {
         }
     }
 
-    async fn exchange(&self, stream: impl AsyncRead + AsyncWrite + Unpin) -> anyhow::Result<Response<()>> {
-        let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
+    async fn exchange(&self, stream: impl transport::Duplex) -> anyhow::Result<Response<()>> {
+        let (mut sender, connection) = transport::http1_client(transport::boxed(stream)).await?;
         let mut request =
             Request::get(&self.path).header("user-agent", "kube-probe/1.36").header("connection", "close");
         for header in &self.headers {
@@ -87,7 +86,7 @@ impl Get {
         if request.headers_ref().is_some_and(|headers| !headers.contains_key("host")) {
             request = request.header("host", self.address.to_string());
         }
-        let request = request.body(Empty::<Bytes>::new())?;
+        let request = request.body(Full::<Bytes>::default())?;
         tokio::select! {
             response = sender.send_request(request) => Ok(response?.map(drop)),
             Err(error) = connection => Err(error.into()),
@@ -159,11 +158,11 @@ mod tests {
                 "/loop" => response(302, "/loop"),
                 _ => response(500, ""),
             };
-            Ok::<_, Infallible>(response.map(|()| Empty::<Bytes>::new()))
+            Ok::<_, Infallible>(response.map(|()| Full::<Bytes>::default()))
         });
         squall_platform::task::spawn(async move {
             loop {
-                let stream = TokioIo::new(listener.accept().await.unwrap().0);
+                let stream = transport::boxed(listener.accept().await.unwrap().0);
                 hyper::server::conn::http1::Builder::new().serve_connection(stream, respond).await.unwrap();
             }
         });

@@ -6,22 +6,23 @@ use std::io;
 use std::path::Path;
 use std::pin::pin;
 
+use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, Stream, StreamExt, stream};
 use hyper::body::Incoming;
 use hyper::server::conn::http2;
 use hyper::service::service_fn;
-use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::rt::TokioTimer;
 use squall_platform::net::{TcpStream, UnixListener};
 use squall_platform::task::{Executor, JoinSet};
-use tokio::io::{AsyncRead, AsyncWrite};
 use tonic::service::Routes;
 use tonic::transport::server::Connected;
 use tonic::transport::{Channel, Endpoint, Uri};
-use tower::ServiceExt;
+use tower::{BoxError, ServiceExt};
 
 use crate::direct;
 use crate::identity::{Caller, Connection};
 use crate::listener::ACCEPT_RETRY_DELAY;
+use crate::transport::{self, Duplex, Io};
 
 /// The request header with which a watch asks for one bookmark at its start, and after that only for those that it needs
 /// to resume. Such a client reopens the watch when it has to know how far its collection is complete.
@@ -31,16 +32,26 @@ pub const RARE_BOOKMARKS: &str = "squall-rare-bookmarks";
 pub const WITHOUT_CHECKSUMS: &str = "squall-without-checksums";
 
 /// Returns a channel that opens its connections with `connect`. It connects on first use, and again after a failure.
-pub fn channel<S, F>(endpoint: Endpoint, connect: impl Fn(Uri) -> F + Send + 'static) -> Channel
+pub fn channel<S, E, F>(endpoint: Endpoint, connect: impl Fn(Uri) -> F + Send + 'static) -> Channel
 where
-    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    F: Future<Output = io::Result<S>> + Send + 'static,
+    S: Duplex,
+    E: Into<BoxError>,
+    F: Future<Output = Result<S, E>> + Send + 'static,
 {
-    let connector = tower::service_fn(move |uri| {
-        let connecting = connect(uri);
-        async move { connecting.await.map(TokioIo::new) }
-    });
-    endpoint.executor(Executor).connect_with_connector_lazy(connector)
+    boxed_channel(
+        endpoint,
+        Box::new(move |uri| {
+            let connecting = connect(uri);
+            Box::pin(async move { connecting.await.map(transport::boxed).map_err(Into::into) })
+        }),
+    )
+}
+
+type Connector = Box<dyn Fn(Uri) -> BoxFuture<'static, Result<Io, BoxError>> + Send>;
+
+/// The part of [`channel`] that is not generic, so that tonic's client is compiled once.
+fn boxed_channel(endpoint: Endpoint, connect: Connector) -> Channel {
+    endpoint.executor(Executor).connect_with_connector_lazy(tower::service_fn(connect))
 }
 
 /// Connects to the host and port of a URI. The default port is 443.
@@ -80,10 +91,11 @@ pub async fn serve_unix(listener: UnixListener, routes: Routes) {
     serve(incoming, routes, |_| None).await;
 }
 
-async fn serve<C>(incoming: impl Stream<Item = io::Result<C>>, routes: Routes, identify: fn(&C) -> Option<Caller>)
-where
-    C: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-{
+async fn serve<C: Duplex>(
+    incoming: impl Stream<Item = io::Result<C>>,
+    routes: Routes,
+    identify: fn(&C) -> Option<Caller>,
+) {
     let routes = routes.prepare();
     let mut incoming = pin!(incoming);
     let mut connections = JoinSet::new();
@@ -92,7 +104,7 @@ where
             next = incoming.next() => match next {
                 Some(Ok(connection)) => {
                     let caller = identify(&connection);
-                    connections.spawn(serve_connection(connection, routes.clone(), caller));
+                    connections.spawn(serve_connection(transport::boxed(connection), routes.clone(), caller));
                 }
                 Some(Err(error)) => tracing::debug!(%error, "failed to accept a connection"),
                 None => return,
@@ -102,7 +114,8 @@ where
     }
 }
 
-async fn serve_connection(connection: impl AsyncRead + AsyncWrite + Unpin, routes: Routes, caller: Option<Caller>) {
+/// Serves one connection until it closes.
+pub fn serve_connection(connection: Io, routes: Routes, caller: Option<Caller>) -> BoxFuture<'static, ()> {
     let service = service_fn(move |mut request: http::Request<Incoming>| {
         if let Some(caller) = &caller {
             request.extensions_mut().insert(caller.clone());
@@ -112,7 +125,9 @@ async fn serve_connection(connection: impl AsyncRead + AsyncWrite + Unpin, route
     let mut server = http2::Builder::new(Executor);
     // Each pod may have long calls open, such as a hook or a log stream.
     server.timer(TokioTimer::new()).auto_date_header(false).max_concurrent_streams(None);
-    if let Err(error) = server.serve_connection(TokioIo::new(connection), service).await {
-        tracing::debug!(%error, "a connection failed");
-    }
+    Box::pin(async move {
+        if let Err(error) = server.serve_connection(connection, service).await {
+            tracing::debug!(%error, "a connection failed");
+        }
+    })
 }

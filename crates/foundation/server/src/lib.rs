@@ -23,6 +23,7 @@ mod simulation;
 mod timing;
 pub mod tls;
 pub mod traces;
+pub mod transport;
 mod trust;
 
 pub use gateway::{Gateway, confirm_connected, destination};

@@ -29,8 +29,8 @@ use std::time::Duration;
 use clap::builder::{OsStringValueParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueHint};
 use squall_cluster::own_name;
-use squall_lab::help::{examples, examples_below};
 use squall_kubeconfig::Overrides;
+use squall_lab::help::{examples, examples_below};
 
 pub use access::{
     AuthCommand, CanIArgs, CreateBindingArgs, CreateClusterRoleArgs, CreateRoleArgs, CreateTokenArgs, RuleArgs,

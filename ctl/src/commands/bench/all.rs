@@ -4,15 +4,15 @@ use std::fs::{self, File};
 use std::io::Read;
 use std::path::Path;
 
-use squall_ctl_core::failure::Failure;
-use squall_ctl_core::output::{line, line_error};
 use anyhow::Context;
 use clap::ValueEnum;
 use squall_bench::all::Benchmark;
 use squall_bench::record::Record;
+use squall_ctl_core::failure::Failure;
+use squall_ctl_core::output::{line, line_error};
 
 use super::baseline;
-use crate::cli::{BenchAllArgs};
+use crate::cli::BenchAllArgs;
 
 /// Runs the benchmarks and prints each table as soon as it is measured. A failed benchmark does not stop the others.
 pub async fn run(args: BenchAllArgs, earlier: Option<&Path>) -> Result<(), Failure> {

@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use squall_ctl_core::failure::Failure;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use squall_client::files;
 use squall_cluster::own_name;
-
+use squall_ctl_core::failure::Failure;
 
 /// The fields that identify an element of a list.
 const KEY_FIELDS: [&str; 3] = ["name", "clients", "member"];

@@ -7,18 +7,20 @@ mod scale;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use squall_ctl_core::cli::{StatusOutput};
-use squall_ctl_core::failure::Failure;
-use squall_ctl_core::output::{line, line_error, print_cells};
-use squall_ctl_core::topology::cluster_options;
 use serde::Serialize;
 use squall_bench::load::Load;
 use squall_bench::store::{self, Bench, Report};
 use squall_bench::workloads::{self, Workload};
 use squall_bench::{failover, rollout, startup};
 use squall_cluster::TimingProfile;
+use squall_ctl_core::cli::StatusOutput;
+use squall_ctl_core::failure::Failure;
+use squall_ctl_core::output::{line, line_error, print_cells};
+use squall_ctl_core::topology::cluster_options;
 
-use crate::cli::{BenchArgs, BenchCommand, BenchFailoverArgs, BenchRolloutArgs, BenchSizeArgs, BenchStartupArgs, BenchStoreArgs};
+use crate::cli::{
+    BenchArgs, BenchCommand, BenchFailoverArgs, BenchRolloutArgs, BenchSizeArgs, BenchStartupArgs, BenchStoreArgs,
+};
 
 /// Prints benchmark reports. Each benchmark supplies its own text format.
 pub struct ReportPrinter {

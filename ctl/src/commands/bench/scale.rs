@@ -2,14 +2,14 @@
 
 use std::cell::RefCell;
 
+use squall_bench::scale::{self, Objective, Progress, Report};
 use squall_ctl_core::failure::Failure;
 use squall_ctl_core::output::{Live, line, print_cells, with_thousands_separators};
 use squall_ctl_core::topology::cluster_options;
-use squall_bench::scale::{self, Objective, Progress, Report};
 use squall_platform::time::Instant;
 
 use super::ReportPrinter;
-use crate::cli::{BenchScaleArgs};
+use crate::cli::BenchScaleArgs;
 
 /// The width of the progress bar, in characters.
 const BAR_WIDTH: usize = 30;

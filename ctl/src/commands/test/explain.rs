@@ -5,10 +5,10 @@ use std::fs::File;
 use std::io::Write;
 use std::path::Path;
 
-use squall_ctl_core::failure::Failure;
-use squall_ctl_core::output::{line, line_error};
 use anyhow::{Context, anyhow};
 use squall_cluster::own_name;
+use squall_ctl_core::failure::Failure;
+use squall_ctl_core::output::{line, line_error};
 use squall_manifest_files::boundary::Boundary;
 use squall_manifest_files::sources::{Request, Role, discover};
 use squall_manifest_files::target::Skipped;

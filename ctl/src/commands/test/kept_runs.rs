@@ -10,11 +10,10 @@ use std::path::{Path, PathBuf};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, SystemTime};
 
-use squall_ctl_core::output::line_error;
 use rustix::fs::{Mode, OFlags};
+use squall_ctl_core::output::line_error;
 use squall_manifest_test::report::visible;
 use tempfile::TempDir;
-
 
 const RUNS_PREFIX: &str = "squall-test-";
 /// The prefixes of the entries in the directory of a test. A test that was killed may have left a checkpoint.

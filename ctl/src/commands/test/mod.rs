@@ -20,13 +20,13 @@ mod watch;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
-use squall_ctl_core::cli::{Global};
-use squall_ctl_core::failure::{EXIT_USAGE, Failure};
-use squall_ctl_core::interruption::Interruption;
-use squall_ctl_core::output::{line, line_error};
 use kept_runs::RunDirectory;
 use outputs::Outputs;
 use real_images::Shortfalls;
+use squall_ctl_core::cli::Global;
+use squall_ctl_core::failure::{EXIT_USAGE, Failure};
+use squall_ctl_core::interruption::Interruption;
+use squall_ctl_core::output::{line, line_error};
 use squall_lab::runner::Backend;
 use squall_manifest_files::boundary::{Boundary, NamedPaths};
 use squall_manifest_files::files::FileUses;

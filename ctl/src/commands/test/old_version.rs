@@ -1,12 +1,12 @@
 //! Finds the targets of a test, with the old version that `--from`, `--base` or `--from-cluster` names.
 
-use squall_ctl_core::cli::{Global};
-use squall_ctl_core::context::Context;
-use squall_ctl_core::failure::{EXIT_USAGE, Failure};
-use squall_ctl_core::output::line_error;
 use anyhow::Context as _;
 use squall_api::{Kind, Object};
 use squall_client::{Error, Reason, ResourceRef};
+use squall_ctl_core::cli::Global;
+use squall_ctl_core::context::Context;
+use squall_ctl_core::failure::{EXIT_USAGE, Failure};
+use squall_ctl_core::output::line_error;
 use squall_manifest_files::repository::Repository;
 use squall_manifest_files::sources::running::{self, Collection, Listings};
 use squall_manifest_files::sources::{self, Discovery, OldTree, OldVersion, Request, Role};
@@ -15,7 +15,7 @@ use squall_manifest_test::project::{FILE_NAME, Project};
 use squall_manifest_test::report::visible;
 
 use super::usage_error;
-use crate::cli::{OldVersionArgs};
+use crate::cli::OldVersionArgs;
 
 /// Returns the targets to test. `flags` has the paths and options of the command line.
 pub async fn discover(

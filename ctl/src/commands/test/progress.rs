@@ -8,7 +8,7 @@ use squall_manifest_test::Progress;
 use squall_manifest_test::report::visible;
 use squall_platform::process::ProcessLocal;
 
-use crate::cli::{TestArgs};
+use crate::cli::TestArgs;
 
 /// The events that stay in the status line while later ones pass.
 #[derive(Default)]

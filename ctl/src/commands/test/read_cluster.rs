@@ -2,15 +2,15 @@
 
 use std::path::Path;
 
-use squall_ctl_core::cli::{Global};
-use squall_ctl_core::context::Context;
-use squall_ctl_core::failure::Failure;
-use squall_ctl_core::output::{line, line_error};
 use anyhow::Context as _;
 use serde_json::Value;
 use squall_api::core::v1::{Node, Pod};
 use squall_api::{Kind, Object};
 use squall_client::{Api, Client, Error, Reason, ResourceRef};
+use squall_ctl_core::cli::Global;
+use squall_ctl_core::context::Context;
+use squall_ctl_core::failure::Failure;
+use squall_ctl_core::output::{line, line_error};
 use squall_manifest_files::boundary::Boundary;
 use squall_manifest_model::{ClusterShape, StorageClass};
 use squall_manifest_test::project::{self, FILE_NAME};

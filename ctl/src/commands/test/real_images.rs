@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use squall_cluster::ProcessImages;
 use squall_ctl_core::failure::Failure;
 use squall_ctl_core::output::{line_error, with_image_progress};
-use squall_cluster::ProcessImages;
 use squall_image::{ProgressCallback, Selection};
 use squall_lab::host::{SandboxFeature, probe, probe_namespaces};
 use squall_manifest_files::base::Base;

@@ -1,6 +1,6 @@
 //! `--shard` and `--merge`: a test that is split over several machines.
 
-use squall_ctl_core::cli::{Shard};
+use squall_ctl_core::cli::Shard;
 use squall_ctl_core::failure::Failure;
 use squall_ctl_core::output::{line, line_error};
 use squall_manifest_files::boundary::Boundary;

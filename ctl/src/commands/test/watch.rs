@@ -13,7 +13,7 @@ use squall_manifest_files::stamps::Stamps;
 use tokio::time::{Instant, sleep};
 
 use super::usage_error;
-use crate::cli::{TestArgs};
+use crate::cli::TestArgs;
 
 /// The shortest pause between two polls.
 const MIN_PAUSE: Duration = Duration::from_millis(200);

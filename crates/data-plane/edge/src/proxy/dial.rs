@@ -4,10 +4,10 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use hyper::client::conn::{http1, http2};
-use hyper_util::rt::TokioIo;
 use squall_platform::net::TcpStream;
 use squall_platform::task::{self, Executor};
 use squall_server::Gateway;
+use squall_server::transport;
 
 use crate::headers::Failure;
 use crate::upstream::{Connection, Protocol, Upstream};
@@ -25,7 +25,7 @@ pub async fn tcp(upstream: &Upstream, pod: SocketAddr) -> Result<TcpStream, Fail
 }
 
 pub async fn http(upstream: &Upstream, pod: SocketAddr, protocol: Protocol) -> Result<Connection, Failure> {
-    let stream = TokioIo::new(tcp(upstream, pod).await?);
+    let stream = transport::boxed(tcp(upstream, pod).await?);
     // An error of a connection's task also reaches the requests on that connection, which report it.
     match protocol {
         Protocol::Http1 => {

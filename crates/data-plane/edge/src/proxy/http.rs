@@ -20,6 +20,7 @@ use squall_platform::is_simulated;
 use squall_platform::net::TcpStream;
 use squall_platform::task::{self, Executor};
 use squall_platform::time::Instant;
+use squall_server::transport;
 use tokio::io::copy_bidirectional;
 use tokio::sync::watch;
 
@@ -47,7 +48,7 @@ pub async fn serve(stream: TcpStream, from: SocketAddr, routing: RoutingWatch) {
     }
     let service =
         service_fn(move |request| handle(request, from.ip(), routing.clone()).map(Ok::<_, Infallible>).boxed());
-    let stream = TokioIo::new(stream);
+    let stream = transport::boxed(stream);
     // hyper takes the date from the real clock. Errors need no handling: they only mean that the client is gone.
     if start == *b"PRI" {
         let mut server = http2::Builder::new(Executor);

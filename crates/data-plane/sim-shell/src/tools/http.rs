@@ -3,11 +3,10 @@
 use std::net::SocketAddr;
 
 use bytes::Bytes;
-use http_body_util::{BodyExt, Empty, Limited};
+use http_body_util::{BodyExt, Full, Limited};
 use hyper::Request;
 use hyper::http::request;
-use hyper_util::rt::TokioIo;
-use tokio::io::{AsyncRead, AsyncWrite};
+use squall_server::transport;
 
 use super::Call;
 use super::duration::millis;
@@ -85,9 +84,9 @@ pub async fn fetch(call: &Call<'_>, method: &str, url: &str, seconds: Option<&st
 }
 
 /// Sends a request over a connection, and closes the connection after the response.
-pub async fn send_request<S: AsyncRead + AsyncWrite + Unpin>(stream: S, request: request::Builder) -> Option<Response> {
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.ok()?;
-    let request = request.header("connection", "close").body(Empty::<Bytes>::new()).ok()?;
+pub async fn send_request(stream: impl transport::Duplex, request: request::Builder) -> Option<Response> {
+    let (mut sender, connection) = transport::http1_client(transport::boxed(stream)).await.ok()?;
+    let request = request.header("connection", "close").body(Full::<Bytes>::default()).ok()?;
     let exchange = async {
         let response = sender.send_request(request).await.ok()?;
         let status = response.status();
@@ -179,7 +178,7 @@ fn print_curl_result(call: &Call<'_>, options: &Options<'_>, url: &str, fetched:
         FetchResult::Unknown => (6, format!("Could not resolve host: {host}")),
         FetchResult::Refused(_) => (7, format!("Failed to connect to {host} port {port}: Connection refused")),
         FetchResult::TimedOut => (28, "Connection timed out".to_owned()),
-        FetchResult::Broken => (52, "Empty reply from server".to_owned()),
+        FetchResult::Broken => (52, "Full reply from server".to_owned()),
     };
     if let Some(format) = options.get(&["w", "write-out"]) {
         let status = format!("{status:03}");

@@ -10,7 +10,6 @@ use bytes::Bytes;
 use http::header::{CONTENT_TYPE, HOST, HeaderName, HeaderValue};
 use http::{HeaderMap, Request, StatusCode};
 use http_body_util::Full;
-use hyper_util::rt::TokioIo;
 use opentelemetry_otlp::{WithExportConfig, WithTonicConfig};
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use opentelemetry_proto::transform::common::tonic::ResourceAttributesWithSchema;
@@ -20,12 +19,12 @@ use opentelemetry_sdk::error::{OTelSdkError, OTelSdkResult};
 use opentelemetry_sdk::trace::{SpanData, SpanExporter};
 use prost::Message;
 use squall_platform::net::TcpStream;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::runtime::Handle;
 use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity};
 
 use crate::tls;
 use crate::traces::environment::Settings;
+use crate::transport;
 
 /// The environment variable that overrides the system's CA bundle. Without it, `CA_BUNDLE_PATHS` are searched.
 const CA_BUNDLE_ENV: &str = "SSL_CERT_FILE";
@@ -171,17 +170,12 @@ impl Target {
         }
     }
 
-    async fn send(
-        &self,
-        stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-        body: Bytes,
-    ) -> Result<(), Failure> {
+    async fn send(&self, stream: impl transport::Duplex, body: Bytes) -> Result<(), Failure> {
         let transient = |error: hyper::Error| Failure::Transient(error.to_string());
         let mut request =
             Request::post(&self.path).body(Full::new(body)).map_err(|e| Failure::Permanent(e.to_string()))?;
         request.headers_mut().clone_from(&self.headers);
-        let (mut sender, connection) =
-            hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(transient)?;
+        let (mut sender, connection) = transport::http1_client(transport::boxed(stream)).await.map_err(transient)?;
         // The connection task ends with the response. Connection errors surface through the response.
         drop(tokio::spawn(connection));
         let status = sender.send_request(request).await.map_err(transient)?.status();

@@ -11,9 +11,8 @@ use http_body_util::{BodyExt, Full};
 use hyper::Request;
 use hyper::body::Incoming;
 use hyper::client::conn::{http1, http2};
-use hyper_util::rt::TokioIo;
 use squall_platform::net::TcpStream;
-use squall_platform::task::Executor;
+use squall_server::transport;
 use tokio::io::AsyncReadExt;
 
 use super::plan::Plan;
@@ -67,14 +66,13 @@ impl Connection {
         let (sender, driver) = match protocol {
             Protocol::Tcp => return Ok(Self::Tcp { stream, is_settled: false }),
             Protocol::Http1 | Protocol::Auto => {
-                let (sender, driver) = http1::handshake(TokioIo::new(stream)).await?;
+                let (sender, driver) = transport::http1_client(transport::boxed(stream)).await?;
                 (Sender::Http1(sender), driver.map(drop).boxed())
             }
             Protocol::Http2 | Protocol::Grpc => {
                 // HTTP/2 writes several small frames in a row, which Nagle's algorithm would delay.
                 stream.set_nodelay(true)?;
-                // Boxing keeps this large future out of the futures of all other requests.
-                let (sender, driver) = Box::pin(http2::handshake(Executor, TokioIo::new(stream))).await?;
+                let (sender, driver) = transport::http2_client(transport::boxed(stream)).await?;
                 (Sender::Http2(sender), driver.map(drop).boxed())
             }
         };

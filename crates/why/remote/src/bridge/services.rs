@@ -7,7 +7,6 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::{BoxStream, Pending};
 use http_body_util::BodyExt;
-use hyper_util::rt::TokioIo;
 use prost::Message;
 use prost_types::Any;
 use squall_client::Connect;
@@ -15,10 +14,11 @@ use squall_kubeconfig::{Secrets, Warnings};
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::access_server::{Access, AccessServer};
 use squall_proto::squall::api::v1::objects_server::{Objects, ObjectsServer};
+use squall_server::{grpc, transport};
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::transport::{Endpoint, Server};
+use tonic::service::Routes;
+use tonic::transport::Endpoint;
 use tonic::{Request, Response, Status, async_trait};
-use tower::service_fn;
 
 use super::objects::status;
 use super::reader::{Reader, read_only};
@@ -59,15 +59,14 @@ impl Bridge {
             let bridge = bridge.clone();
             // Drop the client's keep-alive pings, which would time out whenever this process is busy or suspended.
             let endpoint = Endpoint::from(endpoint.uri().clone());
-            Ok(endpoint.connect_with_connector_lazy(service_fn(move |_| {
+            Ok(grpc::channel(endpoint, move |_| {
                 let (client_io, server_io) = tokio::io::duplex(BUFFER_BYTES);
-                let server = Server::builder()
-                    .add_service(ObjectsServer::from_arc(bridge.clone()))
+                let routes = Routes::new(ObjectsServer::from_arc(bridge.clone()))
                     .add_service(AccessServer::from_arc(bridge.clone()));
                 // The server task ends when the connection closes.
-                tokio::spawn(server.serve_with_incoming(tokio_stream::once(Ok::<_, io::Error>(server_io))));
-                std::future::ready(Ok::<_, io::Error>(TokioIo::new(client_io)))
-            })))
+                tokio::spawn(grpc::serve_connection(transport::boxed(server_io), routes.prepare(), None));
+                std::future::ready(Ok::<_, io::Error>(client_io))
+            }))
         })
     }
 }

@@ -13,6 +13,7 @@ use hyper_util::rt::TokioIo;
 use squall_platform::is_simulated;
 use squall_platform::net::{TcpListener, TcpStream};
 use squall_platform::task::{Executor, JoinSet};
+use squall_server::transport;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::Instant;
@@ -163,7 +164,7 @@ impl HttpServer {
         });
         let mut connection = http2::Builder::new(Executor)
             .auto_date_header(!is_simulated())
-            .serve_connection(TokioIo::new(stream), service);
+            .serve_connection(transport::boxed(stream), service);
         // A draining server still serves new connections, so it sends GOAWAY only after the first request.
         let draining = async {
             used.notified().await;

@@ -5,14 +5,13 @@ use std::net::SocketAddr;
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use http_body_util::{BodyExt, Empty};
+use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
-use hyper::client::conn::http1;
 use hyper::header::{CONNECTION, HOST, HeaderValue};
 use hyper::{Request, Response, StatusCode, Uri};
-use hyper_util::rt::TokioIo;
 use squall_platform::task;
 use squall_server::privileged_ports;
+use squall_server::transport;
 use squall_sim_shell::network::PodIdentity;
 
 use super::headers::{FAILED_CONTAINER, HOLD, STREAM, VIA};
@@ -25,7 +24,7 @@ const MAX_HOPS: usize = 6;
 /// A request for one upstream.
 pub struct Forwarded {
     upstream: Upstream,
-    request: Request<Empty<Bytes>>,
+    request: Request<Full<Bytes>>,
 }
 
 /// A successful response of an upstream, whose body may still be arriving.
@@ -49,7 +48,7 @@ pub fn prepare<B>(upstreams: &[Upstream], original: &Request<B>) -> Vec<Forwarde
         if passed.iter().any(|passed| *passed == port) {
             return None;
         }
-        let mut request = Request::new(Empty::new());
+        let mut request = Request::new(Full::default());
         *request.uri_mut() = original.uri().path_and_query().cloned().map(Uri::from).unwrap_or_default();
         let headers = request.headers_mut();
         headers.insert(HOST, HeaderValue::from_static("localhost"));
@@ -92,10 +91,10 @@ async fn send_one(pod: &PodIdentity, forwarded: Forwarded) -> Result<OpenRespons
     Ok(OpenResponse { if_cut: failure, start, rest })
 }
 
-async fn exchange(address: SocketAddr, request: Request<Empty<Bytes>>) -> Option<Response<Incoming>> {
+async fn exchange(address: SocketAddr, request: Request<Full<Bytes>>) -> Option<Response<Incoming>> {
     // Traffic inside a pod bypasses the node's network, with its faults and policies.
     let stream = privileged_ports::connect(address).await.ok()?;
-    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.ok()?;
+    let (mut sender, connection) = transport::http1_client(transport::boxed(stream)).await.ok()?;
     // The task ends when the response is complete or dropped.
     task::spawn(async move { drop(connection.await) });
     sender.send_request(request).await.ok()
