@@ -11,6 +11,7 @@ use anyhow::{Context, ensure};
 use clap::Args;
 use serde_json::Value;
 use squall_api::{Kind, Object};
+use squall_collections::CollectMap;
 use squall_server::flags::{RestoreFlags, SnapshotSummary};
 
 use crate::journal::replay;
@@ -34,7 +35,7 @@ pub fn summary(args: &SummaryArgs) -> anyhow::Result<SnapshotSummary> {
 /// Initializes a member's data directory from a snapshot, and summarizes the snapshot.
 pub fn restore(flags: &RestoreFlags) -> anyhow::Result<SnapshotSummary> {
     let dir = DataDirectory::open(Arc::new(LocalDisk), &flags.data_dir, flags.id, Origin::New)?;
-    let initial_members = flags.founder.iter().map(|founder| (founder.id, founder.url.clone())).collect();
+    let initial_members = flags.founder.iter().map(|founder| (founder.id, founder.url.clone())).collect_map();
     raft::restore(&flags.file, &dir, &initial_members)
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use futures_util::{Stream, StreamExt, stream};
+use squall_collections::CollectMap;
 use squall_platform::is_simulated;
 use squall_platform::net::TcpListener;
 use squall_server::flags::{ApiserverFlags, TlsFlags};
@@ -89,7 +90,7 @@ async fn serve_locally(flags: ApiserverFlags, stopping: CancellationToken) -> an
     let member = raft::Config {
         id: flags.id,
         dir,
-        initial_members: flags.founder.iter().map(|founder| (founder.id, founder.url.clone())).collect(),
+        initial_members: flags.founder.iter().map(|founder| (founder.id, founder.url.clone())).collect_map(),
         network: Arc::new(LocalNetwork {
             members: tls::client(&flags.tls)?,
             kubelets: tls::kubelet_client(&flags.tls)?,

@@ -8,6 +8,7 @@ use squall_api::core::v1::{Node, Pod};
 use squall_api::metav1::v1::{ObjectMeta, Time};
 use squall_api::metrics::{ContainerMetrics, Metrics};
 use squall_api::quantity::{self, Milli, Quantity};
+use squall_collections::CollectMap;
 use squall_proto::squall::cri::v1::ContainerUsage;
 
 /// The annotations with which a pod declares its usage. A plain quantity such as `300m` applies to the first container.
@@ -160,7 +161,7 @@ fn cap_at_cpu_limits(pod: &Pod, mut used: Amounts) -> Amounts {
 fn parse_usage_annotation(pod: &Pod, text: &str) -> Option<Amounts> {
     let containers = &pod.spec.containers;
     let first = containers.first()?.name.as_str();
-    let mut amounts: Amounts = containers.iter().map(|container| (container.name.clone(), 0)).collect();
+    let mut amounts: Amounts = containers.iter().map(|container| (container.name.clone(), 0)).collect_map();
     for part in text.split(',').map(str::trim) {
         let (name, amount) = part.split_once('=').unwrap_or((first, part));
         let amount = quantity::parse(&Quantity { string: amount.to_owned() })?;

@@ -13,6 +13,7 @@ use openraft::Membership;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::impls::BasicNode;
 use squall_api::timing::later;
+use squall_collections::CollectMap;
 use squall_server::flags::SnapshotSummary;
 use tokio::time::Instant;
 
@@ -70,7 +71,7 @@ pub fn summary(path: &Path) -> anyhow::Result<SnapshotSummary> {
         revision: contents.state.revision(),
         state_hash: contents.state.hash(),
         objects: contents.state.len() as u64,
-        members: members.collect(),
+        members: members.collect_map(),
     })
 }
 

@@ -11,6 +11,7 @@ use anyhow::{Context, anyhow};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::impls::BasicNode;
 use squall_api::timing::later;
+use squall_collections::CollectMap;
 use squall_platform::task;
 use tokio::time::Instant;
 
@@ -195,7 +196,7 @@ impl Member {
             last_log_index: last_log_index.unwrap_or(0),
             // Use the index that readers see; openraft's own index lags behind it.
             applied_index: *self.inner.view.watch_applied().borrow(),
-            voters: voters.collect(),
+            voters: voters.collect_map(),
         }
     }
 

@@ -3,6 +3,7 @@
 use http::HeaderMap;
 use http::header::ACCEPT;
 use squall_api::Error;
+use squall_collections::Order;
 
 /// The encoding of a body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -98,7 +99,7 @@ pub fn ranges(headers: &HeaderMap) -> Vec<MediaRange<'_>> {
         .filter(|t| !t.is_empty())
         .map(MediaRange::parse)
         .collect();
-    ranges.sort_by(|one, other| other.quality().total_cmp(&one.quality()));
+    ranges.order_by(|one, other| other.quality().total_cmp(&one.quality()));
     ranges
 }
 

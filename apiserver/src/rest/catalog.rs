@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use squall_api::apiregistration::v1::{ApiService, ApiServiceSpec};
 use squall_api::kinds::{Definition, OneKind, Subresource, Version, version_rank};
 use squall_api::{Kind, KindInfo, metrics};
+use squall_collections::Order;
 
 use crate::registry::{CUSTOM_GROUP_PRIORITY, CUSTOM_VERSION_PRIORITY, built_in_priority};
 
@@ -123,7 +124,7 @@ impl Catalog {
         let remote = self.backends.iter().map(|api| api.spec.group.as_str());
         let groups: BTreeSet<&str> = built_in.chain(custom).chain(remote).filter(|group| !group.is_empty()).collect();
         let mut groups: Vec<&str> = groups.into_iter().collect();
-        groups.sort_by_cached_key(|group| {
+        groups.order_by_key(|group| {
             let declared = self.backends_of(group).map(|spec| spec.group_priority_minimum).max();
             Reverse(built_in_priority(group).or(declared).unwrap_or(CUSTOM_GROUP_PRIORITY))
         });
@@ -148,9 +149,9 @@ impl Catalog {
         let virtual_resources = self.virtual_resources().filter(|resource| resource.group == group);
         versions.extend(virtual_resources.map(|resource| resource.version.to_owned()));
         versions.extend(self.backends_of(group).map(|spec| spec.version.clone()));
-        versions.sort_by(|one, other| version_rank(other).cmp(&version_rank(one)));
+        versions.order_by(|one, other| version_rank(other).cmp(&version_rank(one)));
         versions.dedup();
-        versions.sort_by_cached_key(|version| {
+        versions.order_by_key(|version| {
             let backend = self.backends_of(group).find(|spec| spec.version == *version);
             Reverse(backend.map_or(CUSTOM_VERSION_PRIORITY, |spec| spec.version_priority))
         });
@@ -170,7 +171,7 @@ impl Catalog {
             served.map(move |version| CatalogEntry::from_crd_version(definition, version))
         });
         let mut kinds: Vec<CatalogEntry> = built_in.chain(custom).collect();
-        kinds.sort_by_key(|listed| listed.info.plural);
+        kinds.order_by_key(|listed| listed.info.plural);
         kinds
     }
 
@@ -208,7 +209,7 @@ impl Catalog {
                 "namespaced": resource.is_namespaced,
                 "kind": resource.kind, "verbs": resource.verbs})
         }));
-        resources.sort_by(|one, other| one["name"].as_str().cmp(&other["name"].as_str()));
+        resources.order_by(|one, other| one["name"].as_str().cmp(&other["name"].as_str()));
         resources
     }
 

@@ -14,6 +14,7 @@ use squall_api::apiextensions::v1::CustomResourceDefinition;
 use squall_api::kinds::{Definition, Version};
 use squall_api::openapi::{self, Custom};
 use squall_api::{Error, Kind, Object};
+use squall_collections::CollectMap;
 
 use super::RestState;
 use super::accept::ranges;
@@ -119,7 +120,7 @@ pub(super) async fn v3(State(rest): State<RestState>, request: Request) -> Resul
     // A client's cached document stays valid as long as the hash is the same.
     let url = |path: &str, hash: u32| json!({"serverRelativeURL": format!("/openapi/v3/{path}?hash={hash:08X}")});
     let mut paths: Map<String, Value> =
-        V3_DOCUMENTS.iter().map(|(path, _, text)| (path.clone(), url(path, crc32fast::hash(text)))).collect();
+        V3_DOCUMENTS.iter().map(|(path, _, text)| (path.clone(), url(path, crc32fast::hash(text)))).collect_map();
     for (path, kinds) in rest.custom_documents() {
         let entry = url(&path, hash_of(&kinds));
         paths.insert(path, entry);

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use squall_api::labels::Selector;
 use squall_api::rbac::v1::{ClusterRole, PolicyRule};
+use squall_collections::Order;
 
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
@@ -36,7 +37,7 @@ impl Controller for ClusterRoleAggregationController {
         let role = caches.cluster_roles.get("", &key.name)?;
         let mut others = caches.cluster_roles.all();
         others.retain(|other| other.metadata.name != key.name);
-        others.sort_by(|one, other| one.metadata.name.cmp(&other.metadata.name));
+        others.order_by(|one, other| one.metadata.name.cmp(&other.metadata.name));
         Some(Observed { role, others })
     }
 

@@ -9,6 +9,7 @@ use squall_api::kinds::{Meta, OneKind};
 use squall_api::labels::Selector;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{hash, meta};
+use squall_collections::Order;
 
 use crate::runtime::ownership::{Claim, claim, claim_action};
 use crate::runtime::{Action, Caches};
@@ -143,7 +144,7 @@ pub fn sort(revisions: &mut [ControllerRevision]) {
         let created = revision.metadata.creation_timestamp;
         (revision.revision, created.seconds, created.nanos)
     };
-    revisions.sort_by(|one, other| {
+    revisions.order_by(|one, other| {
         sort_key(one).cmp(&sort_key(other)).then_with(|| one.metadata.name.cmp(&other.metadata.name))
     });
 }

@@ -16,6 +16,7 @@ use squall_api::kinds::{CustomName, Meta, OneKind};
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, Object};
 use squall_client::{Client, Error, ResourceRef};
+use squall_collections::Order;
 
 use super::cached_kind::CachedKind;
 use super::caches::Caches;
@@ -132,7 +133,7 @@ impl Caches {
         let remote = all.iter().filter(|api| !api.meta().labels.contains_key(LOCAL_LABEL));
         let mut backends: Vec<_> = remote.filter_map(|api| ApiService::try_from(api.0.clone()).ok()).collect();
         backends.retain(|api| api.status.conditions.iter().any(|it| it.status == "True" && it.reason == "Passed"));
-        backends.sort_by_key(|api| std::cmp::Reverse(api.spec.version_priority));
+        backends.order_by_key(|api| std::cmp::Reverse(api.spec.version_priority));
         backends
     }
 
@@ -173,7 +174,7 @@ impl Caches {
         };
         let mut kinds = join_all(self.backends().into_iter().map(kinds_of)).await.concat();
         kinds.retain(|kind| self.kind_of(&kind.info().api_version(), kind.info().kind).is_none());
-        kinds.sort_by_key(|kind| kind.info().plural_group());
+        kinds.order_by_key(|kind| kind.info().plural_group());
         kinds.dedup_by_key(|kind| kind.info().plural_group());
         kinds
     }

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use squall_api::Kind;
@@ -74,7 +75,10 @@ pub struct Handle {
 pub fn start<C: Controller>(controller: C, caches: &Caches, client: Client) -> Handle {
     let (recorder, recording) = Recorder::new(client.clone(), C::NAME, "");
     let runner = Arc::new(Runner {
-        controller,
+        name: C::NAME,
+        lean_cooldown: C::LEAN_COOLDOWN,
+        schema_defined_kinds: controller.schema_defined_kinds(),
+        controller: Box::new(controller),
         caches: caches.clone(),
         queue: Queue::default(),
         executor: Executor::new(client, recorder),
@@ -89,8 +93,37 @@ pub fn start<C: Controller>(controller: C, caches: &Caches, client: Client) -> H
     Handle { _tasks: tasks }
 }
 
-struct Runner<C> {
-    controller: C,
+/// A [`Controller`] as a trait object, so that [`Runner`] is compiled only once.
+trait AnyController: Send + Sync {
+    fn affected_keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key>;
+    fn existing_keys(&self, caches: &Caches) -> Vec<Key>;
+    fn prepare_boxed<'a>(&'a self, caches: &'a Caches, key: &'a Key, client: &'a Client) -> BoxFuture<'a, ()>;
+    fn observe_and_plan(&self, caches: &Caches, key: &Key, failure: Option<&str>) -> Option<Plan>;
+}
+
+impl<C: Controller> AnyController for C {
+    fn affected_keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
+        self.keys(change, caches)
+    }
+
+    fn existing_keys(&self, caches: &Caches) -> Vec<Key> {
+        self.all_keys(caches)
+    }
+
+    fn prepare_boxed<'a>(&'a self, caches: &'a Caches, key: &'a Key, client: &'a Client) -> BoxFuture<'a, ()> {
+        Box::pin(self.prepare(caches, key, client))
+    }
+
+    fn observe_and_plan(&self, caches: &Caches, key: &Key, failure: Option<&str>) -> Option<Plan> {
+        Some(self.plan(self.observe(caches, key, failure)?, squall_server::faults::now()))
+    }
+}
+
+struct Runner {
+    name: &'static str,
+    lean_cooldown: Duration,
+    schema_defined_kinds: Vec<Kind>,
+    controller: Box<dyn AnyController>,
     caches: Caches,
     queue: Queue,
     executor: Executor,
@@ -106,7 +139,7 @@ struct KeyState {
     uncertain: BTreeSet<CachedKind>,
 }
 
-impl<C: Controller> Runner<C> {
+impl Runner {
     /// Turns changes into queued keys. Queues all keys after missed changes.
     async fn watch_changes(self: Arc<Self>) {
         // The typed caches contain all writes of previous leaders, but the caches of schema-defined kinds may lag
@@ -114,7 +147,7 @@ impl<C: Controller> Runner<C> {
         // revision would take seconds, because Leases advance it constantly and a cache without changes has to ask for
         // new revisions.
         let revision = CachedKind::ALL.iter().map(|kind| self.caches.reached(*kind)).min().unwrap_or_default();
-        for kind in self.controller.schema_defined_kinds() {
+        for &kind in &self.schema_defined_kinds {
             self.caches.wait_for(CachedKind::Untyped(kind), revision).await;
         }
         let mut changes = self.caches.changes();
@@ -122,7 +155,10 @@ impl<C: Controller> Runner<C> {
         loop {
             match changes.recv().await {
                 Ok(change) => {
-                    self.controller.keys(&change, &self.caches).into_iter().for_each(|key| self.queue.add(key));
+                    self.controller
+                        .affected_keys(&change, &self.caches)
+                        .into_iter()
+                        .for_each(|key| self.queue.add(key));
                 }
                 Err(RecvError::Lagged(_)) => {
                     // Drop the buffered changes, because the full resync covers them.
@@ -138,7 +174,7 @@ impl<C: Controller> Runner<C> {
     }
 
     fn add_all(&self) {
-        self.controller.all_keys(&self.caches).into_iter().for_each(|key| self.queue.add(key));
+        self.controller.existing_keys(&self.caches).into_iter().for_each(|key| self.queue.add(key));
     }
 
     async fn run_worker(self: Arc<Self>) {
@@ -152,19 +188,18 @@ impl<C: Controller> Runner<C> {
     /// Reconciles a key once. Returns the outcome and the key's cooldown.
     async fn reconcile(&self, key: &Key) -> (Attempt, Duration) {
         let Ok(failure) = self.catch_up(key).await else { return (Attempt::Failed, Duration::ZERO) };
-        self.controller.prepare(&self.caches, key, self.executor.client()).await;
+        self.controller.prepare_boxed(&self.caches, key, self.executor.client()).await;
         // Read the cache revisions before observing, so that they are a lower bound on what the plan saw.
         let revisions = self.caches.revisions();
-        let observed = self.controller.observe(&self.caches, key, failure.as_deref());
-        let Some(observed) = observed else { return (Attempt::Succeeded, Duration::ZERO) };
-        let plan = self.controller.plan(observed, squall_server::faults::now());
+        let plan = self.controller.observe_and_plan(&self.caches, key, failure.as_deref());
+        let Some(plan) = plan else { return (Attempt::Succeeded, Duration::ZERO) };
         if let Some(after) = plan.requeue_after {
             self.queue.add_after(key.clone(), after);
         }
         if plan.actions.is_empty() {
             return (Attempt::Succeeded, plan.cooldown);
         }
-        let least = if lean::is_without_network_faults() { C::LEAN_COOLDOWN } else { Duration::ZERO };
+        let least = if lean::is_without_network_faults() { self.lean_cooldown } else { Duration::ZERO };
         (self.execute(key, plan.actions, revisions).await, plan.cooldown.max(least))
     }
 
@@ -181,7 +216,7 @@ impl<C: Controller> Runner<C> {
                 Ok(revision) => key_state.written.extend(key_state.uncertain.iter().map(|kind| (*kind, revision))),
                 Err(error) => {
                     tracing::debug!(
-                        controller = C::NAME,
+                        controller = self.name,
                         %key,
                         %error,
                         "failed to get the current revision after an uncertain write"
@@ -198,7 +233,7 @@ impl<C: Controller> Runner<C> {
     }
 
     async fn execute(&self, key: &Key, actions: Vec<Action>, revisions: Shown) -> Attempt {
-        tracing::debug!(controller = C::NAME, %key, actions = actions.len(), "executing plan");
+        tracing::debug!(controller = self.name, %key, actions = actions.len(), "executing plan");
         let mut kinds = BTreeSet::new();
         actions.iter().for_each(|action| action.collect_kinds(&mut kinds));
         let mut written = WrittenRevisions::new();
@@ -212,7 +247,7 @@ impl<C: Controller> Runner<C> {
         let failed = result.as_ref().err().filter(|error| !error.is(Reason::Conflict));
         let failure = failed.map(ToString::to_string);
         if let Some(failure) = &failure {
-            tracing::debug!(controller = C::NAME, %key, failure, "will retry");
+            tracing::debug!(controller = self.name, %key, failure, "will retry");
         }
         if !written.is_empty() || failure.is_some() {
             self.save_state(key, KeyState { written, failure, uncertain });
@@ -297,7 +332,10 @@ mod tests {
         let (recorder, _) = Recorder::new(client.clone(), "counting", "");
         let caches = Caches::new();
         let runner = Runner {
-            controller: Counting,
+            name: Counting::NAME,
+            lean_cooldown: Duration::ZERO,
+            schema_defined_kinds: Vec::new(),
+            controller: Box::new(Counting),
             caches: caches.clone(),
             queue: Queue::default(),
             executor: Executor::new(client, recorder),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
+use squall_collections::Order;
 use squall_proto::meta::v1::LabelSelector;
 
 use crate::field::{Errors, Path};
@@ -114,7 +115,7 @@ impl Display for Selector {
     /// The text form, sorted by key.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut requirements: Vec<&Requirement> = self.0.iter().collect();
-        requirements.sort_by(|a, b| a.key.cmp(&b.key));
+        requirements.order_by(|a, b| a.key.cmp(&b.key));
         for (index, requirement) in requirements.into_iter().enumerate() {
             if index > 0 {
                 f.write_str(",")?;

@@ -121,11 +121,19 @@ pub struct ParseError {
 }
 
 impl ParseError {
+    /// Only the text of an error passes through the type-erased deserializer. Each enclosing value may append its
+    /// position to that text, so the first position is the most exact. For an alias, this returns where it is used.
     fn of(error: &serde_saphyr::Error) -> Self {
-        let error = error.without_snippet();
-        let text = error.to_string();
-        let text = text.split(" at line ").next().unwrap_or_default().lines().next().unwrap_or_default().to_owned();
-        Self { position: error.location().map(|at| (at.line(), at.column())), text }
+        let text = error.without_snippet().to_string();
+        let position_after = |prefix: &str| {
+            text.match_indices(prefix).find_map(|(start, _)| Some((start, position(&text[start..][prefix.len()..])?)))
+        };
+        let first = position_after(" at line ");
+        let message = &text[..first.map_or(text.len(), |(start, _)| start)];
+        Self {
+            position: position_after("(used at line ").or(first).map(|(_, position)| position),
+            text: message.trim_end_matches(" (defined").lines().next().unwrap_or_default().to_owned(),
+        }
     }
 
     /// Formats the error with a file name, for example `hosts.yaml:3:5: unknown field`.
@@ -133,6 +141,14 @@ impl ParseError {
     pub fn in_file(&self, file: &str) -> String {
         format!("{file}:{}{self}", if self.position.is_some() { "" } else { " " })
     }
+}
+
+/// Parses the start of a text such as `3, column 5`.
+fn position(text: &str) -> Option<(u64, u64)> {
+    let is_other = |character: char| !character.is_ascii_digit();
+    let (line, rest) = text.split_at(text.find(is_other)?);
+    let column = rest.strip_prefix(", column ")?.split(is_other).next()?;
+    Some((line.parse().ok()?, column.parse().ok()?))
 }
 
 impl fmt::Display for ParseError {

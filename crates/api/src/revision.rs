@@ -2,6 +2,7 @@
 
 use std::borrow::Borrow;
 
+use squall_collections::Order;
 use squall_proto::apps::v1::{Deployment, ReplicaSet};
 use squall_proto::core::v1::PodTemplateSpec;
 
@@ -50,7 +51,7 @@ pub fn without_hash(template: &PodTemplateSpec) -> PodTemplateSpec {
 /// Sorts a Deployment's ReplicaSets by age and returns the index of the "new" ReplicaSet, as Kubernetes calls it. This
 /// is the oldest ReplicaSet whose template equals the Deployment's current template.
 pub fn find_new<S: Borrow<ReplicaSet>>(deployment: &Deployment, owned: &mut [S]) -> Option<usize> {
-    owned.sort_by_key(|set| {
+    owned.order_by_key(|set| {
         let meta = &set.borrow().metadata;
         (meta.creation_timestamp.seconds, meta.creation_timestamp.nanos, meta.name.clone())
     });

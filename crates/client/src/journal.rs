@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use squall_api::timing::later;
+use squall_collections::Order;
 use squall_journal::{Player, Step};
 use squall_proto::squall::admin::v1::admin_client::AdminClient;
 use squall_proto::squall::admin::v1::{JournalPiece, JournalRequest};
@@ -157,7 +158,7 @@ impl Journal {
             return Err(unreachable_error(&self.client.endpoints(), &self.last_status));
         }
         // Use a fixed order, regardless of which apiserver responded last.
-        channels.sort_by(|(one, _), (other, _)| one.cmp(other));
+        channels.order_by(|(one, _), (other, _)| one.cmp(other));
         let from = self.player.revision().unwrap_or(self.from);
         let mut admin = AdminClient::new(channels.swap_remove(index).1);
         let request = JournalRequest { from, follow: self.follows };

@@ -22,6 +22,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use rustix::fs::{FlockOperation, flock};
+use squall_collections::Order;
 use tokio::net::TcpSocket;
 
 use crate::addresses::{MAX_EVER_APISERVERS, MAX_NODES, Network};
@@ -74,7 +75,7 @@ impl Registry {
         let mut networks: Vec<Network> = Network::all().collect();
         fastrand::shuffle(&mut networks);
         // Only a few networks (the wide ones) have enough addresses for very many nodes, so take those last.
-        networks.sort_by_key(|network| network.is_wide());
+        networks.order_by_key(|network| network.is_wide());
         networks.retain(|network| nodes <= MAX_NODES || network.is_wide());
         for include_stopped in [false, true] {
             for network in &networks {

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use squall_api::{Kind, Object, manifest};
 use squall_client::{Encoding, Manifest, ResourceRef, files};
+use squall_collections::CollectMap;
 use squall_platform::is_simulated;
 use squall_platform::process::resolve;
 
@@ -32,7 +33,7 @@ impl Document {
     pub fn labels(&self) -> BTreeMap<String, String> {
         let labels = self.json.pointer("/metadata/labels").and_then(Value::as_object);
         let text = |(key, value): (&String, &Value)| Some((key.clone(), value.as_str()?.to_owned()));
-        labels.into_iter().flatten().filter_map(text).collect()
+        labels.into_iter().flatten().filter_map(text).collect_map()
     }
 
     pub fn collection(&self) -> ResourceRef {

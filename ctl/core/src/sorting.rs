@@ -6,6 +6,7 @@ use serde_json::Value;
 use squall_api::jsonpath::Path;
 use squall_api::resource::Quantity;
 use squall_api::{Object, quantity};
+use squall_collections::Order;
 
 use crate::failure::Failure;
 
@@ -31,7 +32,7 @@ pub fn sort(objects: &mut [Object], path: Option<&str>) -> Result<(), Failure> {
         Some(Value::String(text)) => Key::Text(text),
         Some(other) => Key::Text(other.to_string()),
     };
-    objects.sort_by_cached_key(rank);
+    objects.order_by_key(rank);
     Ok(())
 }
 

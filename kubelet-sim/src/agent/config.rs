@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use squall_api::config_source::{ConfigSource, config_sources};
 use squall_api::core::v1::{ConfigMap, Container, LocalObjectReference, Pod, Secret};
 use squall_client::{Api, Client, Error};
+use squall_collections::CollectMap;
 
 use crate::environment::EnvSources;
 use crate::lifecycle::StartError;
@@ -31,7 +32,7 @@ pub async fn contents(client: &Client, namespace: &str, container: &Container) -
     for name in secrets {
         if let Some(secret) = none_if_not_found(Api::<Secret>::new(client.clone(), namespace).get(name).await)? {
             let text = |(key, bytes): (String, Vec<u8>)| (key, String::from_utf8_lossy(&bytes).into_owned());
-            contents.secrets.insert(name.clone(), secret.data.into_iter().map(text).collect());
+            contents.secrets.insert(name.clone(), secret.data.into_iter().map(text).collect_map());
         }
     }
     Ok(contents)

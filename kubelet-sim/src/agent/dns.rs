@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use squall_api::core::v1::Service;
 use squall_api::discovery::v1::EndpointSlice;
+use squall_collections::CollectMap;
 use squall_proto::squall::cri::v1 as cri;
 
 use super::routes::slices_by_service;
@@ -52,7 +53,7 @@ fn endpoint_names(service: &Service, slice: &EndpointSlice) -> Vec<cri::HostName
             names.push(cri::HostName {
                 name: format!("{host}.{}.{}", service.metadata.name, service.metadata.namespace),
                 addresses: vec![address.clone()],
-                ports: ports.clone().collect(),
+                ports: ports.clone().collect_map(),
             });
         }
     }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use anyhow::Context;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{Stream, StreamExt};
+use squall_collections::Order;
 use squall_platform::net::TcpListener;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_input::Input as RuntimeInput;
@@ -187,7 +188,7 @@ fn find_container<'a>(
     let ContainerRef { namespace, pod, name, previous } = *target;
     let mut attempts: Vec<&cri::Container> =
         containers.iter().filter(|c| c.pod_namespace == namespace && c.pod_name == pod && c.name == name).collect();
-    attempts.sort_by_key(|container| (container.started_at, container.attempt));
+    attempts.order_by_key(|container| (container.started_at, container.attempt));
     let last = attempts.pop();
     match (previous, last) {
         (false, Some(last)) => Ok(last),

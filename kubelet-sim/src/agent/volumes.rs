@@ -11,6 +11,7 @@ use squall_api::core::v1::{ConfigMap, Container, Pod, Secret, ServiceAccount};
 use squall_api::kinds::SchemaDefinedObject;
 use squall_api::{Kind, Object, Resource};
 use squall_client::{Api, Client, Error, ResourceRef};
+use squall_collections::CollectMap;
 use squall_platform::task;
 use squall_sim_shell::network::node_hosts_file;
 use squall_sim_shell::volumes::bundle::{FilledBy, RealSettings};
@@ -154,7 +155,7 @@ impl Volumes {
         let files: Payload = files
             .into_iter()
             .filter_map(|(name, data)| Some((name.to_owned(), File { data: data?, mode: 0o644 })))
-            .collect();
+            .collect_map();
         if let Err(error) = self.write(move || writer::write(&dir, &files, now).map(drop)).await {
             tracing::warn!(%error, pod = pod.metadata.name, "could not write a token");
         }

@@ -6,6 +6,7 @@ use squall_api::core::v1::{Container, Pod, Probe};
 use squall_api::event_record::EventType;
 use squall_api::kinds::is_pod_terminal;
 use squall_api::metav1::v1::Time;
+use squall_collections::Order;
 use squall_proto::squall::cri::v1 as cri;
 use squall_server::Timing;
 
@@ -124,7 +125,7 @@ impl Views {
                 view.start_step = StartStep::Idle;
             }
         }
-        containers.sort_by_key(|container| container.attempt);
+        containers.order_by_key(|container| container.attempt);
         for container in containers {
             self.container_changed(pod, container);
         }

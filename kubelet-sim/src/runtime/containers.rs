@@ -9,6 +9,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use parking_lot::{Mutex, MutexGuard};
+use squall_collections::Order;
 use squall_platform::{task, time};
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
@@ -249,7 +250,7 @@ impl Containers {
         let state = self.state();
         let mut of_pod: Vec<&ContainerEntry> =
             state.containers.values().filter(|entry| entry.info.pod_uid == uid).collect();
-        of_pod.sort_by_key(|entry| entry.info.started_at);
+        of_pod.order_by_key(|entry| entry.info.started_at);
         let real = |entry: &ContainerEntry| {
             if let Backend::Real(real) = &entry.backend { Some((entry.info.name.clone(), real.clone())) } else { None }
         };

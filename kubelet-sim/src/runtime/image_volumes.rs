@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::{fs, io};
 
 use parking_lot::Mutex;
+use squall_collections::CollectMap;
 use squall_platform::task;
 use squall_proto::squall::cri::v1 as cri;
 use squall_sim_shell::volumes::bundle::normalize_path;
@@ -97,7 +98,7 @@ fn link(dir: &Path, contents: Contents) -> io::Result<()> {
             };
             // No volume has this name, because volume names have no dots.
             let target = dir.with_extension("files");
-            writer::replace(&target, &files.into_iter().map(file).collect::<Payload>())?;
+            writer::replace(&target, &files.into_iter().map(file).collect_map::<Payload>())?;
             target
         }
     };

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use squall_api::core::v1::{
     ConfigMap, DownwardApiVolumeFile, KeyToPath, Pod, Secret, ServiceAccountTokenProjection, Volume, VolumeProjection,
 };
+use squall_collections::CollectMap;
 use squall_sim_shell::volumes::bundle::normalize_path;
 
 use super::sources::{DEFAULT_TOKEN_SECONDS, Objects, Read, TokenSpec};
@@ -92,7 +93,7 @@ impl VolumeInputs<'_> {
         let contents = |map: &ConfigMap| -> BTreeMap<String, Vec<u8>> {
             let texts = map.data.iter().map(|(key, text)| (key.clone(), text.clone().into_bytes()));
             // Keys cannot collide, because Kubernetes allows each key in only one of `data` and `binaryData`.
-            map.binary_data.clone().into_iter().chain(texts).collect()
+            map.binary_data.clone().into_iter().chain(texts).collect_map()
         };
         let missing = |key: &str| format!("configmap references non-existent config key: {key}");
         selection.choose(
@@ -235,7 +236,7 @@ pub fn sub_payload(payload: &Payload, path: &str) -> Payload {
         let rest = name.strip_prefix(&path)?.strip_prefix('/')?;
         Some((rest.to_owned(), file.clone()))
     });
-    below.collect()
+    below.collect_map()
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ use squall_api::core::v1::{Pod, ResourceQuota};
 use squall_api::kinds::pod_spec::{Totals, without_overhead};
 use squall_api::quantity::{self, Milli, Quantity};
 use squall_api::{Error, Kind, Object};
+use squall_collections::CollectMap;
 
 use scope::covers;
 use usage::{Amounts, unspecified, usage};
@@ -40,7 +41,7 @@ pub fn charge(
         .keys()
         .map(|name| (name.clone(), amount_in(&after, name).minus(amount_in(&before, name))))
         .filter(|(_, delta)| delta.0 != 0)
-        .collect();
+        .collect_map();
     if deltas.is_empty() {
         return Ok(None);
     }
@@ -153,7 +154,7 @@ fn quantity_in(list: &BTreeMap<String, Quantity>, name: &str) -> Milli {
 /// Returns a pod's total requests and limits. As in Kubernetes' LimitRanger, the pod overhead is excluded.
 pub fn pod_totals(pod: &Pod) -> (BTreeMap<String, Quantity>, BTreeMap<String, Quantity>) {
     let to_quantities = |sum: Totals<'_>| {
-        sum.into_iter().map(|(name, amount)| (name.to_owned(), format_quantity(name, amount))).collect()
+        sum.into_iter().map(|(name, amount)| (name.to_owned(), format_quantity(name, amount))).collect_map()
     };
     let requests = without_overhead(&pod.spec, |resources| &resources.requests, &[]);
     (to_quantities(requests), to_quantities(without_overhead(&pod.spec, |resources| &resources.limits, &[])))

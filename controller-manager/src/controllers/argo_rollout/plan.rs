@@ -9,6 +9,7 @@ use squall_api::event_record::EventType;
 use squall_api::field::Errors;
 use squall_api::kinds::{CustomObject, Meta};
 use squall_api::{Object, timing};
+use squall_collections::Order;
 use squall_server::Timing;
 
 use super::draft::{Draft, event, update_status};
@@ -66,7 +67,7 @@ fn reconcile(
         return Ok(Plan::of(ownership));
     }
 
-    sets.sort_by_key(|set| (set.metadata.creation_timestamp.timestamp(), revision_of(&set.metadata)));
+    sets.order_by_key(|set| (set.metadata.creation_timestamp.timestamp(), revision_of(&set.metadata)));
     let built = revision::build(rollout.meta(), spec, status);
     let synced = |set| revision::synced(set, &sets, rollout.meta(), spec, status);
     let Some(new) = revision::find(&sets, &built) else {

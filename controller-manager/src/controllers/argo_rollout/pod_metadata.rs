@@ -3,6 +3,7 @@
 use serde_json::{Map, Value, json};
 use squall_api::meta::controller_of;
 use squall_api::metav1::v1::ObjectMeta;
+use squall_collections::CollectMap;
 
 use super::draft::Draft;
 use super::spec::PodMetadata;
@@ -49,7 +50,7 @@ fn patch(pod: &ObjectMeta, added: &PodMetadata, desired: &PodMetadata) -> Option
         [[&pod.labels, &added.labels, &desired.labels], [&pod.annotations, &added.annotations, &desired.annotations]]
             .map(|[actual, added, desired]| {
                 let wrong = added.keys().chain(desired.keys()).filter(|key| actual.get(*key) != desired.get(*key));
-                wrong.map(|key| (key.clone(), json!(desired.get(key)))).collect::<Map<_, _>>()
+                wrong.map(|key| (key.clone(), json!(desired.get(key)))).collect_map::<Map<_, _>>()
             });
     let is_needed = !labels.is_empty() || !annotations.is_empty();
     is_needed.then(|| json!({"metadata": {"labels": labels, "annotations": annotations}}))

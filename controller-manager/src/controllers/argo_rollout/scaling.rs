@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use squall_api::Object;
 use squall_api::kinds::Meta;
+use squall_collections::Order;
 
 use super::draft::Draft;
 use super::revision::{SCALE_DOWN_DEADLINE, hash_in, hash_of, revision_of, size_of};
@@ -48,7 +49,7 @@ fn abort_delay(draft: &Draft<'_>) -> Option<i32> {
 pub fn active_old(draft: &Draft<'_>) -> Vec<usize> {
     let mut old = draft.old();
     old.retain(|index| size_of(&draft.sets[*index]) > 0);
-    old.sort_by_key(|index| Reverse(revision_of(&draft.sets[*index].metadata)));
+    old.order_by_key(|index| Reverse(revision_of(&draft.sets[*index].metadata)));
     old
 }
 

@@ -10,6 +10,7 @@ use squall_api::Object;
 use squall_api::apps::v1::{Deployment, ReplicaSet};
 use squall_api::kinds::{CustomKind, CustomName, CustomObject};
 use squall_api::metav1::v1::Time;
+use squall_collections::Order;
 use squall_server::Timing;
 use squall_server::flags::TimingProfile;
 
@@ -155,7 +156,7 @@ impl Simulation {
                 let sets = &mut self.observed.replica_sets;
                 sets.retain(|other| other.metadata.name != name);
                 sets.push(Arc::new(set));
-                sets.sort_by_key(|set| version_of(set).to_owned());
+                sets.order_by_key(|set| version_of(set).to_owned());
             }
             Object::Service(service) => {
                 self.note(&name, &json!(hash_in(&service.spec.selector)));

@@ -21,6 +21,7 @@ use squall_api::batch::v1::{CronJob, Job};
 use squall_api::kinds::{Meta, OneKind};
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, meta};
+use squall_collections::Order;
 use squall_server::Timing;
 
 use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};
@@ -85,7 +86,7 @@ impl Controller for CronJobController {
             return None;
         }
         let mut jobs: Vec<Job> = caches.controlled_by_as(&cron_job.metadata.uid);
-        jobs.sort_by(|one, other| one.metadata.name.cmp(&other.metadata.name));
+        jobs.order_by(|one, other| one.metadata.name.cmp(&other.metadata.name));
         Some(Observed { taken_names: taken_names(caches, &cron_job), jobs, cron_job })
     }
 

@@ -8,6 +8,7 @@ use squall_api::batch::v1::{CronJob, CronJobStatus, Job};
 use squall_api::event_record::EventType::{self, Normal, Warning};
 use squall_api::metav1::v1::Time;
 use squall_api::schedule::Schedule;
+use squall_collections::Order;
 use squall_server::Timing;
 use squall_server::faults::mutants::Mutant;
 
@@ -189,7 +190,7 @@ fn surplus<'a>(all: &'a [Job], condition_type: &str, limit: i32) -> Vec<&'a Job>
         .collect();
     // As in Kubernetes, Jobs that never started sort last.
     let started = |job: &Job| job.status.start_time.map_or(Timestamp::MAX, |time| time.timestamp());
-    finished.sort_by_key(|job| (started(job), job.metadata.name.clone()));
+    finished.order_by_key(|job| (started(job), job.metadata.name.clone()));
     finished.truncate(finished.len().saturating_sub(usize::try_from(limit).unwrap_or(0)));
     finished
 }

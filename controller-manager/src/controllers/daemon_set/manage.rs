@@ -3,6 +3,8 @@
 
 use std::cmp::Reverse;
 
+use squall_collections::Order;
+
 use super::fit::Fit;
 use super::node_pods::{Changes, DaemonPod, Health, NodePods};
 
@@ -36,7 +38,7 @@ fn keep_one(node: &NodePods, allow_surge: bool, changes: &mut Changes) {
         changes.create.push(node.index);
     }
     // Prefer an available pod. Kubernetes keeps the oldest pod, even if only a newer pod is available.
-    running.sort_by_key(|pod| Reverse(pod.health == Health::Available));
+    running.order_by_key(|pod| Reverse(pod.health == Health::Available));
     if allow_surge {
         changes.delete.extend(surge_surplus(&running));
     } else {

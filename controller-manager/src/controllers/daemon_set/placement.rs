@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::is_pod_terminal;
 use squall_api::meta;
+use squall_collections::Order;
 use squall_server::Timing;
 use squall_server::faults::mutants::Mutant;
 
@@ -54,7 +55,7 @@ fn sorted_pods(observed: &Observed) -> Vec<(usize, &Pod)> {
     };
     let all = observed.pods.iter().enumerate().filter(|(_, pod)| is_counted(pod));
     let mut pods: Vec<(usize, &Pod)> = all.map(|(index, pod)| (index, pod.as_ref())).collect();
-    pods.sort_by_key(|(_, pod)| {
+    pods.order_by_key(|(_, pod)| {
         let created = pod.metadata.creation_timestamp;
         (pod.spec.node_name.is_empty(), created.seconds, created.nanos, &pod.metadata.name)
     });

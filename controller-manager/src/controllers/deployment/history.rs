@@ -3,6 +3,7 @@
 use squall_api::apps::v1::{Deployment, ReplicaSet};
 use squall_api::revision::revision;
 use squall_api::{Kind, kinds::Meta};
+use squall_collections::Order;
 
 use crate::runtime::Action;
 
@@ -15,7 +16,7 @@ pub fn prune(deployment: &Deployment, old: &[&ReplicaSet]) -> Vec<Action> {
     let mut candidates: Vec<&&ReplicaSet> =
         old.iter().filter(|set| set.metadata.deletion_timestamp.is_none()).collect();
     let excess = candidates.len().saturating_sub(usize::try_from(limit).unwrap_or(0));
-    candidates.sort_by_key(|set| (revision(set), set.metadata.creation_timestamp.seconds, set.metadata.name.clone()));
+    candidates.order_by_key(|set| (revision(set), set.metadata.creation_timestamp.seconds, set.metadata.name.clone()));
     let idle = |set: &&&&ReplicaSet| {
         set.spec.replicas == Some(0)
             && set.status.replicas == 0

@@ -9,6 +9,7 @@ use squall_api::counts::total;
 use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::labels::Selector;
 use squall_api::revision::{DESIRED, MAX_REPLICAS, REVISION, find_new};
+use squall_collections::Order;
 use squall_server::Timing;
 use squall_server::faults::mutants::Mutant;
 
@@ -296,7 +297,7 @@ impl Reconciliation<'_> {
         let total = total(active.iter().map(|index| size(&sets[*index])));
         // Sort by size, largest first. Among equal sizes, put the newer ReplicaSet first when scaling up, and the older
         // one first when scaling down.
-        active.sort_by_key(|index| {
+        active.order_by_key(|index| {
             let creation_order = i32::try_from(*index).unwrap_or(i32::MAX);
             (
                 Reverse(size(&sets[*index])),

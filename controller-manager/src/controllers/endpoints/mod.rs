@@ -9,6 +9,7 @@ use squall_api::Kind;
 use squall_api::core::v1::{EndpointAddress, EndpointPort, EndpointSubset, Endpoints, Pod, Service};
 use squall_api::kinds::{is_pod_ready, is_pod_terminal};
 use squall_api::labels::Selector;
+use squall_collections::Order;
 
 use super::endpoint_slice::members::{find_port, hostname, reference};
 use super::endpoint_slice::{affected_services, is_managed};
@@ -116,10 +117,10 @@ fn subsets(service: &Service, pods: &[Arc<Pod>]) -> (Vec<EndpointSubset>, bool) 
         !pod.status.pod_ip.is_empty() && !is_pod_terminal(pod) && (publish || pod.metadata.deletion_timestamp.is_none())
     };
     let mut serving: Vec<&Arc<Pod>> = pods.iter().filter(is_serving).collect();
-    serving.sort_by_key(|pod| (!is_pod_ready(pod), address_order(pod)));
+    serving.order_by_key(|pod| (!is_pod_ready(pod), address_order(pod)));
     let truncated = serving.len() > MAX_ADDRESSES;
     serving.truncate(MAX_ADDRESSES);
-    serving.sort_by_key(|pod| address_order(pod));
+    serving.order_by_key(|pod| address_order(pod));
     let mut subsets: BTreeMap<Vec<(String, i32)>, EndpointSubset> = BTreeMap::new();
     for pod in serving {
         let port = |port: &squall_api::core::v1::ServicePort| {

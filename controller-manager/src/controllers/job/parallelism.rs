@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::kinds::pod_condition;
+use squall_collections::Order;
 use squall_server::Timing;
 
 use super::backoff::Failures;
@@ -66,7 +67,7 @@ fn desired_active(snapshot: &Snapshot<'_>, active: usize) -> usize {
 /// remain, also returns those that have made the least progress.
 fn surplus<'a>(snapshot: &Snapshot<'_>, active: &[JobPod<'a>], desired: usize) -> Vec<JobPod<'a>> {
     let mut order = active.to_vec();
-    order.sort_by_cached_key(progress);
+    order.order_by_key(progress);
     let mut taken = BTreeSet::new();
     let mut needed = Vec::new();
     let mut surplus = Vec::new();

@@ -9,6 +9,7 @@ use jiff::Timestamp;
 use parking_lot::Mutex;
 use squall_api::core::v1::{Node, Pod, PodCondition};
 use squall_api::kinds::{is_pod_terminal, set_pod_condition};
+use squall_collections::Order;
 use squall_platform::time::Instant;
 use squall_server::Timing;
 
@@ -119,7 +120,7 @@ fn plan(observed: Observed, now: Timestamp) -> Vec<Action> {
     // pods.
     let is_evicted = |pod: &Pod| pod.status.phase == "Failed" && pod.status.reason == "Evicted";
     terminated
-        .sort_by_key(|pod| (!is_evicted(pod), pod.metadata.creation_timestamp.seconds, pod.metadata.name.clone()));
+        .order_by_key(|pod| (!is_evicted(pod), pod.metadata.creation_timestamp.seconds, pod.metadata.name.clone()));
     let surplus = terminated.len().saturating_sub(TERMINATED_POD_THRESHOLD);
     let orphaned = orphaned.iter().map(|(pod, reason)| delete(pod, Some(*reason), now));
     let actions: Vec<Action> =

@@ -7,13 +7,14 @@ use jiff::Timestamp;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::{is_pod_ready, pod_condition};
 use squall_api::metav1::v1::Time;
+use squall_collections::Order;
 
 const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
 
 /// Sorts pods so that the first pod is the first to delete. `related` holds the number of active pods of the same
 /// Deployment on each node.
 pub fn sort(pods: &mut [&Pod], related: &HashMap<String, usize>, now: Timestamp) {
-    pods.sort_by(|one, other| compare(one, other, related, now));
+    pods.order_by(|one, other| compare(one, other, related, now));
 }
 
 /// Compares two pods for deletion (Kubernetes: `ActivePodsWithRanks`).

@@ -28,6 +28,7 @@ use squall_api::core::v1::{Node, Pod};
 use squall_api::kinds::is_pod_terminal;
 use squall_api::kinds::pod_spec::spec_during_resize;
 use squall_api::policy::v1::PodDisruptionBudget;
+use squall_collections::Order;
 
 use super::persistent_volume::{cached, pods};
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
@@ -136,7 +137,7 @@ fn plan(observed: Observed, now: Timestamp) -> Plan {
         }
     }
     // As in Kubernetes, schedule by priority, then by creation time.
-    waiting.sort_by_key(|pod| {
+    waiting.order_by_key(|pod| {
         let created = pod.metadata.creation_timestamp;
         (i64::from(priority(pod)).saturating_neg(), created.seconds, created.nanos, pod.metadata.name.clone())
     });

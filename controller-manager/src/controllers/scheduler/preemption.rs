@@ -11,6 +11,7 @@ use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::kinds::{pod_condition, set_pod_condition};
 use squall_api::labels::Selector;
 use squall_api::policy::v1::PodDisruptionBudget;
+use squall_collections::Order;
 
 use super::fit::{Filter, num_feasible_nodes_to_find};
 use super::node_info::NodeInfo;
@@ -99,7 +100,7 @@ fn select_victims_on_node<'a>(
     if lower.is_empty() || !fits_with(node_infos, index, &remaining, pod_info, storage) {
         return None;
     }
-    lower.sort_by_key(|pod| (Reverse(priority(pod)), start_time(pod)));
+    lower.order_by_key(|pod| (Reverse(priority(pod)), start_time(pod)));
     let (protected, unprotected) = split_by_budget(&lower, budgets);
     let mut pods = Vec::new();
     let mut violations = 0_usize;
@@ -115,7 +116,7 @@ fn select_victims_on_node<'a>(
             violations = violations.saturating_add(usize::from(is_protected));
         }
     }
-    pods.sort_by_key(|pod| (Reverse(priority(pod)), start_time(pod)));
+    pods.order_by_key(|pod| (Reverse(priority(pod)), start_time(pod)));
     (!pods.is_empty()).then_some(Victims { node_index: index, pods, violations })
 }
 

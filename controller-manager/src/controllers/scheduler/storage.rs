@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use squall_api::core::v1::{Node, PersistentVolumeClaim, Pod};
+use squall_collections::Order;
 
 use crate::controllers::persistent_volume::annotations::{BIND_COMPLETED, SELECTED_NODE};
 use crate::controllers::persistent_volume::binding::with_claim_ref;
@@ -178,7 +179,7 @@ impl Storage {
     ) -> Option<Vec<(&'a PersistentVolumeClaim, VolumeSource<'a>)>> {
         let mut claims: Vec<&PersistentVolumeClaim> = delayed.iter().map(AsRef::as_ref).collect();
         // As in Kubernetes, match the smallest claims first, so that a small claim does not take the only large volume.
-        claims.sort_by_key(|claim| requested_size(claim));
+        claims.order_by_key(|claim| requested_size(claim));
         let mut taken: HashSet<&str> = HashSet::new();
         let mut sources = Vec::new();
         for claim in claims {

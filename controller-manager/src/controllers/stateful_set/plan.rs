@@ -7,6 +7,7 @@ use squall_api::apps::v1::{ControllerRevision, StatefulSet, StatefulSetStatus};
 use squall_api::controller_revision::template_of;
 use squall_api::core::v1::Pod;
 use squall_api::labels::Selector;
+use squall_collections::Order;
 use squall_server::Timing;
 use squall_server::faults::mutants::Mutant;
 
@@ -42,7 +43,7 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
         Some(Replica { ordinal, pod, wait: until_available(pod, ready_for, min_ready, now) })
     });
     let mut replicas: Vec<Replica<'_>> = replica.collect();
-    replicas.sort_by_key(|replica| replica.ordinal);
+    replicas.order_by_key(|replica| replica.ordinal);
     let actions = if set.metadata.deletion_timestamp.is_some() {
         // As in Kubernetes, only update the status. The pods are deleted with the StatefulSet, and a new revision would
         // delay the deletion.

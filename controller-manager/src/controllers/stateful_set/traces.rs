@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use squall_api::core::v1::{PersistentVolumeClaim, Pod};
 use squall_api::metav1::v1::Time;
+use squall_collections::Order;
 
 use super::simulation::Simulation;
 use crate::runtime::Action;
@@ -32,7 +33,7 @@ fn parallel(sim: &mut Simulation) {
 
 fn images(sim: &Simulation) -> String {
     let mut pods: Vec<&Pod> = sim.pods.iter().collect();
-    pods.sort_by_key(|pod| &pod.metadata.name);
+    pods.order_by_key(|pod| &pod.metadata.name);
     pods.iter().map(|pod| pod.spec.containers[0].image.as_str()).collect::<Vec<_>>().join(" ")
 }
 

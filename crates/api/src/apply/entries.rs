@@ -2,6 +2,7 @@
 //! equivalent is `managedfields/internal`.
 
 use serde_json::Value;
+use squall_collections::Order;
 use squall_proto::meta::v1::{FieldsV1, ManagedFieldsEntry, Time};
 
 use super::fields::FieldSet;
@@ -129,7 +130,7 @@ pub(super) fn parse_entries(entries: &[ManagedFieldsEntry]) -> Option<Vec<Owner>
 /// sorted oldest first.
 pub(super) fn to_entries(mut owners: Vec<Owner>) -> Vec<ManagedFieldsEntry> {
     owners.retain(|owner| !owner.fields.is_empty());
-    owners.sort_by_cached_key(|owner| (owner.entry.operation.clone(), age_key(owner)));
+    owners.order_by_key(|owner| (owner.entry.operation.clone(), age_key(owner)));
     let entry = |owner: Owner| ManagedFieldsEntry {
         fields_type: FIELDS_TYPE.to_owned(),
         fields_v1: Some(FieldsV1 { raw: owner.fields.to_value().to_string().into_bytes() }),
@@ -151,7 +152,7 @@ pub(super) fn cap_updaters(owners: Vec<Owner>) -> Vec<Owner> {
         return owners;
     }
     let (mut updaters, mut kept): (Vec<Owner>, Vec<Owner>) = owners.into_iter().partition(is_updater);
-    updaters.sort_by_cached_key(age_key);
+    updaters.order_by_key(age_key);
     for owner in updaters {
         let version = &owner.entry.api_version;
         let older = kept.iter_mut().find(|older| is_updater(older) && older.entry.api_version == *version);

@@ -1,5 +1,6 @@
 //! Describes Roles, ClusterRoles and their bindings.
 
+use squall_collections::Order;
 use squall_proto::meta::v1::ObjectMeta;
 use squall_proto::rbac::v1::{PolicyRule, RoleRef, Subject};
 
@@ -15,7 +16,7 @@ pub fn describe_role(layout: &mut Layout, meta: &ObjectMeta, rules: &[PolicyRule
     let single = access::break_down(rules).unwrap_or_else(|| rules.to_vec());
     let mut compact = access::compact(single);
     // Kubernetes sorts by the text of the rule, which starts with its verbs.
-    compact.sort_by_key(|rule| (rule.verbs.clone(), rule.api_groups.clone(), rule.resources.clone()));
+    compact.order_by_key(|rule| (rule.verbs.clone(), rule.api_groups.clone(), rule.resources.clone()));
     for rule in &compact {
         let list = |items: &[String]| format!("[{}]", items.join(" "));
         let urls = list(&rule.non_resource_urls);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use squall_collections::Order;
 use squall_proto::core::v1::{Container, ContainerPort, ContainerState, ContainerStatus, EnvVar};
 use squall_proto::resource::Quantity;
 
@@ -147,7 +148,7 @@ fn variable_text(variable: &EnvVar) -> String {
 fn describe_mounts(layout: &mut Layout, container: &Container) {
     layout.line(if container.volume_mounts.is_empty() { "    Mounts:\t<none>" } else { "    Mounts:" });
     let mut mounts: Vec<_> = container.volume_mounts.iter().collect();
-    mounts.sort_by(|one, other| one.mount_path.cmp(&other.mount_path));
+    mounts.order_by(|one, other| one.mount_path.cmp(&other.mount_path));
     for mount in mounts {
         let access = if mount.read_only { "ro" } else { "rw" };
         let part = if mount.sub_path.is_empty() { String::new() } else { format!(",path={:?}", mount.sub_path) };

@@ -1,6 +1,7 @@
 //! Describes the events of an object, oldest first.
 
 use jiff::Timestamp;
+use squall_collections::Order;
 use squall_proto::core::v1::Event;
 
 use super::layout::Layout;
@@ -16,7 +17,7 @@ pub fn describe(layout: &mut Layout, events: &[Event], now: Timestamp) {
     layout.line("  Type\tReason\tAge\tFrom\tMessage");
     layout.line("  ----\t------\t----\t----\t-------");
     let mut sorted: Vec<&Event> = events.iter().collect();
-    sorted.sort_by_key(|event| {
+    sorted.order_by_key(|event| {
         let last = last_seen(event);
         (last.seconds, last.nanos)
     });

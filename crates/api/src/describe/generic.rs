@@ -1,6 +1,7 @@
 //! Describes kinds without a dedicated layout, by listing every field with a readable label.
 
 use serde_json::{Map, Value};
+use squall_collections::CollectMap;
 
 use super::layout::Layout;
 use crate::kinds::Object;
@@ -24,7 +25,7 @@ pub fn describe(layout: &mut Layout, object: &Object) {
     layout.field("API Version", info.api_version());
     layout.field("Kind", info.kind);
     if let Value::Object(fields) = object.to_json() {
-        let fields = fields.into_iter().filter(|(name, _)| name != "apiVersion").collect();
+        let fields = fields.into_iter().filter(|(name, _)| name != "apiVersion").collect_map();
         describe_fields(layout, &fields, "", "");
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io::Write;
 
+use squall_collections::Order;
 use squall_proto::core::v1::Toleration;
 use squall_proto::meta::v1::{ObjectMeta, Time};
 use tabwriter::TabWriter;
@@ -79,7 +80,7 @@ impl Layout {
     /// Adds tolerations, one per line, sorted by key.
     pub fn tolerations(&mut self, label: &str, tolerations: &[Toleration]) {
         let mut sorted: Vec<&Toleration> = tolerations.iter().collect();
-        sorted.sort_by(|one, other| one.key.cmp(&other.key));
+        sorted.order_by(|one, other| one.key.cmp(&other.key));
         let lines: Vec<String> = sorted.into_iter().map(toleration_text).collect();
         self.list(label, &lines);
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use squall_collections::Order;
 use squall_proto::core::v1::{Node, Pod, ResourceRequirements};
 use squall_proto::resource::Quantity;
 
@@ -33,7 +34,7 @@ pub fn describe(layout: &mut Layout, node: &Node, related: &Related, now: Timest
     describe_amounts(layout, "Allocatable", &node.status.allocatable);
     describe_system(layout, node);
     let mut pods: Vec<&Pod> = related.pods.iter().filter(|pod| !is_pod_terminal(pod)).collect();
-    pods.sort_by(|one, other| {
+    pods.order_by(|one, other| {
         (&one.metadata.namespace, &one.metadata.name).cmp(&(&other.metadata.namespace, &other.metadata.name))
     });
     describe_pods(layout, node, &pods, now);

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
+use squall_collections::Order;
+
 use super::{Kind, Object, StatusUpdate, Version};
 
 /// A subresource of a kind.
@@ -68,7 +70,7 @@ impl Kind {
         if has_status {
             subresources.push(same_kind("status", UPDATE_VERBS));
         }
-        subresources.sort_by_key(|subresource| subresource.name);
+        subresources.order_by_key(|subresource| subresource.name);
         subresources
     }
 

@@ -1,6 +1,7 @@
 //! Generates the OpenAPI documents of custom resources: the schemas from their CRDs, plus the standard object fields.
 
 use serde_json::{Map, Value, json};
+use squall_collections::CollectMap;
 use squall_proto::apiextensions::v1::{CustomResourceDefinition, JsonSchemaProps};
 use squall_proto::schema::Message;
 
@@ -25,7 +26,7 @@ pub fn document(kinds: &[Custom<'_>]) -> Value {
         .into_iter()
         .filter(is_shared)
         .map(|m| (name_of(m), v3::schema(m)))
-        .collect();
+        .collect_map();
     let mut paths = Vec::new();
     for kind in kinds {
         paths.extend(kind.paths());

@@ -1,6 +1,7 @@
 //! Converts the OpenAPI 3 documents to one OpenAPI 2 (Swagger) document in JSON.
 
 use serde_json::{Map, Value, json};
+use squall_collections::CollectMap;
 
 use super::{TITLE, VERSION};
 
@@ -50,7 +51,7 @@ fn simplify(schema: &mut Map<String, Value>) {
 fn convert_schema(schema: &Value) -> Value {
     let Value::Object(fields) = schema else { return schema.clone() };
     let mut all: Map<String, Value> =
-        fields.iter().map(|(name, value)| (name.clone(), convert_nested(name, value))).collect();
+        fields.iter().map(|(name, value)| (name.clone(), convert_nested(name, value))).collect_map();
     simplify(&mut all);
     if let Some(reference) = all.get("$ref").and_then(Value::as_str) {
         let name = reference.trim_start_matches("#/components/schemas/").to_owned();
@@ -69,7 +70,7 @@ fn convert_schema(schema: &Value) -> Value {
 fn convert_nested(name: &str, value: &Value) -> Value {
     match (name, value) {
         ("properties", Value::Object(fields)) => {
-            fields.iter().map(|(name, field)| (name.clone(), convert_schema(field))).collect::<Map<_, _>>().into()
+            fields.iter().map(|(name, field)| (name.clone(), convert_schema(field))).collect_map::<Map<_, _>>().into()
         }
         ("items" | "additionalProperties", schema) => convert_schema(schema),
         ("allOf", Value::Array(schemas)) => schemas.iter().map(convert_schema).collect(),
@@ -121,8 +122,11 @@ fn operation(operation: &Value) -> Value {
         }
         new
     };
-    let responses: Map<String, Value> =
-        v3_responses.into_iter().flatten().map(|(code, v3_response)| (code.clone(), response(v3_response))).collect();
+    let responses: Map<String, Value> = v3_responses
+        .into_iter()
+        .flatten()
+        .map(|(code, v3_response)| (code.clone(), response(v3_response)))
+        .collect_map();
     fields.insert("responses".to_owned(), responses.into());
     Value::Object(fields)
 }

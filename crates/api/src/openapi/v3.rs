@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
+use squall_collections::CollectMap;
 use squall_proto::schema::Message;
 
 use super::definitions::{
@@ -25,8 +26,10 @@ pub fn groups() -> Vec<(GroupVersion, String)> {
 /// Builds the document of a group version.
 #[must_use]
 pub fn document(group_version: GroupVersion) -> Value {
-    let schemas =
-        required_messages(Some(group_version)).into_iter().map(|message| (name_of(message), schema(message))).collect();
+    let schemas = required_messages(Some(group_version))
+        .into_iter()
+        .map(|message| (name_of(message), schema(message)))
+        .collect_map();
     build(paths(group_version), schemas)
 }
 
@@ -34,7 +37,7 @@ pub fn document(group_version: GroupVersion) -> Value {
 pub(super) fn build(paths: Vec<Path>, schemas: Map<String, Value>) -> Value {
     let mut documented = Map::new();
     for path in paths {
-        let mut item = path.operations.iter().map(|o| (o.method.to_owned(), operation(o))).collect::<Map<_, _>>();
+        let mut item = path.operations.iter().map(|o| (o.method.to_owned(), operation(o))).collect_map::<Map<_, _>>();
         item.insert("parameters".to_owned(), path_parameters(&path));
         documented.insert(path.path, Value::Object(item));
     }
@@ -103,7 +106,7 @@ fn content(content: &Content) -> Option<Value> {
         Content::Patch => (&PATCH_MEDIA_TYPES, json!({"description": "A patch.", "type": "object"})),
         Content::Text => (&["*/*"], json!({"type": "string"})),
     };
-    Some(types.iter().map(|media_type| ((*media_type).to_owned(), json!({"schema": schema}))).collect())
+    Some(types.iter().map(|media_type| ((*media_type).to_owned(), json!({"schema": schema}))).collect_map())
 }
 
 /// The media types of objects.
@@ -132,7 +135,7 @@ pub(super) fn schema(message: &'static Message) -> Value {
     schema.insert("type".to_owned(), "object".into());
     let properties = properties(message);
     let required: Vec<&str> = properties.iter().filter(|p| p.is_required).map(|p| p.name).collect();
-    let mut described: Map<String, Value> = properties.iter().map(|p| (p.name.to_owned(), property(p))).collect();
+    let mut described: Map<String, Value> = properties.iter().map(|p| (p.name.to_owned(), property(p))).collect_map();
     if let Some(kind) = gvk_of(message) {
         described.insert("apiVersion".to_owned(), json!({"type": "string", "description": API_VERSION}));
         described.insert("kind".to_owned(), json!({"type": "string", "description": KIND}));

@@ -9,6 +9,7 @@
 use std::collections::{HashMap, HashSet};
 
 use serde_json::{Map, Value};
+use squall_collections::{CollectMap, Order};
 use squall_proto::schema::{Field, Kind, MESSAGES, Message, Shape};
 
 use super::Problem;
@@ -260,8 +261,8 @@ fn ordered(merged: Vec<Value>, order: &[Value], server: &[Value], list_merge: Li
         |positions: &HashMap<&Value, usize>, item: &Value| positions.get(identity(item, list_merge)?).copied();
     let (mut named, mut others): (Vec<Value>, Vec<Value>) =
         merged.into_iter().partition(|item| index_of(&order, item).is_some());
-    named.sort_by_key(|item| index_of(&order, item));
-    others.sort_by_key(|item| index_of(&server, item));
+    named.order_by_key(|item| index_of(&order, item));
+    others.order_by_key(|item| index_of(&server, item));
     let before = |left: &Value, right: &Value| match (index_of(&server, left), index_of(&server, right)) {
         (Some(left), Some(right)) => left < right,
         _ => false,
@@ -323,7 +324,7 @@ fn without_directives(value: Value) -> Value {
 
 fn clean_object(object: Object) -> Object {
     let kept = object.into_iter().filter(|(key, value)| !key.starts_with('$') && !value.is_null());
-    kept.map(|(key, value)| (key, without_directives(value))).collect()
+    kept.map(|(key, value)| (key, without_directives(value))).collect_map()
 }
 
 fn clean_list(list: Vec<Value>) -> Vec<Value> {

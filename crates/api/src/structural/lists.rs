@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
+use squall_collections::CollectMap;
 
 use super::{ListType, Schema};
 use crate::field::{Errors, Path};
@@ -44,7 +45,7 @@ fn check_map(items: &[Value], keys: &[String], path: &Path, errors: &mut Errors)
     }
     let identity = |item: &Value| -> Value {
         let of = |key: &String| Some((key.clone(), item.get(key)?.clone()));
-        Value::Object(keys.iter().filter_map(of).collect::<Map<_, _>>())
+        Value::Object(keys.iter().filter_map(of).collect_map::<Map<_, _>>())
     };
     let identities: Vec<Value> = items.iter().map(identity).collect();
     report_duplicates(&identities, path, errors);

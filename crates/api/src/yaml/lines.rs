@@ -7,14 +7,13 @@ use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor}
 use serde_json::Value;
 use serde_saphyr::{DuplicateKeyPolicy, Spanned};
 
-use super::{options, scalars};
+use super::{read_with, scalars};
 
 /// Returns the 1-based line of each field and item by its JSON pointer, such as `/spec/containers/0`. Returns an empty
 /// map if the text cannot be parsed.
 pub fn lines(text: &str) -> BTreeMap<String, u64> {
     let mut lines = BTreeMap::new();
-    let read = serde_saphyr::from_str_with_options(text, options(text, DuplicateKeyPolicy::LastWins));
-    if let Ok(tree) = read {
+    if let Ok(tree) = read_with(text, DuplicateKeyPolicy::LastWins) {
         collect(&tree, &mut String::new(), &mut lines);
     }
     lines

@@ -7,7 +7,8 @@ mod scalar_style;
 mod scalars;
 mod writer;
 
-use serde::de::DeserializeOwned;
+use erased_serde::Deserializer;
+use serde::de::{DeserializeOwned, Error};
 use serde_saphyr::{Budget, DuplicateKeyPolicy, Options};
 
 pub use lines::lines;
@@ -34,7 +35,27 @@ fn budget(text: &str) -> Budget {
     budget
 }
 
-/// Deserializes a document into a known type. Errors include their location.
+/// Deserializes a document into a known type. The text of an error includes its location.
 pub fn read<T: DeserializeOwned>(text: &str) -> Result<T, serde_saphyr::Error> {
-    serde_saphyr::from_str_with_options(text, options(text, DuplicateKeyPolicy::Error))
+    read_with(text, DuplicateKeyPolicy::Error)
+}
+
+fn read_with<T: DeserializeOwned>(text: &str, duplicate_keys: DuplicateKeyPolicy) -> Result<T, serde_saphyr::Error> {
+    let mut value = None;
+    with_deserializer(text, duplicate_keys, &mut |deserializer| {
+        value = Some(T::deserialize(deserializer)?);
+        Ok(())
+    })?;
+    value.ok_or_else(|| Error::custom("the document has no value"))
+}
+
+/// Calls `read` with a trait object, because the deserializer is large, and would be compiled again for each type.
+fn with_deserializer(
+    text: &str,
+    duplicate_keys: DuplicateKeyPolicy,
+    read: &mut dyn FnMut(&mut dyn Deserializer<'_>) -> erased_serde::Result<()>,
+) -> Result<(), serde_saphyr::Error> {
+    serde_saphyr::with_deserializer_from_str_with_options(text, options(text, duplicate_keys), |deserializer| {
+        read(&mut <dyn Deserializer>::erase(deserializer)).map_err(Error::custom)
+    })
 }

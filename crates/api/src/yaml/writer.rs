@@ -1,6 +1,7 @@
 //! Writes YAML like kubectl: lists are not indented below their keys, and long strings are folded.
 
 use serde_json::{Map, Value};
+use squall_collections::Order;
 
 use super::scalar_style::{ScalarStyle, escaped};
 use super::{order, whole_number};
@@ -69,7 +70,7 @@ impl Writer {
 
     fn fields(&mut self, fields: &Map<String, Value>, indent: usize, before: Before) {
         let mut fields: Vec<_> = fields.iter().collect();
-        fields.sort_by(|(first, _), (second, _)| order::compare(first, second));
+        fields.order_by(|(first, _), (second, _)| order::compare(first, second));
         let mut continues = before == Before::Dash;
         for (key, value) in fields {
             self.start_line(indent, std::mem::take(&mut continues));

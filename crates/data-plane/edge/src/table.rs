@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use squall_api::core::v1::Service;
+use squall_collections::Order;
 
 use crate::detect::detect;
 use crate::json::{self, list, text};
@@ -72,12 +73,12 @@ impl Table {
         let (mut route_objects, related): (Vec<&Value>, Vec<&Value>) =
             objects.iter().partition(|object| ["Ingress", "HTTPRoute", "GRPCRoute"].contains(&json::kind(object)));
         // Of two equally specific rules, the older wins.
-        route_objects.sort_by_key(|route| {
+        route_objects.order_by_key(|route| {
             (text(route, "/metadata/creationTimestamp"), json::namespace(route), json::name(route))
         });
         let mut builder = Builder { overrides, services, related, indexes: BTreeMap::new() };
         let mut routes = with_canaries(route_objects.into_iter().flat_map(|route| builder.routes(route)).collect());
-        routes.sort_by_key(|route| Reverse(route.rule.precedence()));
+        routes.order_by_key(|route| Reverse(route.rule.precedence()));
 
         let default_backend = overrides.default_backend.as_ref();
         let routed = default_backend.and_then(|backend| {
@@ -91,7 +92,7 @@ impl Table {
         let is_tcp = fallback.as_ref().is_some_and(|fallback| fallback.profile.layer == Layer::Tcp);
         let fallback = fallback.map(|fallback| builder.index(fallback));
         let mut destinations: Vec<(Destination, usize)> = builder.indexes.into_iter().collect();
-        destinations.sort_by_key(|(_, index)| *index);
+        destinations.order_by_key(|(_, index)| *index);
         let destinations = destinations.into_iter().map(|(destination, _)| destination).collect();
         Self { routes, destinations, fallback, is_tcp }
     }

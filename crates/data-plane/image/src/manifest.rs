@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
+use squall_collections::Order;
 
 use crate::config::ConfigBlob;
 use crate::digest::{self, Digest};
@@ -150,7 +151,7 @@ fn candidates<'a>(entries: &'a [Descriptor], architecture: &str) -> Vec<&'a Desc
             .is_none_or(|platform| platform.os == "linux" && go_name(&platform.architecture) == architecture)
     };
     let mut candidates: Vec<_> = entries.iter().filter(fits).collect();
-    candidates.sort_by_key(|entry| {
+    candidates.order_by_key(|entry| {
         let platform = entry.platform.as_ref();
         (platform.is_none(), platform.and_then(|platform| platform.variant.as_deref()))
     });

@@ -3,6 +3,7 @@
 //! [`squall_api::difference`] is for display only: it names list items by their keys, which no patch can address.
 
 use serde_json::{Value, json};
+use squall_collections::Order;
 
 use crate::pointer::{escape, segments};
 
@@ -56,7 +57,7 @@ pub fn json_patch(pointer: &str, old: &Value, new: &Value) -> Vec<Value> {
 pub fn changed_fields(old: &Value, new: &Value, pointer: &str) -> Vec<String> {
     let found = compare(Purpose::Report, pointer, old.pointer(pointer), new.pointer(pointer));
     let mut pointers: Vec<String> = found.into_iter().map(|difference| difference.pointer).collect();
-    pointers.sort_by_cached_key(|pointer| segments(pointer));
+    pointers.order_by_key(|pointer| segments(pointer));
     pointers
 }
 

@@ -8,6 +8,7 @@ use squall_api::core::v1::ConfigMap;
 use squall_checkers::agreement;
 use squall_client::{Api, WAIT_TIMEOUT, wait_for};
 use squall_cluster::{Cluster, Lifetime, Options, leaders, wait_until_ready};
+use squall_collections::Order;
 
 const NAME: &str = "failover";
 
@@ -47,6 +48,6 @@ pub async fn run(options: &Options, rounds: usize, mut on_progress: impl FnMut(S
         cluster.start(leader)?;
     }
     cluster.down()?;
-    first_write_ms.sort_by(f64::total_cmp);
+    first_write_ms.order_by(f64::total_cmp);
     Ok(Report { first_write_ms })
 }

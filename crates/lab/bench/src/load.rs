@@ -8,6 +8,7 @@ use hdrhistogram::Histogram;
 use serde::Serialize;
 use squall_api::timing::later;
 use squall_checkers::closed_loop::closed_loop;
+use squall_collections::Order;
 use tokio::time::Instant;
 
 /// The size and duration of the load.
@@ -129,7 +130,7 @@ pub async fn run<C: Client>(load: &Load, clients: Vec<C>, on_warmed_up: impl Asy
 /// Returns the median of `values`, or NaN if there are none.
 #[must_use]
 pub fn median(mut values: Vec<f64>) -> f64 {
-    values.sort_by(f64::total_cmp);
+    values.order_by(f64::total_cmp);
     values.get(values.len() / 2).copied().unwrap_or(f64::NAN)
 }
 

@@ -6,6 +6,7 @@ use anyhow::Context;
 use serde::Serialize;
 use squall_client::WAIT_TIMEOUT;
 use squall_cluster::{Cluster, Lifetime, MemberName, Options, ThreadTime, Usage, wait_until_ready};
+use squall_collections::Order;
 
 /// How long a cluster runs before it counts as idle.
 const SETTLE_TIME: Duration = Duration::from_secs(5);
@@ -70,8 +71,8 @@ pub async fn run(
         }
         cluster.down()?;
     }
-    ready_seconds.sort_by(f64::total_cmp);
-    ready_cpu_seconds.sort_by(f64::total_cmp);
+    ready_seconds.order_by(f64::total_cmp);
+    ready_cpu_seconds.order_by(f64::total_cmp);
     Ok(Report { ready_seconds, ready_cpu_seconds, idle_seconds, members })
 }
 

@@ -12,6 +12,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use squall_api::core::v1::ConfigMap;
 use squall_client::{Api, Client, Error, Reason};
+use squall_collections::Order;
 use squall_platform::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -158,9 +159,9 @@ impl OperationLog {
     /// Returns an error if a read returned a lower value than a read that finished before it started.
     fn check_monotonic(&self) -> Option<String> {
         let mut by_end: Vec<&Read> = self.reads.iter().collect();
-        by_end.sort_by_key(|read| read.ended);
+        by_end.order_by_key(|read| read.ended);
         let mut by_start: Vec<&Read> = self.reads.iter().collect();
-        by_start.sort_by_key(|read| read.started);
+        by_start.order_by_key(|read| read.started);
         let mut ended = by_end.into_iter().peekable();
         let mut highest = 0;
         for read in by_start {

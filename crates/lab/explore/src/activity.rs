@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use squall_collections::Order;
 use squall_lab::tap::Position;
 use squall_server::faults::taps::{Stage, Step};
 
@@ -25,7 +26,7 @@ pub fn describe(trace: &Trace) -> String {
 fn requests(trace: &Trace) -> Vec<String> {
     let steps = trace.unserved.iter().chain(&trace.entries).map(|entry| &entry.step);
     let mut done: Vec<&Step> = steps.filter(|step| step.stage() == Stage::Done).collect();
-    done.sort_by_key(|step| step.code < 400);
+    done.order_by_key(|step| step.code < 400);
     let all: Vec<String> = done.into_iter().filter_map(exchange).collect();
     let mut counts: BTreeMap<&String, usize> = BTreeMap::new();
     all.iter().for_each(|line| *counts.entry(line).or_default() += 1);

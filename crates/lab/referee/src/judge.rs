@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Serialize;
+use squall_collections::Order;
 
 use crate::history::{Author, History, World};
 use crate::invariants::{ALL, Invariant, Scope};
@@ -62,7 +63,7 @@ pub fn judge(revisions: RangeInclusive<u64>, history: &History) -> Judgement {
             message: finding.violation.to_string(),
         }));
     }
-    violations.sort_by_key(|violation| violation.revision);
+    violations.order_by_key(|violation| violation.revision);
     Judgement {
         revisions,
         changes: history.changes.len(),

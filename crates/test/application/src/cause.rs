@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
+use squall_collections::CollectMap;
 use squall_manifest_files::target::{Document, Target};
 use squall_objects::ObjectId;
 use squall_objects::pointer::escape;
@@ -105,7 +106,7 @@ impl Mixer<'_> {
                     let site = site.join(&format!("/{}", escape(name)));
                     Some((name.clone(), self.value(&site, old.get(name), new.get(name))?))
                 });
-                Some(Value::Object(fields.collect()))
+                Some(Value::Object(fields.collect_map()))
             }
             (Some(Value::String(old)), Some(Value::String(new))) if old.contains('\n') && new.contains('\n') => {
                 Some(self.text(site, old, new))

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 use squall_api::manifest;
+use squall_collections::CollectMap;
 
 /// In these kustomization fields, a new list item replaces an existing item of the same name.
 const NAMED_LISTS: [&str; 2] = ["images", "replicas"];
@@ -76,7 +77,7 @@ fn replace_by_name(mut list: Vec<Value>, added: &[Value]) -> Vec<Value> {
         let old = if index < list.len() { list.remove(index) } else { Value::Null };
         let fields = item.as_object().into_iter().flatten();
         let fields = fields.filter_map(|(key, new)| Some((key, if new == "*" { old.get(key)? } else { new }.clone())));
-        list.insert(index, fields.collect());
+        list.insert(index, fields.collect_map());
     }
     list
 }

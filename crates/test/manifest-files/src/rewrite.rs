@@ -10,6 +10,7 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Result, ensure};
 use similar::TextDiff;
+use squall_collections::Order;
 use squall_objects::escape::{is_invisible, octal, visible};
 use tempfile::NamedTempFile;
 
@@ -149,7 +150,7 @@ pub fn write(rewrites: &[Rewrite]) -> Result<()> {
         staged.push((&rewrite.file, rewrite.stage().with_context(context)?));
     }
     // New files come first, because the other files may refer to them.
-    staged.sort_by_key(|(file, _)| file.exists);
+    staged.order_by_key(|(file, _)| file.exists);
     for (file, temporary) in staged {
         let result = if file.exists { temporary.persist(&file.real) } else { temporary.persist_noclobber(&file.real) };
         result.map_err(|failure| failure.error).with_context(|| format!("replacing {}", file.name))?;

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use squall_collections::Order;
 use squall_lab::scenario::WorkloadKind;
 
 use super::custom::Custom;
@@ -56,7 +57,7 @@ pub fn collect(manifests: &mut Manifests, stated: &BTreeMap<String, Facts>) -> V
             (None, _) => {}
         }
     }
-    specs.sort_by_key(|spec| spec.object.document);
+    specs.order_by_key(|spec| spec.object.document);
     with_unique_titles(testable(manifests, specs))
 }
 

@@ -15,6 +15,7 @@ use std::time::{Duration, SystemTime};
 use anyhow::{Context as _, ensure};
 use ring::digest::{Context, SHA256, SHA256_OUTPUT_LEN};
 use rustix::fs::{Mode, OFlags};
+use squall_collections::Order;
 use squall_manifest_files::boundary::Boundary;
 
 /// The size limit of the cache. Beyond it, the least recently used entries are removed.
@@ -179,7 +180,7 @@ impl Cache {
                 files.push((metadata.modified()?, metadata.len().max(1).next_multiple_of(BLOCK_BYTES), entry.path()));
             }
         }
-        files.sort_unstable_by_key(|(modified, ..)| Reverse(*modified));
+        files.order_by_key(|(modified, ..)| Reverse(*modified));
         let mut total = 0_u64;
         for (_, bytes, path) in files {
             total = total.saturating_add(bytes);

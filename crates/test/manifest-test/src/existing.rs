@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use squall_collections::CollectMap;
 use squall_manifest_model::Model;
 
 use crate::check::Check;
@@ -64,7 +65,7 @@ fn old_findings(transition: &Transition<'_>, before: &[Behavior], after: &[Behav
     let mut findings = rules::find(old, before);
     // Also apply the upgrade rules to a redeploy of the old version. This finds problems that any upgrade would have,
     // such as a hook that always hangs.
-    let same = (0..old.workloads.len()).map(|index| (index, index)).collect();
+    let same = (0..old.workloads.len()).map(|index| (index, index)).collect_map();
     findings.extend(rules::of_transition(&Transition::new(old, old, transition.tool, same), before));
     // The placement of pods depends on their names, and every change alters those names. By chance, pods may share a
     // node in the new version but not in the old one. To avoid blaming the change for that, apply the rules again: to

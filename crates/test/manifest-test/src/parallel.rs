@@ -5,6 +5,8 @@ use std::sync::LazyLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::{iter, thread};
 
+use squall_collections::Order;
+
 /// The same stack size as the main thread's. Reading deeply nested manifests needs more than the default.
 const STACK_BYTES: usize = 8 << 20;
 
@@ -28,7 +30,7 @@ pub fn map<T: Sync, R: Send>(items: &[T], compute: impl Fn(&T) -> R + Sync) -> V
         }
         results
     });
-    results.sort_by_key(|(index, _)| *index);
+    results.order_by_key(|(index, _)| *index);
     results.into_iter().map(|(_, result)| result).collect()
 }
 

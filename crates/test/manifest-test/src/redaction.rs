@@ -4,6 +4,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use squall_collections::Order;
 use squall_lab::runner::Record;
 use squall_lab::runner::measurement::Measurements;
 use squall_manifest_files::quoted_input::REDACTED;
@@ -40,7 +41,7 @@ impl SecretValues {
             }
         }
         let mut values = Vec::from_iter(all);
-        values.sort_by_key(|value| Reverse(value.len()));
+        values.order_by_key(|value| Reverse(value.len()));
         Self(values)
     }
 

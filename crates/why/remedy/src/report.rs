@@ -2,6 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::Serialize;
+use squall_collections::Order;
 use squall_why::{Diagnosis, Target};
 
 use crate::candidate::CommandLine;
@@ -151,7 +152,7 @@ impl Report {
             verdict,
         });
         (self.rejected_fixes, self.fixes) = fixes.partition(|fix| matches!(fix.verdict, Verdict::Failed { .. }));
-        self.fixes.sort_by_key(|fix| !fix.is_verified() || fix.rollback);
+        self.fixes.order_by_key(|fix| !fix.is_verified() || fix.rollback);
         self.remedy = self.fixes.first().map(|fix| &fix.summary).or(self.advice.first()).cloned();
     }
 }

@@ -4,6 +4,7 @@ use std::fmt::{self, Display};
 use std::sync::Arc;
 
 use squall_api::Object;
+use squall_collections::Order;
 
 use crate::explanation::Explanation;
 use crate::masking::masked;
@@ -92,7 +93,7 @@ impl Survey {
                 None => groups.push(vec![diagnosis]),
             }
         }
-        groups.iter_mut().for_each(|group| group.sort_by_key(|found| std::cmp::Reverse(found.chain.len())));
+        groups.iter_mut().for_each(|group| group.order_by_key(|found| std::cmp::Reverse(found.chain.len())));
         groups
     }
 }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 use squall_api::kinds::CustomName;
 use squall_api::{Kind, Object};
+use squall_collections::Order;
 
 use crate::snapshot::Snapshot;
 
@@ -61,7 +62,7 @@ pub fn records<'a>(snapshot: &'a Snapshot, namespace: &str) -> Option<BTreeMap<&
             Some((name, Record { secret, revision: revision.parse().ok()?, status: "superseded", deployed: None }))
         });
         let mut revisions: Vec<_> = revisions.collect();
-        revisions.sort_by_key(|(_, record)| record.revision);
+        revisions.order_by_key(|(_, record)| record.revision);
         Some(BTreeMap::from_iter(revisions))
     };
     let mut records = newest("owner=helm")?;

@@ -13,6 +13,7 @@ use squall_api::core::v1::{Event, Node, Pod};
 use squall_api::kinds::last_seen;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, Object};
+use squall_collections::Order;
 
 use crate::profile::Profiler;
 use crate::remedy::Target;
@@ -246,7 +247,7 @@ impl Snapshot {
         let listing = self.listing(Kind::Event, &object.namespace, query);
         let mut events: Vec<&Event> =
             listing.into_iter().flat_map(|listing| listing.children(&object.uid)).filter_map(as_event).collect();
-        events.sort_by_key(|event| event_time(event));
+        events.order_by_key(|event| event_time(event));
         events.reverse();
         events
     }

@@ -7,6 +7,7 @@ use squall_api::batch::v1::{CronJob, Job};
 use squall_api::core::v1::PersistentVolumeClaim;
 use squall_api::kinds::OneKind;
 use squall_api::{Kind, Object, meta};
+use squall_collections::Order;
 
 use crate::snapshot::{Snapshot, as_pod};
 use crate::symptom::{claims_of, is_draining, is_node_ready};
@@ -77,7 +78,7 @@ pub fn built_in_objects<'a>(snapshot: &'a Snapshot, namespace: &str) -> Vec<&'a 
             _ => meta::controller_of(meta).is_none_or(|owner| !owners.contains(owner.uid.as_str())),
         }
     });
-    objects.sort_by_key(|object| object.kind().info().is_namespaced());
+    objects.order_by_key(|object| object.kind().info().is_namespaced());
     objects
 }
 

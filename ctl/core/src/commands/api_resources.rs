@@ -1,6 +1,7 @@
 //! `squall api-resources`: lists the resource types.
 
 use squall_api::Kind;
+use squall_collections::Order;
 
 use crate::cli::{ApiResourcesArgs, Global};
 use crate::context::Context;
@@ -24,7 +25,7 @@ pub async fn run(global: &Global, args: &ApiResourcesArgs) -> Result<(), Failure
         Kind::ALL.iter().copied().chain(served.map(|version| Kind::Custom(version.kind()))).collect();
     kinds.retain(|kind| args.api_group.as_ref().is_none_or(|group| kind.info().group == group));
     kinds.retain(|kind| args.namespaced.is_none_or(|namespaced| kind.info().is_namespaced() == namespaced));
-    kinds.sort_by_key(|kind| (kind.info().group, kind.info().plural));
+    kinds.order_by_key(|kind| (kind.info().group, kind.info().plural));
     let wide = match args.output.as_deref() {
         None => false,
         Some("wide") => true,

@@ -3,6 +3,7 @@
 use serde_json::json;
 use squall_api::access;
 use squall_client::{ResourceRef, Review};
+use squall_collections::Order;
 
 use crate::cli::{AuthCommand, CanIArgs, WhoamiArgs};
 use crate::context::Context;
@@ -46,7 +47,7 @@ async fn list(context: &Context) -> Result<(), Failure> {
     let rules = context.client.my_rules(&context.namespace).await?;
     let single = access::break_down(&rules).unwrap_or(rules);
     let mut rules = access::compact(single);
-    rules.sort_by_key(|rule| (rule.verbs.clone(), rule.api_groups.clone(), rule.resources.clone()));
+    rules.order_by_key(|rule| (rule.verbs.clone(), rule.api_groups.clone(), rule.resources.clone()));
     let list = |values: &[String]| format!("[{}]", values.join(" "));
     let head = ["Resources", "Non-Resource URLs", "Resource Names", "Verbs"].map(str::to_owned).to_vec();
     let rows = rules.iter().map(|rule| {

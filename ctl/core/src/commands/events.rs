@@ -6,6 +6,7 @@ use squall_api::core::v1::Event as HappenedEvent;
 use squall_api::kinds::{interval, last_seen};
 use squall_api::{Kind, Object};
 use squall_client::{Event, ResourceRef, Selection, Watch};
+use squall_collections::Order;
 
 use crate::cli::EventsArgs;
 use crate::context::Context;
@@ -38,7 +39,7 @@ pub async fn run(context: &Context, args: EventsArgs) -> Result<(), Failure> {
     let mut events: Vec<HappenedEvent> =
         objects.into_iter().filter_map(|object| HappenedEvent::try_from(object).ok()).collect();
     events.retain(|event| matches_types(event, &args));
-    events.sort_by_key(|event| last_seen(event).timestamp());
+    events.order_by_key(|event| last_seen(event).timestamp());
     if !format.is_table() {
         let objects: Vec<Object> = events.into_iter().map(Object::from).collect();
         return print_objects(&objects, PrintOptions::default(), &format);

@@ -8,6 +8,7 @@ use squall_api::core::v1::{Node, Pod};
 use squall_api::metrics::Metrics;
 use squall_api::quantity::{self, Milli};
 use squall_client::{Api, ResourceRef};
+use squall_collections::Order;
 
 use crate::cli::{SortResource, TopCommand, TopNodeArgs, TopPodArgs};
 use crate::context::Context;
@@ -98,7 +99,7 @@ fn row<'a>(cells: impl IntoIterator<Item = &'a str>) -> Vec<String> {
 type PodNodes = BTreeMap<(String, String), String>;
 
 fn pod_rows(mut metrics: Vec<Metrics>, args: &TopPodArgs, nodes: Option<&PodNodes>) -> Vec<Vec<String>> {
-    metrics.sort_by_cached_key(|item| {
+    metrics.order_by_key(|item| {
         let namespace = if args.sort_by.is_none() { item.metadata.namespace.clone() } else { String::new() };
         (namespace, sort_key(args.sort_by, usage(item)), item.metadata.name.clone())
     });
@@ -150,12 +151,12 @@ fn container_usage(metrics: &Metrics, by: Option<SortResource>) -> Vec<(&str, Am
         (container.name.as_str(), (amount(container.usage.get("cpu")), amount(container.usage.get("memory"))))
     });
     let mut containers: Vec<(&str, Amounts)> = containers.collect();
-    containers.sort_by_key(|(name, amounts)| (sort_key(by, *amounts), *name));
+    containers.order_by_key(|(name, amounts)| (sort_key(by, *amounts), *name));
     containers
 }
 
 fn node_rows(mut metrics: Vec<Metrics>, nodes: &[Node], args: &TopNodeArgs) -> Vec<Vec<String>> {
-    metrics.sort_by_cached_key(|item| (sort_key(args.sort_by, usage(item)), item.metadata.name.clone()));
+    metrics.order_by_key(|item| (sort_key(args.sort_by, usage(item)), item.metadata.name.clone()));
     let mut rows = Vec::new();
     if !args.no_headers {
         rows.push(row(["NAME", "CPU(cores)", "CPU(%)", "MEMORY(bytes)", "MEMORY(%)"]));

@@ -14,6 +14,12 @@ pub struct Live {
     last: Option<String>,
 }
 
+impl Default for Live {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
 impl Live {
     /// Creates a view on stderr, so that stdout stays free for results.
     pub fn new() -> Self {

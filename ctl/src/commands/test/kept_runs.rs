@@ -11,6 +11,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, SystemTime};
 
 use rustix::fs::{Mode, OFlags};
+use squall_collections::Order;
 use squall_ctl_core::output::line_error;
 use squall_manifest_test::report::visible;
 use tempfile::TempDir;
@@ -107,7 +108,7 @@ fn remove_old(parent: &Path, now: SystemTime) -> Vec<(PathBuf, io::Error)> {
         Ok(leftovers) => leftovers,
         Err(error) => return vec![(parent.to_owned(), error)],
     };
-    leftovers.sort_by_key(|leftover| Reverse(leftover.modified));
+    leftovers.order_by_key(|leftover| Reverse(leftover.modified));
     let (directories, copies): (Vec<_>, Vec<_>) = leftovers.iter().partition(|one| has_name(&one.path, RUNS_PREFIX));
     let mut failures = Vec::new();
     let mut earliest_start = now;

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use squall_collections::Order;
 use squall_platform::net::{TcpListener, TcpSocket, TcpStream};
 use squall_platform::task::{self, AbortHandle};
 use squall_proto::squall::cri::v1 as cri;
@@ -54,7 +55,7 @@ impl Table {
     fn order(&self, client: IpAddr) -> Vec<SocketAddr> {
         let mut order = self.backends.clone();
         if self.client_affinity {
-            order.sort_by_key(|backend| Reverse(rank(client, *backend)));
+            order.order_by_key(|backend| Reverse(rank(client, *backend)));
         } else {
             fastrand::shuffle(&mut order);
         }

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use rustix::thread::CapabilitySet;
+use squall_collections::CollectMap;
 use squall_proto::squall::cri::v1 as cri;
 use squall_sandbox::AvailableIds;
 use squall_sandbox::wire::{Identity, UserMapping};
@@ -168,7 +169,7 @@ pub fn default_variables(
     let listen_at = [("POD_IP", address.ip().to_string()), ("PORT", port.to_string())];
     let listen_at = listen_at.into_iter().filter(|_| matches!(spec.program, Program::Host(_)));
     let terminal = settings.tty.then(|| ("TERM", "xterm".to_owned()));
-    all.into_iter().chain(listen_at).chain(terminal).map(|(name, value)| (name.to_owned(), value)).collect()
+    all.into_iter().chain(listen_at).chain(terminal).map(|(name, value)| (name.to_owned(), value)).collect_map()
 }
 
 #[cfg(test)]

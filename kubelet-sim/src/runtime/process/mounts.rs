@@ -6,6 +6,7 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
+use squall_collections::Order;
 use squall_sandbox::volume_path;
 use squall_sandbox::wire::{GroupAccess, Volume};
 use squall_sim_shell::volumes::bundle::{Bundle, FilledBy, SERVICE_ACCOUNT_DIR, canonical_mount_path};
@@ -112,7 +113,7 @@ pub fn link_volumes(root: &Path, mut volumes: Vec<Volume>) -> io::Result<()> {
     fs::create_dir_all(root.join("run")).and_then(|()| fs::create_dir_all(root.join("var")))?;
     symlink("../run", root.join("var/run"))?;
     // Link the deepest volumes first. An outer volume is then skipped, because its path already exists.
-    volumes.sort_by_key(|volume| std::cmp::Reverse(volume.mount_path.len()));
+    volumes.order_by_key(|volume| std::cmp::Reverse(volume.mount_path.len()));
     for volume in volumes {
         let at = root.join(volume.mount_path.trim_start_matches('/'));
         // Joining an empty path would add a trailing slash, which is invalid if the volume is a single file.

@@ -7,6 +7,7 @@
 use std::io;
 use std::path::Path;
 
+use squall_collections::Order;
 use squall_image::Image;
 use squall_sandbox::wire::FileOwner;
 
@@ -55,7 +56,7 @@ impl Owners {
 
     fn select(mut candidates: Vec<Candidate>) -> Self {
         // Programs rarely write to their code, or to files deep in the tree.
-        candidates.sort_by_cached_key(|candidate| {
+        candidates.order_by_key(|candidate| {
             (is_code(&candidate.owner.path), candidate.owner.path.iter().count(), candidate.bytes)
         });
         let (mut essential, mut optional) = (ESSENTIAL, OPTIONAL);

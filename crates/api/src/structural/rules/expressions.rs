@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use serde::Serialize;
+use squall_collections::Order;
 use squall_proto::apiextensions::v1::{JsonSchemaProps, ValidationRule};
 
 use super::super::Schema;
@@ -181,7 +182,7 @@ impl Check<'_> {
         if self.cost <= TOTAL_COST_LIMIT {
             return;
         }
-        self.contributors.sort_by_key(|(cost, _)| Reverse(*cost));
+        self.contributors.order_by_key(|(cost, _)| Reverse(*cost));
         for (_, path) in self.contributors.iter().take(MAX_REPORTED_RULES) {
             let detail = "contributed to estimated rule cost total exceeding cost limit for entire OpenAPIv3 schema";
             self.errors.forbidden(path, detail);

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use squall_collections::Order;
 
 use super::directory::{
     BLOBS, Cache, IMAGES, ImageRecord, LOCK_FILE, NAMES, NameRecord, RECORD_FILE, Source, TMP, read_record,
@@ -58,7 +59,7 @@ impl Cache {
                 ..unnamed.clone()
             }));
         }
-        summaries.sort_by_cached_key(|summary| (summary.name.is_none(), summary.name.clone(), summary.id.clone()));
+        summaries.order_by_key(|summary| (summary.name.is_none(), summary.name.clone(), summary.id.clone()));
         Ok(summaries)
     }
 

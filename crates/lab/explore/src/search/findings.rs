@@ -2,6 +2,7 @@
 //! it.
 
 use futures_util::stream::{self, StreamExt, TryStreamExt};
+use squall_collections::Order;
 
 use super::attempts::{BASELINE_RUNS, record_baseline, run_once};
 use super::failure::Failure;
@@ -22,7 +23,7 @@ pub async fn findings(
     mut failures: Vec<Failure>,
     on_progress: ProgressCallback,
 ) -> anyhow::Result<Vec<Finding>> {
-    failures.sort_by_key(|failure| (failure.plan.is_some(), failure.phase, failure.plan.clone()));
+    failures.order_by_key(|failure| (failure.plan.is_some(), failure.phase, failure.plan.clone()));
     let mut groups: Vec<(Failure, Vec<String>)> = Vec::new();
     for failure in failures {
         match groups.iter_mut().find(|(first, _)| first.is_same_finding(&failure.violation)) {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use squall_collections::Order;
 use squall_lab::objects::{Change, State};
 use squall_lab::tap::name_pattern;
 
@@ -98,7 +99,7 @@ impl StateDiff {
                 found.push(Difference { object_name: key.object_name, mismatch });
             }
         }
-        found.sort_by_key(|difference| !matches!(difference.mismatch, Mismatch::Count { .. }));
+        found.order_by_key(|difference| !matches!(difference.mismatch, Mismatch::Count { .. }));
         found
     }
 

@@ -14,6 +14,7 @@ use parking_lot::{Mutex, MutexGuard};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_cluster::{ClientCommand, ClientProcess, Cluster, ProcessState};
+use squall_collections::CollectMap;
 use squall_platform::time::Instant;
 use squall_server::faults::taps::Askers;
 
@@ -198,7 +199,7 @@ impl Commands {
     pub fn exited(&self) -> BTreeMap<String, String> {
         let mut running = self.running();
         let exited = running.iter_mut().filter(|(_, command)| !command.is_alive());
-        exited.filter_map(|(name, command)| Some((name.clone(), command.exit_status()?.text.clone()))).collect()
+        exited.filter_map(|(name, command)| Some((name.clone(), command.exit_status()?.text.clone()))).collect_map()
     }
 
     /// Returns whether any command is running or will be restarted.

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+use squall_collections::Order;
 
 use super::Summary;
 use super::chart::{self, Chart};
@@ -339,7 +340,7 @@ fn logs(record: &Record) -> Markup {
             @let failed: Vec<_> = failures.filter(|failure| failure.pod_ip == Some(log.address)).collect();
             @let client_errors = failed.iter().take(MAX_LISTED).map(|failure| (failure.at, format!("» client error: {}", failure.error)));
             @let log_lines = log.lines.iter().skip(log.lines.len().saturating_sub(MAX_LISTED)).map(|line| (line.at, line.text.clone()));
-            @let lines = { let mut lines: Vec<_> = log_lines.chain(client_errors).collect(); lines.sort_by_key(|(at, _)| *at); lines };
+            @let lines = { let mut lines: Vec<_> = log_lines.chain(client_errors).collect(); lines.order_by_key(|(at, _)| *at); lines };
             details {
                 summary { (log.pod) ", " (log.container) ": " (failed.len()) " failed requests" }
                 pre { @for (at, text) in &lines { (format!("{:7.2} s  {text}\n", at.as_secs_f64())) } }

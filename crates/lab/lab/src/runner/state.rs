@@ -11,6 +11,7 @@ use squall_checkers::traffic::{Tally, Traffic};
 use squall_checkers::{Recorder, StateReader};
 use squall_client::Client;
 use squall_cluster::{CLIENTS, Cluster, TimingProfile, leaders};
+use squall_collections::Order;
 use squall_platform::time::Instant;
 use squall_referee::evidence::FaultRecord;
 use tokio::sync::{Mutex as AsyncMutex, Notify};
@@ -155,7 +156,7 @@ impl Runner {
     pub fn take_records(&self) -> (Vec<Note>, Vec<FaultRecord>) {
         let notes = std::mem::take(&mut *self.notes.lock());
         let mut faults = std::mem::take(&mut *self.faults.lock());
-        faults.sort_by_key(|fault| fault.from);
+        faults.order_by_key(|fault| fault.from);
         (notes, faults)
     }
 

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use squall_collections::Order;
+
 use super::outage::Outage;
 use super::request_cause::CauseFinder;
 use crate::evidence::{ArmRecord, FailedRequest, FaultRecord, Requests};
@@ -30,7 +32,7 @@ pub fn summary(requests: &Requests) -> String {
         causes.entry(&failure.attributed_to).or_default().push(failure);
     }
     let mut causes: Vec<_> = causes.into_iter().collect();
-    causes.sort_by_key(|(_, failures)| std::cmp::Reverse(failures.len()));
+    causes.order_by_key(|(_, failures)| std::cmp::Reverse(failures.len()));
     let all = requests.succeeded.values().sum::<usize>() + requests.failed;
     let listed = causes.iter().take(MAX_LISTED_CAUSES).filter_map(|(cause, failures)| {
         let first = failures.first()?;

@@ -12,6 +12,7 @@ use serde::Serialize;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::is_pod_ready;
 use squall_api::metav1::v1::ObjectMeta;
+use squall_collections::Order;
 
 use super::cause::{self, Span};
 use crate::evidence::{ArmRecord, FaultRecord};
@@ -105,7 +106,7 @@ pub fn dips(history: &History, arms: &[ArmRecord], faults: &[FaultRecord]) -> Ve
         Dip { attributed_to: cause::pod_loss_cause(arm, faults, Span::at(dip.from), &nodes), ..dip }
     });
     let mut dips: Vec<Dip> = attributed.collect();
-    dips.sort_by_key(|dip| dip.from);
+    dips.order_by_key(|dip| dip.from);
     dips
 }
 

@@ -33,6 +33,7 @@ pub use dips::Dip;
 pub use outage::Outage;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use squall_collections::Order;
 
 use crate::evidence::{
     ArmRecord, CheckerResults, CpuSample, DecidedBy, ExpectationResult, FaultRecord, Lane, LeaderRole, Problem,
@@ -304,7 +305,7 @@ impl Reasons<'_> {
             let text = format!("this machine was too busy: {busy}");
             self.all.insert(0, Reason { outcome: Outcome::Inconclusive, text });
         }
-        self.all.sort_by_key(|reason| std::cmp::Reverse(reason.outcome));
+        self.all.order_by_key(|reason| std::cmp::Reverse(reason.outcome));
         self.all
     }
 }

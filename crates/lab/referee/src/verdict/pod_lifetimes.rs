@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use squall_api::core::v1::Pod;
+use squall_collections::Order;
 
 use super::cause::Span;
 use crate::history::{ChangeType, History, Subject};
@@ -68,7 +69,7 @@ pub fn pod_lifetimes(history: &History, namespace: &str) -> Vec<PodLifetime> {
         }
     }
     let mut lifetimes: Vec<PodLifetime> = lifetimes.into_values().collect();
-    lifetimes.sort_by_key(|lifetime| lifetime.from);
+    lifetimes.order_by_key(|lifetime| lifetime.from);
     lifetimes
 }
 

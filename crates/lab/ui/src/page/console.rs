@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use maud::{Markup, html};
+use squall_collections::Order;
 
 use super::region::Region;
 use super::{Access, RenderContext, clock};
@@ -54,7 +55,7 @@ pub fn events(ctx: &RenderContext<'_>) -> Region {
         events.select_nth_unstable_by_key(MAX_EVENTS, |event| (Reverse(event.time), &event.about));
         events.truncate(MAX_EVENTS);
     }
-    events.sort_by_key(|event| (Reverse(event.time), &event.about));
+    events.order_by_key(|event| (Reverse(event.time), &event.about));
     let content = html! {
         @if events.is_empty() { p.soft { (ctx.text(["There are no events.", "이벤트가 없습니다."])) } }
         ol lang="en" {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use maud::{Markup, html};
 use squall_cluster::{ProcessState, Role};
+use squall_collections::Order;
 
 use super::RenderContext;
 use super::pods::{Labels, bar, cells, chip};
@@ -53,7 +54,7 @@ pub fn region(ctx: &RenderContext<'_>) -> Region {
     let view = ctx.view;
     let scale = Scale::of(ctx.view);
     let mut nodes: Vec<&Node> = view.nodes.values().collect();
-    nodes.sort_by_key(|node| sort_key(&node.name));
+    nodes.order_by_key(|node| sort_key(&node.name));
     if scale == Scale::Groups {
         return Region { id: "nodes", items: groups(ctx, &nodes) };
     }
@@ -85,7 +86,7 @@ fn render_pods(mut pods: Vec<&Pod>, scale: Scale, labels: &Labels, ctx: &RenderC
         return cells(&Counts::of(pods.into_iter()), &ctx.view.palette);
     }
     // Sort by age, so that a new pod does not move the others.
-    pods.sort_by_key(|pod| pod.created);
+    pods.order_by_key(|pod| pod.created);
     html! { div.pods { @for pod in pods { (chip(pod, labels, ctx)) } } }
 }
 

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::Write;
 
 use maud::{Markup, html};
+use squall_collections::Order;
 
 use super::pods::color_class;
 use super::region::Region;
@@ -154,7 +155,7 @@ fn reasons(period: &Period, language: Language) -> String {
 fn flags(marks: &[Mark], times: std::ops::Range<i64>, language: Language) -> Markup {
     let mut shown: Vec<&Mark> =
         marks.iter().filter(|mark| times.contains(&mark.time) && mark.kind != MarkKind::Failures).collect();
-    shown.sort_by_key(|mark| std::cmp::Reverse(mark.time));
+    shown.order_by_key(|mark| std::cmp::Reverse(mark.time));
     // The character positions that labels occupy in each row.
     let mut taken: [BTreeSet<i64>; LANES] = Default::default();
     let mut lane = |right: i64, label: &str| {

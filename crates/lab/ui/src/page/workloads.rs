@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
+use squall_collections::Order;
 
 use super::pods::{bar, color_class, square};
 use super::region::Region;
@@ -25,7 +26,7 @@ pub fn region(ctx: &RenderContext<'_>) -> Region {
     let mut all: Vec<_> = ctx.apps.iter().map(|app| (app, ctx.status_line(app))).collect();
     // Do not reorder a short list, so that nothing moves while the user clicks.
     if all.len() > COLLAPSE_THRESHOLD {
-        all.sort_by_key(|(_, status)| status.severity == Severity::Good);
+        all.order_by_key(|(_, status)| status.severity == Severity::Good);
     }
     let shown = all.iter().take(MAX_WORKLOADS).map(|(app, status)| {
         let is_brief = all.len() > COLLAPSE_THRESHOLD && status.severity == Severity::Good;
@@ -97,7 +98,7 @@ fn versions(app: &App<'_>, ctx: &RenderContext<'_>) -> Markup {
 /// Renders the pods of a StatefulSet in the order of their ordinals.
 fn ordinals(app: &App<'_>, ctx: &RenderContext<'_>) -> Markup {
     let mut pods = app.pods.clone();
-    pods.sort_by_key(|pod| pod.ordinal);
+    pods.order_by_key(|pod| pod.ordinal);
     html! { div.pods.small { @for pod in pods { (square(pod, ctx)) } } }
 }
 

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use crossterm::style::Color;
 use jiff::tz::TimeZone;
 use squall_cluster::{MemberReport, ProcessState, Role};
+use squall_collections::Order;
 
 use super::panel::{Line, Panel, Span, stacked};
 use crate::abbreviation::short_version;
@@ -152,7 +153,7 @@ fn nodes(view: &ClusterView) -> Vec<Line> {
 
 fn events(view: &ClusterView) -> Vec<Line> {
     let mut events: Vec<_> = view.events.values().collect();
-    events.sort_by_key(|event| Reverse(event.time));
+    events.order_by_key(|event| Reverse(event.time));
     let line = |event: &crate::view::Event| {
         let time = event.time.to_zoned_datetime(TimeZone::system()).strftime("%H:%M:%S").to_string();
         let colour = if event.is_warning { Color::DarkRed } else { Color::Reset };

@@ -19,6 +19,7 @@ use prost::Message;
 use squall_api::apps::v1 as apps;
 use squall_api::batch::v1 as batch;
 use squall_api::core::v1 as core;
+use squall_collections::Order;
 
 pub(crate) use app::App;
 pub use node::{Event, Node, Service};
@@ -129,7 +130,7 @@ impl ClusterView {
     #[must_use]
     pub fn sets_of(&self, owner: &str) -> Vec<&Set> {
         let mut sets: Vec<_> = self.sets.values().filter(|set| set.owner == owner).collect();
-        sets.sort_by_key(|set| (set.revision, &set.name));
+        sets.order_by_key(|set| (set.revision, &set.name));
         sets
     }
 

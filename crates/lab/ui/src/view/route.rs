@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
+use squall_collections::Order;
 use squall_edge::routes::{self, Canary, RouteKind};
 
 use super::ClusterView;
@@ -90,7 +91,7 @@ impl ClusterView {
                 main.shares.push(Share { weight: canary.weight, ..share.clone() });
             }
         }
-        routes.sort_by_key(|route| route.shares.len() == 1);
+        routes.order_by_key(|route| route.shares.len() == 1);
         routes
     }
 }

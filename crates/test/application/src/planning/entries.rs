@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 use squall_api::core::v1::ServicePort;
 use squall_api::labels::Labels;
+use squall_collections::CollectMap;
 use squall_edge::routes::BackendPort;
 use squall_manifest_model::{is_operational_port, items, text};
 use squall_objects::ObjectId;
@@ -181,5 +182,5 @@ fn istio_entry(site: Site, destination: &Value, release: &Release<'_>, hosts: &H
         return Err(Failure { weight, unreachable: Some(host.to_owned()), ..failure }.into());
     };
     let labels = found["labels"].as_object().into_iter().flatten();
-    Ok(Entry { subset: labels.map(|(key, value)| (key.clone(), text(value, "").to_owned())).collect(), ..entry })
+    Ok(Entry { subset: labels.map(|(key, value)| (key.clone(), text(value, "").to_owned())).collect_map(), ..entry })
 }

@@ -1,6 +1,7 @@
 //! Prepares the objects that have no pods, such as ConfigMaps, for the test cluster.
 
 use serde_json::{Map, Value, json};
+use squall_collections::CollectMap;
 use squall_manifest_files::deploy_order::{Operation, Stage};
 use squall_manifest_model::{Model, Object, ROLLOUT_HASH_LABEL, items, text};
 use squall_objects::ObjectId;
@@ -98,7 +99,7 @@ pub fn named(id: &ObjectId, mut fields: Value) -> Value {
 
 /// Returns a copy of `json` that has only the fields in `names`.
 pub fn pick(json: &Value, names: &[&str]) -> Value {
-    names.iter().filter_map(|name| Some((*name, json.get(name)?.clone()))).collect()
+    names.iter().filter_map(|name| Some((*name, json.get(name)?.clone()))).collect_map()
 }
 
 pub fn placeholders<'a>(keys: impl Iterator<Item = &'a str>) -> Value {

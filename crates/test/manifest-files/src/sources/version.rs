@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use futures_util::FutureExt;
 use serde_json::Value;
+use squall_collections::Order;
 use squall_objects::ObjectId;
 
 use super::git::Git;
@@ -301,7 +302,7 @@ impl Version {
 
     /// Returns the result in a stable order.
     pub fn finish(mut self, base: Option<Base>, workspace: Workspace) -> Discovery {
-        self.targets.sort_by(|left, right| left.name.cmp(&right.name));
+        self.targets.order_by(|left, right| left.name.cmp(&right.name));
         for target in &mut self.targets {
             let chart = if let Input::Chart(chart) = &target.input { Some(paths::absolute(&chart.path)) } else { None };
             let Some(mut names) = self.former_names.remove(&target.name) else { continue };
@@ -323,7 +324,7 @@ impl Version {
             }
         }
         self.skipped.extend(self.unrendered.into_values());
-        self.skipped.sort_by_cached_key(|it| (it.location.clone(), it.what.clone(), it.reason.clone()));
+        self.skipped.order_by_key(|it| (it.location.clone(), it.what.clone(), it.reason.clone()));
         Discovery { targets: self.targets, skipped: self.skipped, files: self.files, base, workspace }
     }
 }

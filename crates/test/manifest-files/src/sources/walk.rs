@@ -8,6 +8,7 @@ use std::rc::Rc;
 
 use anyhow::{Context, bail, ensure};
 use ignore::gitignore::Gitignore;
+use squall_collections::Order;
 
 use super::entry::Entry;
 use super::ignores::{Exclusions, gitignore_in, ignores_above, is_ignored};
@@ -286,7 +287,7 @@ impl Walker<'_> {
             self.entries <= MAX_ENTRIES,
             "found more than {MAX_ENTRIES} files and directories: name a subdirectory, or exclude some"
         );
-        entries.sort_by_cached_key(fs::DirEntry::file_name);
+        entries.order_by_key(fs::DirEntry::file_name);
         Ok(entries)
     }
 }

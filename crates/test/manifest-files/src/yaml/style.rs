@@ -1,6 +1,7 @@
 //! Writes new values in the style of an existing document.
 
 use serde_json::{Map, Value};
+use squall_collections::Order;
 use squall_objects::escape::is_invisible;
 
 use super::syntax::{Node, NodeKind, column};
@@ -135,7 +136,7 @@ fn literal(text: &str) -> Option<String> {
 
 fn ordered(fields: &Map<String, Value>) -> impl Iterator<Item = (&String, &Value)> {
     let mut fields: Vec<_> = fields.iter().collect();
-    fields.sort_by_key(|(name, _)| LEADING_FIELDS.iter().position(|leading| leading == name).unwrap_or(usize::MAX));
+    fields.order_by_key(|(name, _)| LEADING_FIELDS.iter().position(|leading| leading == name).unwrap_or(usize::MAX));
     fields.into_iter()
 }
 

@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use squall_api::core::v1::Node;
+use squall_collections::Order;
 
 use super::shape::{ClusterShape, HOSTNAME_LABEL, NodeGroup, NodeTaint, TestNode, ZONE_LABEL};
 
@@ -137,7 +138,7 @@ impl ClusterShape {
         let all = pools.iter().enumerate().flat_map(|(index, pool)| (0..pool.count).map(move |_| index));
         let mut chosen = if is_small { all.collect() } else { scale_down(pools, needs) };
         // The test of a node failure takes down the first node, so start with the node that the most workloads can use.
-        chosen.sort_by_key(|pool| (Reverse(needs.iter().filter(|need| need.contains(pool)).count()), *pool));
+        chosen.order_by_key(|pool| (Reverse(needs.iter().filter(|need| need.contains(pool)).count()), *pool));
         self.test_nodes = chosen.iter().map(|pool| pools[*pool].template.clone()).collect();
         // Some workloads can run in only one zone. Take down the zone with the most such workloads. In a tie, take the
         // zone with more test nodes.

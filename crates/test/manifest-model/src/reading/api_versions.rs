@@ -1,6 +1,7 @@
 //! Distinguishes removed or misspelled built-in kinds from custom kinds.
 
 use squall_api::{Kind, spelling};
+use squall_collections::Order;
 
 /// The API versions that Kubernetes has removed, with the minor version that removed each. The source is the
 /// "Deprecated API Migration Guide". `extensions/v1beta1` and `storage.k8s.io/v1beta1` were removed in stages; see
@@ -46,7 +47,7 @@ pub fn classify(api_version: &str, kind: &str, kubernetes_minor: Option<u32>) ->
     let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
     let served = Kind::ALL.iter().map(|kind| kind.info());
     let mut same_name: Vec<_> = served.clone().filter(|info| info.kind == kind).collect();
-    same_name.sort_by_key(|info| (info.group != group, std::cmp::Reverse(info.version)));
+    same_name.order_by_key(|info| (info.group != group, std::cmp::Reverse(info.version)));
     if let Some(minor) = removed_in(api_version, kind) {
         if kubernetes_minor.is_some_and(|cluster_minor| cluster_minor < minor) {
             return Unserved::Unknown;

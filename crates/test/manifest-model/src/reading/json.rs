@@ -4,6 +4,7 @@
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use squall_api::labels::Labels;
+use squall_collections::CollectMap;
 
 /// Returns the items of the list at a JSON pointer.
 pub fn items<'a>(value: &'a Value, pointer: &str) -> std::slice::Iter<'a, Value> {
@@ -24,5 +25,5 @@ pub fn field<T: DeserializeOwned + Default>(value: &Value, pointer: &str) -> T {
 /// Returns the mapping at `pointer`. Keeps only the entries with string values.
 pub fn string_map(value: &Value, pointer: &str) -> Labels {
     let entries = value.pointer(pointer).and_then(Value::as_object).into_iter().flatten();
-    entries.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect()
+    entries.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect_map()
 }

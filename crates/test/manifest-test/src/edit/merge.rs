@@ -1,6 +1,7 @@
 //! Merges JSON values as Helm merges the values of a chart.
 
 use serde_json::Value;
+use squall_collections::CollectMap;
 
 /// Merges `overrides` into a value as Helm does: mappings are merged, and everything else is replaced.
 pub fn merge(value: &mut Value, overrides: &Value) {
@@ -22,5 +23,5 @@ pub fn overlap(one: &Value, other: &Value) -> bool {
 pub fn merge_patch(old: &Value, new: &Value) -> Value {
     let (Value::Object(old_fields), Value::Object(new_fields)) = (old, new) else { return new.clone() };
     let changed = old_fields.keys().chain(new_fields.keys().filter(|name| !old_fields.contains_key(*name)));
-    changed.filter(|name| old[name] != new[name]).map(|name| (name, merge_patch(&old[name], &new[name]))).collect()
+    changed.filter(|name| old[name] != new[name]).map(|name| (name, merge_patch(&old[name], &new[name]))).collect_map()
 }

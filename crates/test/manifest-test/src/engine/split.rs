@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+use squall_collections::Order;
 use squall_manifest_model::Model;
 
 /// A wave is full once it has this many workloads. Smaller waves would leave CPUs idle, because each stage of the test
@@ -38,7 +39,7 @@ pub fn waves(sizes: &[usize]) -> Vec<usize> {
 /// work.
 fn shards(sizes: &[usize], total: u64) -> Vec<u64> {
     let mut order: Vec<usize> = (0..sizes.len()).collect();
-    order.sort_by_key(|index| Reverse(sizes[*index]));
+    order.order_by_key(|index| Reverse(sizes[*index]));
     let mut loads: BinaryHeap<Reverse<(usize, u64)>> =
         (0..total).take(sizes.len()).map(|shard| Reverse((0, shard))).collect();
     let mut shards = vec![0; sizes.len()];

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
+use squall_collections::Order;
 use squall_lab::runner::{ProgramLog, Record};
 use squall_lab::scenario::{ALL_NODES, Await, Condition, Protocol, Step};
 use squall_manifest_model::{Model, Workload};
@@ -102,7 +103,7 @@ fn jobs_of_upgrade<'a>(plan: &'a Plan, record: &'a Record) -> Vec<JobSteps<'a>> 
             }
         }
     }
-    jobs.sort_by_key(|job| job.wait.from);
+    jobs.order_by_key(|job| job.wait.from);
     jobs
 }
 
@@ -324,7 +325,7 @@ impl Reader<'_> {
 /// Returns the longest time in which every request failed. Requests are evenly spaced at `rate` per second.
 fn longest_outage(mut failures: Vec<&FailedRequest>, rate: u32) -> Duration {
     let interval = Duration::from_secs(1) / rate.max(1);
-    failures.sort_by_key(|failure| failure.at);
+    failures.order_by_key(|failure| failure.at);
     let series = failures.chunk_by(|earlier, later| later.at.saturating_sub(earlier.at) < interval * 3 / 2);
     let outages = series.filter_map(|series| {
         let length = interval * u32::try_from(series.len()).ok()?;
@@ -353,7 +354,7 @@ fn causes<'a>(
         cause.lost += 1;
     }
     let mut causes: Vec<Cause> = causes.into_values().collect();
-    causes.sort_by_key(|cause| std::cmp::Reverse(cause.lost));
+    causes.order_by_key(|cause| std::cmp::Reverse(cause.lost));
     causes
 }
 

@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use squall_api::kinds::{is_pod_active, is_pod_ready};
+use squall_collections::Order;
 use squall_referee::evidence::{CauseKind, FailedRequest};
 use squall_referee::history::{ChangeType, History, Subject};
 
@@ -86,7 +87,7 @@ impl Trace {
         }
         let mut pods = Vec::from_iter(pods.into_values());
         pods.retain(|pod| pod.phases.iter().all(|(at, phase)| *phase != Phase::Gone || *at > span.start));
-        pods.sort_by_key(|pod| pod.phases.first().map(|(at, _)| *at));
+        pods.order_by_key(|pod| pod.phases.first().map(|(at, _)| *at));
         // Each change gives an estimate of the run's start: the time of the write, minus the time into the run at which
         // it was recorded. A delay in recording makes an estimate too early, so use the latest one.
         let starts = history.changes.iter().filter_map(|change| {
@@ -119,7 +120,7 @@ impl Stream {
             LostRequest { at, cause: failure.cause_kind, revision: earlier.last().map_or(0, |change| change.revision) }
         };
         let mut failed = Vec::from_iter(failures.map(lost));
-        failed.sort_by_key(|request| request.at);
+        failed.order_by_key(|request| request.at);
         Self { client, succeeded, failed }
     }
 

@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use squall_api::core::v1::{Container, Probe};
+use squall_collections::Order;
 use squall_lab::runner::Backend;
 use squall_lab::runner::measurement::{Endpoint, Subject};
 use squall_lab::scenario::{Condition, Protocol, Status, Step, WorkloadKind};
@@ -57,7 +58,7 @@ impl MeasurementPlan {
             (0..real.workloads.len()).filter(|index| real.workloads[*index].runs_images).collect();
         // Measure data stores last. Measuring replaces the pod, and the new pod may lack data that other workloads
         // need.
-        workloads.sort_by_key(|index| real.workloads[*index].is_back_end);
+        workloads.order_by_key(|index| real.workloads[*index].is_back_end);
         let subjects: Vec<Subject> = workloads.iter().map(|index| subject(model, &real, *index)).collect();
         let longest = subjects.iter().map(|subject| subject.start_timeout).max()?;
         real.workloads.iter_mut().map(Workload::spec_mut).for_each(remove_delays);

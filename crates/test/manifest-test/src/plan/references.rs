@@ -6,6 +6,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use squall_api::core::v1::PodSpec;
 use squall_api::manifest;
+use squall_collections::CollectMap;
 use squall_objects::{ObjectId, Usage, pod_references};
 
 /// The kinds that matter only if pods run real code instead of simulated containers.
@@ -56,7 +57,8 @@ pub fn with_keys_if_empty(object: &Value, keys: &BTreeSet<String>) -> Value {
         .any(|field| object[field].as_object().is_some_and(|data| !data.is_empty()));
     if !has_data && !keys.is_empty() {
         let field = if object["kind"] == "Secret" { "stringData" } else { "data" };
-        object[field] = keys.iter().map(|key| (key.clone(), Value::from(PLACEHOLDER))).collect::<Map<_, _>>().into();
+        object[field] =
+            keys.iter().map(|key| (key.clone(), Value::from(PLACEHOLDER))).collect_map::<Map<_, _>>().into();
     }
     object
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use squall_api::manifest;
+use squall_collections::Order;
 use squall_lab::runner::measurement::FailedJob;
 use squall_lab::scenario::{Condition, JobCondition, JobState, Step};
 use squall_manifest_files::deploy_order::{Operation, Stage};
@@ -154,7 +155,7 @@ pub fn run(
 ) -> Vec<Step> {
     if tasks.len() > 1 && tasks.iter().all(|task| task.model.target.tool.is_helm() && task.is_awaited()) {
         let mut hooks = tasks.to_vec();
-        hooks.sort_by_key(|hook| hook.document.name());
+        hooks.order_by_key(|hook| hook.document.name());
         return (1..)
             .zip(hooks)
             .flat_map(|(number, hook)| run(&[hook], deployed, format!("{number}.{file}"), files))

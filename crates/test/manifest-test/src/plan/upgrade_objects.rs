@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
 use squall_api::labels::Selector;
+use squall_collections::Order;
 use squall_manifest_model::{Model, Shutdown, Workload, text};
 use squall_objects::ObjectId;
 
@@ -177,7 +178,7 @@ fn adapt(release: &Release<'_>, batch: &Batch, check: Check) -> Vec<Adapted> {
     }
     let origins = batch.workloads(model).map(|workload| release.of(workload).key.clone());
     objects.extend(workloads.into_iter().zip(origins).map(|(json, origin)| Adapted { json, origin }));
-    objects.sort_by_key(|object| release.get(&object.origin).map(|item| item.index));
+    objects.order_by_key(|object| release.get(&object.origin).map(|item| item.index));
     objects
 }
 

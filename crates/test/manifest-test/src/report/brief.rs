@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use anstyle::Style;
+use squall_collections::Order;
 
 use super::containers;
 use super::data::{EditReport, FindingReport, FindingStatus, FixReport, Report, Verdict};
@@ -153,7 +154,7 @@ fn diff(page: &mut Page, lines: impl IntoIterator<Item = impl AsRef<str>>) {
 fn existing_errors(page: &mut Page, report: &Report) {
     let is_existing = |it: &&FindingReport| it.status == FindingStatus::Existing && it.severity == Severity::Error;
     let mut errors = Vec::from_iter(report.findings.iter().filter(is_existing));
-    errors.sort_by_key(|finding| rank(finding));
+    errors.order_by_key(|finding| rank(finding));
     if !errors.is_empty() {
         remark(page, YELLOW, "EXISTING", &outline(errors, |_| true));
     }

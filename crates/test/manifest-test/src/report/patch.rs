@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
+use squall_collections::Order;
 use squall_manifest_files::change::{self, Change, unescape};
 use squall_manifest_files::inline_yaml::{quote_if_needed, to_inline_yaml};
 use squall_manifest_files::target::{Document, Target};
@@ -132,7 +133,7 @@ fn insert(patch: &mut Value, original: &Value, pointer: &str, value: Value) {
 /// Returns a mapping in block style, indented by `indentation` spaces.
 fn block(value: &Value, indentation: usize) -> String {
     let mut fields: Vec<(&String, &Value)> = value.as_object().into_iter().flatten().collect();
-    fields.sort_by_key(|(name, _)| {
+    fields.order_by_key(|(name, _)| {
         LEADING_FIELDS.iter().position(|leading| leading == name).unwrap_or(LEADING_FIELDS.len())
     });
     let spaces = " ".repeat(indentation);

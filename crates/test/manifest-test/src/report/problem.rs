@@ -6,6 +6,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use squall_collections::Order;
+
 use super::data::{FindingReport, Report};
 use crate::finding::Severity;
 use crate::rule::{Harm, Proof, Property};
@@ -23,7 +25,7 @@ pub struct Problem<'a> {
 /// Returns the problems that the user has not accepted: errors before advice, and the most harmful first.
 pub fn problems(report: &Report) -> Vec<Problem<'_>> {
     let mut open = Vec::from_iter(report.findings.iter().filter(|finding| finding.is_open()));
-    open.sort_by_key(|finding| rank(finding));
+    open.order_by_key(|finding| rank(finding));
     let mut by_workload: BTreeMap<_, Vec<&FindingReport>> = BTreeMap::new();
     for finding in open.iter().filter(|finding| finding.workload.is_some()) {
         by_workload.entry((&finding.target, &finding.workload, finding.severity)).or_default().push(finding);
@@ -46,7 +48,7 @@ pub fn problems(report: &Report) -> Vec<Problem<'_>> {
     };
     let mut problems: Vec<Problem<'_>> = Vec::new();
     let mut positions = BTreeMap::new();
-    open.sort_by_key(|finding| cause_of(finding).is_some());
+    open.order_by_key(|finding| cause_of(finding).is_some());
     for finding in open {
         let cause = cause_of(finding);
         let position = *positions.entry(identity(cause.unwrap_or(finding))).or_insert(problems.len());

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use squall_collections::Order;
+
 use super::containers;
 use super::data::{EditReport, FindingReport, FindingStatus, FixReport, Report};
 use super::problem::{Problem, problems};
@@ -87,7 +89,7 @@ impl<'a> Review<'a> {
         };
         let select = |is_selected: fn(&FindingReport) -> bool| {
             let mut entries: Vec<_> = report.findings.iter().filter(|one| is_selected(one)).map(entry).collect();
-            entries.sort_by_key(|entry| entry.finding.severity);
+            entries.order_by_key(|entry| entry.finding.severity);
             entries
         };
         Self {

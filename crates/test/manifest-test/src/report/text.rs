@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use squall_collections::Order;
+
 use super::containers;
 use super::data::{FindingReport, FindingStatus, FixReport, Report, WorkloadReport};
 use super::page::{Page, Terminal};
@@ -46,7 +48,7 @@ pub fn text(report: &Report, terminal: Terminal) -> String {
 fn findings(page: &mut Page, findings: &[&FindingReport]) {
     let headline = |finding: &FindingReport| format!("{}  {} [{}]", finding.label(), finding.headline(), finding.rule);
     let mut open = Vec::from_iter(findings.iter().filter(|finding| finding.is_open()));
-    open.sort_by_key(|finding| (finding.severity, finding.impact.harm));
+    open.order_by_key(|finding| (finding.severity, finding.impact.harm));
     for finding in &open {
         page.line("");
         page.sentence(&headline(finding), 4);
@@ -184,7 +186,7 @@ fn table(page: &mut Page, workload: &WorkloadReport) {
 
 fn one_line(workload: &WorkloadReport) -> String {
     let mut lossy: Vec<&Row> = workload.rows.iter().filter(|row| row.has_losses()).collect();
-    lossy.sort_by_key(|row| (!row.is_bad, std::cmp::Reverse(row.lost)));
+    lossy.order_by_key(|row| (!row.is_bad, std::cmp::Reverse(row.lost)));
     let describe = |row: &&Row| format!("{} {}", row.check, row.brief());
     let worst: Vec<String> = lossy.iter().take(MAX_CHECKS_ON_LINE).map(describe).collect();
     let checks = super::phrases::count(workload.rows.len(), "check");

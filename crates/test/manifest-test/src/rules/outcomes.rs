@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use squall_application::{Event, Failure, Outcome, Weight};
+use squall_collections::Order;
 
 use squall_manifest_model::Model;
 use squall_objects::ObjectId;
@@ -31,7 +32,7 @@ pub fn add(rules: &[Rule], model: &Model, failures: &[TracedFailure], findings: 
             Weight::Certain | Weight::IfNew | Weight::OnlyIf(_) => own.push((traced, finding(*rule, model, traced))),
         }
     }
-    own.sort_by_key(|(traced, finding)| (finding.severity, traced.is_evident, traced.failure.outcome));
+    own.order_by_key(|(traced, finding)| (finding.severity, traced.is_evident, traced.failure.outcome));
     let mut causes = BTreeSet::new();
     let mut added = Vec::new();
     for (traced, finding) in own {

@@ -22,6 +22,7 @@ use anyhow::Context as _;
 pub use applications::ApplicationRunner;
 use futures_util::stream::{self, StreamExt};
 pub use progress::{Progress, ProgressCallback, with_heartbeat};
+use squall_collections::Order;
 use squall_lab::report::Summary;
 use squall_lab::runner::measurement::{Measurements, Subject, measure};
 use squall_lab::runner::{Backend, Checkpoints};
@@ -138,7 +139,7 @@ impl<'a> Runner<'a> {
             if backend == Backend::Simulation {
                 // Start the slowest runs first: those that need a special kind of cluster. If they came last, most CPUs
                 // would be idle while they finish.
-                batches.sort_by_key(|(job, ..)| !job.setup.has_own_cluster(job.check));
+                batches.order_by_key(|(job, ..)| !job.setup.has_own_cluster(job.check));
             }
             let planned = parallel::map(&batches, |(job, batch, number)| plan(job, batch, *number, options));
             let runs = batches.into_iter().zip(planned).map(|((job, batch, number), planned)| async move {

@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use squall_collections::Order;
 use squall_manifest_files::deploy_order::{Cleanup, Operation, Phase, Stage};
 use squall_manifest_files::deploy_tool::{DeployTool, Program, Settings};
 use squall_objects::ObjectId;
@@ -113,7 +114,7 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
         let mut objects = self.stages.remove(&Stage::MAIN).unwrap_or_default();
         // Restore Helm's order, which is by kind. In `objects`, the documents that the chart renders only in an upgrade
         // come last. Move each of them to where its object is first defined.
-        objects.sort_by_cached_key(|item| {
+        objects.order_by_key(|item| {
             let definitions = self.release.definitions(&item.key);
             definitions.iter().find(|it| self.tool.stage(it) == Some(Stage::MAIN)).map(|it| it.index)
         });
@@ -161,7 +162,7 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
     fn helm_hooks(&mut self, phase: Phase) {
         let stages = self.stages.iter().filter(|(stage, _)| stage.phase == phase);
         let mut hooks = Vec::from_iter(stages.flat_map(|(stage, items)| items.iter().map(|item| (stage.wave, *item))));
-        hooks.sort_by_key(|(weight, hook)| (*weight, hook.name(), hook.is_task()));
+        hooks.order_by_key(|(weight, hook)| (*weight, hook.name(), hook.is_task()));
         let mut temporary = Vec::new();
         for (_, hook) in hooks {
             let stays = self.cluster.objects.contains_key(&hook.key) && !self.tool.always_recreates(hook);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use squall_collections::CollectMap;
 use squall_manifest_files::target::{OtherVersion, Target};
 use squall_manifest_model::{Context, Model, Upgrade, Workload, repository_name};
 use squall_objects::ObjectId;
@@ -65,7 +66,7 @@ fn paired(model: &Model, context: &Context) -> Option<Upgrade> {
     let mut other = Model::new(Target::clone(target), context);
     let predecessors: BTreeMap<usize, usize> = match version {
         OtherVersion::Next(_) if other.workloads.len() != model.workloads.len() => return None,
-        OtherVersion::Next(_) => (0..model.workloads.len()).map(|index| (index, index)).collect(),
+        OtherVersion::Next(_) => (0..model.workloads.len()).map(|index| (index, index)).collect_map(),
         OtherVersion::Previous(_) | OtherVersion::Running(_) => {
             predecessors(&Release::new(&other), &Release::new(model))
         }

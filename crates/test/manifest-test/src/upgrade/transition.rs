@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
+use squall_collections::CollectMap;
 use squall_manifest_files::deploy_order::{Operation, Stage};
 use squall_manifest_files::deploy_tool::{DeployTool, Program, Settings};
 use squall_manifest_files::target::{Disposal, OtherVersion};
@@ -66,7 +67,7 @@ impl<'a> Transition<'a> {
 
     /// Returns the rollback.
     pub fn reversed(&self) -> Self {
-        let predecessors = self.predecessors.iter().map(|(new, old)| (*old, *new)).collect();
+        let predecessors = self.predecessors.iter().map(|(new, old)| (*old, *new)).collect_map();
         let deploy = self.after_upgrade_to(&self.new).deploy(Operation::Rollback, &self.old);
         let (old, new) = (Release::new(self.new.model), Release::new(self.old.model));
         Self { old, new, tool: self.tool, is_version_bump: self.is_version_bump, predecessors, deploy }

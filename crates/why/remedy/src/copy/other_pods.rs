@@ -10,6 +10,7 @@ use squall_api::kinds::{OneKind, is_pod_terminal};
 use squall_api::labels::Selector;
 use squall_api::quantity::{self, Milli, Quantity};
 use squall_api::{Kind, Object};
+use squall_collections::CollectMap;
 
 use crate::objects::{claims, containers, described_pod};
 
@@ -75,7 +76,7 @@ fn to_quantity(amount: Milli) -> Quantity {
 
 fn aggregate(index: usize, node: String, priority: i32, requests: BTreeMap<String, Milli>) -> Pod {
     let mut container = Container { name: "total".to_owned(), image: "none".to_owned(), ..Container::default() };
-    container.resources.requests = requests.into_iter().map(|(name, amount)| (name, to_quantity(amount))).collect();
+    container.resources.requests = requests.into_iter().map(|(name, amount)| (name, to_quantity(amount))).collect_map();
     container.resources.limits = container.resources.requests.clone();
     let mut pod = Pod::default();
     pod.metadata.name = format!("other-pods-{index}");

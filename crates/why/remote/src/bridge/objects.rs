@@ -13,7 +13,7 @@ use tonic::Status;
 use crate::transport::from_status;
 
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
-/// The limit for a path with its query. `kube` panics if a whole URL exceeds 64 KiB.
+/// The limit for a path with its query. The `http` crate rejects a whole URL above 64 KiB.
 const MAX_PATH_BYTES: usize = 48 << 10;
 /// The limit for an error message, which must fit into the headers of a gRPC response.
 const MAX_MESSAGE_BYTES: usize = 2 << 10;

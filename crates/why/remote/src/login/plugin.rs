@@ -8,6 +8,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use squall_api::manifest;
+use squall_collections::CollectMap;
 use squall_kubeconfig::{InteractiveMode, LoginPlugin, Target};
 use tokio::io::AsyncReadExt;
 use tokio::process::Command;
@@ -85,7 +86,7 @@ fn cluster_info(target: &Target) -> anyhow::Result<Value> {
         ("tls-server-name", json!(cluster.tls_server_name)),
         ("config", json!(target.extension(CLUSTER_EXTENSION))),
     ];
-    Ok(fields.into_iter().filter(|(_, value)| !value.is_null()).collect())
+    Ok(fields.into_iter().filter(|(_, value)| !value.is_null()).collect_map())
 }
 
 /// Parses an `ExecCredential`. The errors do not quote the output, because it may contain credentials.

@@ -7,6 +7,7 @@
 use serde_json::{Value, json};
 use squall_api::core::v1::{Pod, Service};
 use squall_api::{Kind, Object};
+use squall_collections::Order;
 use squall_network_policy::{Blocked, Peer, PodView, Policy, blocks_egress, blocks_ingress};
 use squall_objects::hosts::Hosts;
 
@@ -111,7 +112,7 @@ fn awaited(workload: &Workload<'_>, pod: &Pod, own: &Finding) -> Option<Finding>
     scripted.retain(|address| is_waiting || !names_host || logged.iter().any(|other| other.host == address.host));
     let mut all: Vec<Address> = logged.into_iter().chain(scripted).chain(configured).collect();
     all.retain(|it| it.is_certain || caller.hosts.find(&it.host, namespace).is_some());
-    all.sort_by_key(|address| address.port.is_none());
+    all.order_by_key(|address| address.port.is_none());
     let fails_lookup = lines.iter().any(|line| mentions(line, &LOOKUP_FAILURES));
     let uses_names = fails_lookup || all.iter().any(|it| it.host.starts_with(char::is_alphabetic));
     (uses_names.then(|| caller.blocked_lookup()).flatten())

@@ -4,6 +4,7 @@
 use squall_api::core::v1::{Namespace, PersistentVolumeClaim};
 use squall_api::kinds::{NAMESPACE_CONTENT, OneKind, is_pod_terminal};
 use squall_api::{Kind, Object};
+use squall_collections::Order;
 
 use super::finding::Finding;
 use super::graph::{self, MAX_FOLLOWED};
@@ -78,7 +79,7 @@ pub fn remaining(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
 }
 
 fn worst_remaining(snapshot: &Snapshot, mut objects: Vec<&Object>) -> Option<Finding> {
-    objects.sort_by_key(|object| object.meta().finalizers.is_empty());
+    objects.order_by_key(|object| object.meta().finalizers.is_empty());
     graph::worst(objects.into_iter().take(MAX_FOLLOWED).filter_map(|object| remaining(snapshot, object)))
 }
 

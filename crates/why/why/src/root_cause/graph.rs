@@ -7,6 +7,7 @@
 use std::cmp::Reverse;
 
 use squall_api::{Kind, Object};
+use squall_collections::Order;
 
 use super::finding::{Finding, MAX_OTHER_CAUSES};
 use super::{dispatch, service};
@@ -73,7 +74,7 @@ pub fn enter(snapshot: &Snapshot, target: Target, diagnose: impl FnOnce() -> Opt
 /// `other_causes`.
 pub fn worst(blockers: impl IntoIterator<Item = Finding>) -> Option<Finding> {
     let mut blockers: Vec<Finding> = blockers.into_iter().collect();
-    blockers.sort_by_key(|found| Reverse((found.is_fault(), found.outlook == Outlook::Stuck)));
+    blockers.order_by_key(|found| Reverse((found.is_fault(), found.outlook == Outlook::Stuck)));
     let mut blockers = blockers.into_iter();
     let mut worst = blockers.next()?;
     let causes = |other: Finding| {

@@ -4,6 +4,7 @@ use squall_api::Object;
 use squall_api::batch::v1::{CronJob, Job};
 use squall_api::core::v1::{ContainerStatus, Pod};
 use squall_api::kinds::{OneKind, is_pod_terminal};
+use squall_collections::Order;
 
 use super::finding::Finding;
 use super::graph::{self, MAX_FOLLOWED};
@@ -51,7 +52,7 @@ pub fn diagnose(workload: &Workload<'_>, job: &Job, own: Finding) -> Finding {
         return queued(snapshot, object).unwrap_or(own);
     }
     let mut pods: Vec<&Pod> = workload.pods().filter(|pod| !is_pod_terminal(pod)).collect();
-    pods.sort_by_key(|pod| std::cmp::Reverse(urgency(pod)));
+    pods.order_by_key(|pod| std::cmp::Reverse(urgency(pod)));
     let waiting = pods.into_iter().take(3).map(|pod| pod::diagnose(workload, pod));
     if let Some(cause) = graph::worst(waiting) {
         // If a retry has only just started, report the failure of the previous pod instead.
@@ -166,7 +167,7 @@ pub fn of_cron_job(snapshot: &Snapshot, object: &Object, cron_job: &CronJob, own
         return stale;
     }
     let mut jobs = snapshot.owned(Job::kind(), object.meta(), "").unwrap_or_default();
-    jobs.sort_by_key(|job| std::cmp::Reverse(job.meta().creation_timestamp.seconds));
+    jobs.order_by_key(|job| std::cmp::Reverse(job.meta().creation_timestamp.seconds));
     let is_active = |job: &Object| cron_job.status.active.iter().any(|active| active.uid == job.meta().uid);
     let current = jobs.iter().enumerate().filter(|(index, job)| *index == 0 || is_active(job)).take(MAX_FOLLOWED);
     let cause = graph::worst(current.filter_map(|(_, job)| graph::blocker(snapshot, job)));

@@ -3,6 +3,7 @@
 use squall_api::core::v1::{Event, Pod};
 use squall_api::kinds::{is_pod_ready, is_pod_terminal};
 use squall_api::{Kind, Object};
+use squall_collections::Order;
 
 use super::finding::Finding;
 use super::graph::{self, MAX_FOLLOWED};
@@ -71,7 +72,7 @@ pub fn in_namespace(snapshot: &Snapshot, namespace: &str) -> Vec<Link> {
     let mut events: Vec<&Event> =
         snapshot.list(Kind::Event, namespace).into_iter().flatten().filter_map(as_event).collect();
     events.retain(|it| it.r#type == "Warning" && snapshot.seconds_since(event_time(it)) < RECENT_SECONDS);
-    events.sort_by_key(|it| std::cmp::Reverse(event_time(it)));
+    events.order_by_key(|it| std::cmp::Reverse(event_time(it)));
     let warnings = events.into_iter().filter_map(|event| unresolved_warning(snapshot, event));
     let tasks = snapshot.all("pods", namespace).into_iter().filter(|it| it.meta().owner_references.is_empty());
     let tasks = tasks.take(MAX_FOLLOWED).filter_map(|it| of_pods(&Workload::of(snapshot, it)?));

@@ -4,6 +4,7 @@ use squall_api::Kind;
 use squall_api::core::v1::{ContainerStatus, Pod};
 use squall_api::kinds::pod_spec::is_sidecar;
 use squall_api::kinds::{is_pod_ready, is_pod_terminal, pod_condition};
+use squall_collections::Order;
 
 use super::finding::Finding;
 use super::time_limits::RETRY_SECONDS;
@@ -246,7 +247,7 @@ fn starting(workload: &Workload<'_>, pod: &Pod) -> Finding {
     let mut warnings: Vec<&str> =
         current.filter(|event| is_setup(&event.reason)).map(|event| trimmed(&event.message)).collect();
     // Put this generic timeout message last. It keeps repeating, and would otherwise hide the warning with the cause.
-    warnings.sort_by_key(|message| message.starts_with("Unable to attach or mount volumes"));
+    warnings.order_by_key(|message| message.starts_with("Unable to attach or mount volumes"));
     let known = |message: &&str| {
         config::missing_source(workload, pod, message).or_else(|| attachment::multi_attach(workload, pod, message))
     };

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 use squall_api::{Kind, Object};
+use squall_collections::Order;
 
 use super::finding::Finding;
 use super::graph::{self, MAX_FOLLOWED};
@@ -100,7 +101,7 @@ pub fn deleted_child(snapshot: &Snapshot, owner: &Target, age_seconds: i64) -> O
     let recent = warnings.filter(|it| snapshot.seconds_since(event_time(it)) <= age_seconds.saturating_add(1));
     let mut events: Vec<_> =
         recent.filter(|it| it.involved_object.name.starts_with(&format!("{}-", owner.name))).collect();
-    events.sort_by_key(|it| (it.involved_object.kind == "Pod", it.message.len()));
+    events.order_by_key(|it| (it.involved_object.kind == "Pod", it.message.len()));
     events.into_iter().rev().take(MAX_FOLLOWED).find_map(|event| {
         let about = &event.involved_object;
         let target = Target::new(Kind::from_user_name(&about.kind)?, &owner.namespace, &about.name);
@@ -180,7 +181,7 @@ pub fn user(snapshot: &Snapshot, object: &Object, finalizer: &str) -> Option<Fin
                 .because(graph::related(snapshot, user))
         })
         .collect();
-    found.sort_by_key(|it| it.chain.len());
+    found.order_by_key(|it| it.chain.len());
     found.pop()
 }
 

@@ -11,6 +11,7 @@ use squall_api::kinds::{OneKind, is_pod_active, is_pod_ready};
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::timing::lasts;
 use squall_api::{Kind, Object, meta, revision};
+use squall_collections::Order;
 
 use crate::remedy::Target;
 use crate::snapshot::{Snapshot, as_pod, typed};
@@ -129,7 +130,7 @@ impl<'a> Workload<'a> {
     pub fn revisions(&self) -> Vec<ControllerRevision> {
         let owned = self.snapshot.owned(ControllerRevision::kind(), self.meta(), &self.children.selector);
         let mut revisions: Vec<ControllerRevision> = owned.into_iter().flatten().filter_map(typed).collect();
-        revisions.sort_by_key(|revision| revision.revision);
+        revisions.order_by_key(|revision| revision.revision);
         revisions
     }
 

@@ -8,6 +8,7 @@ use squall_api::kinds::is_pod_active;
 use squall_api::limits::Limits;
 use squall_api::revision;
 use squall_api::timing::lasts;
+use squall_collections::Order;
 
 use super::facts::{Facts, is_of_set};
 use super::pod;
@@ -206,7 +207,7 @@ pub fn least_available_pod<'a>(
     now: Timestamp,
 ) -> Option<(&'a Pod, Explanation)> {
     let mut active: Vec<&Pod> = pods.filter(|pod| is_pod_active(pod)).collect();
-    active.sort_by_key(|pod| pod::urgency(pod));
+    active.order_by_key(|pod| pod::urgency(pod));
     let mut explained = active.into_iter().rev().map(|pod| (pod, pod::explain_pod(pod, facts, min_ready_seconds, now)));
     explained.find(|(_, explanation)| explanation.gate.is_some())
 }

@@ -5,6 +5,7 @@ use jiff::Timestamp;
 use squall_api::apps::v1::StatefulSet;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::is_pod_active;
+use squall_collections::Order;
 
 use super::facts::Facts;
 use super::pod;
@@ -68,7 +69,7 @@ fn explain_set(set: &StatefulSet, desired: i32, facts: &Facts, now: Timestamp) -
 /// Returns the pod that the controller is waiting for: the first unavailable pod, or else a terminating pod.
 fn first_blocked_pod<'a>(set: &StatefulSet, facts: &'a Facts, now: Timestamp) -> Option<(&'a Pod, Explanation)> {
     let mut pods: Vec<&Pod> = facts.pods.iter().collect();
-    pods.sort_by_key(|pod| ordinal(pod));
+    pods.order_by_key(|pod| ordinal(pod));
     let explanations = pods.into_iter().map(|pod| (pod, pod::explain_pod(pod, facts, set.spec.min_ready_seconds, now)));
     let waiting: Vec<(&Pod, Explanation)> =
         explanations.filter(|(_, explanation)| explanation.gate.is_some()).collect();

@@ -8,6 +8,7 @@ use base64::prelude::BASE64_STANDARD;
 use serde_json::{Map, Value, json};
 use squall_api::names;
 use squall_client::files;
+use squall_collections::CollectMap;
 use squall_platform::process;
 
 use super::object;
@@ -168,7 +169,7 @@ impl<'a> Entries<'a> {
 
     fn into_secret(self, secret_type: Option<&str>) -> Value {
         let data: Map<String, Value> =
-            self.values.into_iter().map(|(key, value)| (key, BASE64_STANDARD.encode(value).into())).collect();
+            self.values.into_iter().map(|(key, value)| (key, BASE64_STANDARD.encode(value).into())).collect_map();
         let mut secret = object("v1", "Secret", self.name, json!({"data": data}));
         if let Some(secret_type) = secret_type {
             secret["type"] = secret_type.into();

@@ -4,6 +4,7 @@ mod custom;
 
 use squall_api::Kind;
 use squall_api::schema::{Field, Kind as FieldKind, MESSAGES, Message, Shape};
+use squall_collections::Order;
 
 use crate::cli::{ExplainArgs, Global};
 use crate::context::Context;
@@ -83,7 +84,7 @@ fn fields(message: &'static Message) -> Vec<&'static Field> {
             _ => all.push(field),
         }
     }
-    all.sort_by_key(|field| field.json);
+    all.order_by_key(|field| field.json);
     all
 }
 

@@ -10,6 +10,7 @@ use squall_api::error::Reason;
 use squall_api::kinds::last_seen;
 use squall_api::metav1::v1::Time;
 use squall_client::Api;
+use squall_collections::Order;
 
 use crate::cli::HistoryArgs;
 use crate::context::Context;
@@ -61,7 +62,7 @@ pub async fn run(context: &Context, args: &HistoryArgs) -> Result<(), Failure> {
     if entries.is_empty() {
         return Err(Failure::error("no matching objects found"));
     }
-    entries.sort_by_key(|entry| entry.time);
+    entries.order_by_key(|entry| entry.time);
     for Entry { time, object, text, fields } in &entries {
         if args.output.is_some() {
             let time = time.map(|time| time.to_string());

@@ -8,6 +8,7 @@ use squall_api::kinds::{is_pod_ready, pod_condition};
 use squall_api::labels::Selector;
 use squall_api::{Kind, Object};
 use squall_client::{Api, Error};
+use squall_collections::Order;
 
 use crate::cli::PodLogsArgs;
 use crate::context::Context;
@@ -49,7 +50,7 @@ pub async fn find(context: &Context, args: &PodLogsArgs) -> Result<Vec<Pod>, Fai
         Failure::error(format!("cannot get logs from {}: they have no pods", kind.info().plural_group()))
     })?;
     let mut found = api.list(&labels, "").await?;
-    found.sort_by_cached_key(preference);
+    found.order_by_key(preference);
     let first = found.first().ok_or_else(|| Failure::error(format!("no pods found for {resource}")))?;
     if args.all_pods {
         return Ok(found);

@@ -9,6 +9,7 @@ use squall_api::kinds::{OneKind, SchemaDefinedObject};
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Object, meta, revision};
 use squall_client::{Api, ResourceRef};
+use squall_collections::Order;
 
 use crate::context::Context;
 use crate::failure::Failure;
@@ -64,7 +65,7 @@ async fn deployment_revisions(context: &Context, deployment: &Deployment) -> Res
     let api: Api<ReplicaSet> = Api::new(context.client.clone(), &deployment.metadata.namespace);
     let mut sets = api.list("", "").await?;
     sets.retain(|set| revision::is_owned(set, deployment) && revision::revision(set) > 0);
-    sets.sort_by_key(revision::revision);
+    sets.order_by_key(revision::revision);
     let revision = |set: ReplicaSet| Revision {
         number: revision::revision(&set),
         metadata: set.metadata.clone(),
@@ -92,7 +93,7 @@ async fn controller_revisions(context: &Context, workload: &SchemaDefinedObject)
         let metadata = revision.metadata;
         revisions.push(Revision { number, metadata, template, object: earlier.into() });
     }
-    revisions.sort_by_key(|revision| revision.number);
+    revisions.order_by_key(|revision| revision.number);
     Ok(revisions)
 }
 

@@ -9,6 +9,7 @@ use squall_api::revision::{self, OWN_ANNOTATIONS};
 use squall_api::{Object, manifest, patch};
 use squall_client::ResourceRef;
 use squall_cluster::own_name;
+use squall_collections::CollectMap;
 
 use super::revisions::{Revision, Workload};
 use super::select_targets;
@@ -98,7 +99,7 @@ fn annotations(deployment: &Deployment, revision: &Revision) -> BTreeMap<String,
     let own = deployment.metadata.annotations.iter().filter(|(key, _)| is_own(key));
     let restored = revision.metadata.annotations.iter().filter(|(key, _)| !is_own(key));
     let mut annotations: BTreeMap<String, String> =
-        own.chain(restored).map(|(key, value)| (key.clone(), value.clone())).collect();
+        own.chain(restored).map(|(key, value)| (key.clone(), value.clone())).collect_map();
     annotations.insert(CHANGE.to_owned(), describe_change());
     annotations
 }

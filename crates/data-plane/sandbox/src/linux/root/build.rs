@@ -10,6 +10,7 @@ use anyhow::{Context, ensure};
 use rustix::fs::Mode;
 use rustix::mount::{self, MountFlags};
 use rustix::thread::UnshareFlags;
+use squall_collections::Order;
 
 use super::cgroups::{Hierarchies, LIMITS_MOUNT};
 use super::layers::Layers;
@@ -76,7 +77,7 @@ pub fn build(root: &Root, identity: &Identity, dir: &Path) -> anyhow::Result<Vec
     attach_host_paths(&host_paths, &root.hidden, &proc)?;
     warnings.extend(keep_files(&mut mounts, &root.volumes));
     mounts.extend(image_volumes);
-    mounts.sort_by_key(|mount| mount.at.components().count());
+    mounts.order_by_key(|mount| mount.at.components().count());
     attach_volumes(&mounts, &root.volumes, &proc)?;
     fs::create_dir_all(dir).with_context(|| format!("creating {}", dir.display()))?;
     mounts.iter().try_for_each(|mount| mount.restrict(&proc))?;

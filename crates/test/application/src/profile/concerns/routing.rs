@@ -5,6 +5,7 @@
 //! a request that is routed elsewhere or nowhere.
 
 use serde_json::Value;
+use squall_collections::Order;
 use squall_edge::routes::{Backend, Rule};
 use squall_manifest_files::target::Document;
 use squall_manifest_model::{items, text};
@@ -31,7 +32,7 @@ pub fn find(new: &Release<'_>, old: Option<&Release<'_>>) -> Vec<Failure> {
     let mut failures =
         Vec::from_iter(table.iter().filter_map(|it| detached(*it, new).or_else(|| shadowed(*it, &table, new))));
     failures.extend(earlier.iter().filter(|_| table.len() < MAX_RULES).filter_map(|it| diverted(*it, &table, new)));
-    failures.sort_by_key(|failure| failure.subject.clone());
+    failures.order_by_key(|failure| failure.subject.clone());
     failures.dedup_by_key(|failure| failure.subject.clone());
     failures
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use serde_json::Value;
 use squall_api::manifest;
+use squall_collections::Order;
 use squall_objects::ObjectId;
 
 use crate::boundary::Boundary;
@@ -47,7 +48,7 @@ pub fn take(files: &mut Vec<Entry>) -> Vec<PathBuf> {
     let is_included = |file: &Entry, including: &[PathBuf]| including.iter().any(|it| file.real.starts_with(it));
     let mut found: Vec<Entry> =
         files.extract_if(.., |it| (it.is_named || is_helmfile(&it.path)) && is_state(it)).collect();
-    found.sort_by_key(|file| file.real.iter().count());
+    found.order_by_key(|file| file.real.iter().count());
     for file in found {
         if file.is_named || !is_included(&file, &including) {
             let text = appearance::sample(&file.path);

@@ -9,6 +9,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use serde_json::{Value, json};
 use squall_api::labels::Selector;
+use squall_collections::CollectMap;
 
 use super::argo::{self, merge};
 use super::scope::Roots;
@@ -68,7 +69,7 @@ pub async fn expand(
 fn without_empty_fields(template: &Value) -> Value {
     let Value::Object(fields) = template else { return template.clone() };
     let stated = fields.iter().filter(|(_, value)| !value.is_null() && *value != "");
-    stated.map(|(key, value)| (key, without_empty_fields(value))).collect()
+    stated.map(|(key, value)| (key, without_empty_fields(value))).collect_map()
 }
 
 fn application(set: &Document, filled: &Value, patch: &str) -> Result<Document> {

@@ -4,6 +4,8 @@
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
+use squall_collections::Order;
+
 use crate::boundary::Boundary;
 use crate::sources::patterns::{Pattern, Wildcard};
 use crate::sources::request::Request;
@@ -94,7 +96,7 @@ impl Roots {
             let mut files = pattern.candidates(root, &self.boundary)?;
             files.retain(|file| pattern.matches(file));
             // The files of a directory come before those of its subdirectories.
-            files.sort_by(|left, right| left.parent().cmp(&right.parent()));
+            files.order_by(|left, right| left.parent().cmp(&right.parent()));
             let checked = |file: &PathBuf| {
                 self.values_file(&file.to_string_lossy()).ok_or_else(|| format!("Helm cannot read the file {file:?}"))
             };

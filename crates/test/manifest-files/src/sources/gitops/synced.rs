@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use serde_json::{Value, json};
+use squall_collections::CollectMap;
 
 use super::release::scalar;
 use super::scope::{Catalog, Roots, Scope};
@@ -139,7 +140,7 @@ fn image(text: &str) -> Value {
     let (image, tag) = image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).unwrap_or((image, ""));
     let new_name = if name.is_some() { image } else { "" };
     let fields = [("name", name.unwrap_or(image)), ("newName", new_name), ("newTag", tag), ("digest", digest)];
-    fields.into_iter().filter(|(_, value)| !value.is_empty()).collect()
+    fields.into_iter().filter(|(_, value)| !value.is_empty()).collect_map()
 }
 
 fn components(settings: &Value, directory: &Path) -> Value {

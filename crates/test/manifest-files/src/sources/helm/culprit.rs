@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use similar::{DiffTag, TextDiff};
+use squall_collections::Order;
 
 use super::{circumstances, failure, output};
 use crate::sources::contents::Contents;
@@ -57,7 +58,7 @@ pub async fn find(
     let is_failing = |path: &Path| failing.source.split_once('/').is_some_and(|(_, inner)| Path::new(inner) == path);
     let mut all = hunks(new, old);
     all.retain(|hunk| error.contains(&*hunk.path.to_string_lossy()) || is_shared(hunk.path));
-    all.sort_by_key(|hunk| (!is_failing(hunk.path), hunk.path.ends_with("values.yaml"), hunk.path.iter().count()));
+    all.order_by_key(|hunk| (!is_failing(hunk.path), hunk.path.ends_with("values.yaml"), hunk.path.iter().count()));
     for hunk in all.iter().take(MAX_TRIED) {
         let mut chart = new.clone();
         chart.files.insert(hunk.path.to_owned(), hunk.reverted().into_bytes());

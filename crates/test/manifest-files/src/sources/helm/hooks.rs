@@ -1,5 +1,7 @@
 //! Filters and sorts rendered objects by their Helm hook annotations.
 
+use squall_collections::Order;
+
 use crate::target::Document;
 
 /// When Helm applies an object.
@@ -16,7 +18,7 @@ enum Phase {
 /// order in which Helm applies them.
 pub fn arrange(documents: &mut Vec<Document>) {
     documents.retain(|document| phase(document).is_some());
-    documents.sort_by_cached_key(phase);
+    documents.order_by_key(phase);
 }
 
 fn phase(document: &Document) -> Option<Phase> {

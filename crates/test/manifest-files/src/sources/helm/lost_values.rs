@@ -9,6 +9,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
+use squall_collections::Order;
 use squall_objects::pointer::{escape, field_path, segments, unescape};
 
 use super::copy::CHART_FILE;
@@ -59,7 +60,7 @@ pub async fn find(new: &Target, old: &Target, workspace: &Workspace) -> Result<V
     let mut candidates = leaves(&values, "");
     candidates.retain(|(pointer, value)| old_values.pointer(pointer) == Some(value));
     candidates.truncate(MAX_VALUES);
-    candidates.sort_by_cached_key(|(pointer, value)| {
+    candidates.order_by_key(|(pointer, value)| {
         let keys = segments(pointer);
         let mut paths = (1..=keys.len()).flat_map(|end| [keys[..end].join("."), keys[end - 1..].join(".")]);
         let is_gone = paths.any(|path| before.source.contains(&path) && !after.source.contains(&path));

@@ -9,6 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use ring::digest::{SHA256, digest};
 use serde_json::Value;
+use squall_collections::Order;
 
 use crate::sources::request::Request;
 use crate::sources::tool::{Invocation, Network, Tool};
@@ -153,7 +154,7 @@ fn store(archive: &Path, cached: &Path) -> anyhow::Result<()> {
     fs::copy(archive, &file)?;
     file.persist(cached)?;
     let mut entries = fs::read_dir(cache)?.collect::<Result<Vec<_>, _>>()?;
-    entries.sort_by_cached_key(|entry| Reverse(entry.metadata().and_then(|metadata| metadata.modified()).ok()));
+    entries.order_by_key(|entry| Reverse(entry.metadata().and_then(|metadata| metadata.modified()).ok()));
     let mut bytes = 0_u64;
     for (index, entry) in entries.iter().enumerate() {
         bytes = bytes.saturating_add(entry.metadata()?.len());

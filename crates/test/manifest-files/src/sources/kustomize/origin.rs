@@ -2,6 +2,8 @@
 
 use std::collections::{HashMap, HashSet};
 
+use squall_collections::Order;
+
 use super::file::Kustomization;
 use super::select::{Graph, Overlay};
 use crate::sources::{paths, template};
@@ -88,7 +90,7 @@ fn parts(name: &str) -> Vec<&str> {
     let runs = starts.flat_map(|start| dashes().chain([name.len()]).filter_map(move |end| name.get(start..end)));
     let mut seen = HashSet::new();
     let mut parts: Vec<&str> = runs.filter(|part| !part.is_empty() && seen.insert(*part)).collect();
-    parts.sort_by_key(|part| std::cmp::Reverse(part.len()));
+    parts.order_by_key(|part| std::cmp::Reverse(part.len()));
     parts
 }
 

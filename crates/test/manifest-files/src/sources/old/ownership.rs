@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use squall_collections::Order;
 use squall_objects::ObjectId;
 
 use super::pairing::{Gaps, TargetKey, gap_around};
@@ -96,7 +97,7 @@ impl Consequences {
             }
         }
         // Only the first cause of each deletion is recorded, so put the automatic deletions on top of the stack.
-        pending.sort_by_key(|(_, deletion)| deletion.is_automatic);
+        pending.order_by_key(|(_, deletion)| deletion.is_automatic);
         let mut visited = HashSet::new();
         while let Some((member, deletion)) = pending.pop() {
             if !visited.insert(member.place()) {

@@ -8,6 +8,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
+use squall_collections::Order;
 use squall_objects::ObjectId;
 
 use crate::sources::version::Version;
@@ -190,7 +191,7 @@ fn find_partners(new: &[Target], old: &[Target]) -> Vec<Option<usize>> {
     // Different environments often have the same objects, so a matching path suffix outranks the number of shared
     // objects. For example, `deploy/prod` replaces `k8s/prod` rather than `k8s/staging`.
     let mut candidates: Vec<_> = shared.into_iter().collect();
-    candidates.sort_by_cached_key(|&((index, holder), count)| {
+    candidates.order_by_key(|&((index, holder), count)| {
         let parts = new[index].name.rsplit('/').zip(old[holder].name.rsplit('/'));
         Reverse((parts.take_while(|(new, old)| new == old).count(), count))
     });

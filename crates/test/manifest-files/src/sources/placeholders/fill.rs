@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
+use squall_collections::CollectMap;
 
 use super::field::{self, Expected, Field};
 use super::{invent, sops, syntax};
@@ -55,7 +56,7 @@ pub fn fill(documents: &mut [Document], request: &Request) -> Assumed {
         let fields = field::containing(document, "$");
         let replace =
             |field: Field<'_>| Some((field.pointer.clone(), expand(&field, document, request, &mut assumed)?));
-        let replacements: BTreeMap<String, Value> = fields.into_iter().filter_map(replace).collect();
+        let replacements: BTreeMap<String, Value> = fields.into_iter().filter_map(replace).collect_map();
         for (pointer, value) in replacements {
             if let Some(field) = document.json.pointer_mut(&pointer) {
                 *field = value;

@@ -5,6 +5,7 @@ use std::ops::Range;
 use serde_json::Value;
 use squall_api::location::SourceLocation;
 use squall_api::manifest::{self, SyntaxError};
+use squall_collections::CollectMap;
 
 /// The maximum length of a placeholder. Without a limit, searching for the closing braces could take quadratic time.
 const MAX_BYTES: usize = 512;
@@ -85,7 +86,7 @@ fn unmask(value: &mut Value) {
         Value::String(text) => *text = restore(text),
         Value::Array(items) => items.iter_mut().for_each(unmask),
         Value::Object(fields) => {
-            *fields = std::mem::take(fields).into_iter().map(|(key, value)| (restore(&key), value)).collect();
+            *fields = std::mem::take(fields).into_iter().map(|(key, value)| (restore(&key), value)).collect_map();
             fields.values_mut().for_each(unmask);
         }
         Value::Null | Value::Bool(_) | Value::Number(_) => {}

@@ -6,6 +6,7 @@
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
+use squall_collections::Order;
 use squall_objects::ObjectId;
 
 use super::links;
@@ -85,7 +86,7 @@ impl Groups {
     /// Moves the smaller group into the larger one, which keeps the total work near-linear.
     fn merge(&mut self, left: usize, right: usize) {
         let mut pair = [self.group_of[left], self.group_of[right]];
-        pair.sort_by_key(|group| self.groups[*group].identities.len() + self.groups[*group].members.len());
+        pair.order_by_key(|group| self.groups[*group].identities.len() + self.groups[*group].members.len());
         let [smaller, larger] = pair;
         if smaller != larger {
             let moved = std::mem::take(&mut self.groups[smaller]);

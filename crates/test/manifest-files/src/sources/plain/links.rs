@@ -7,6 +7,7 @@ use std::path::Path;
 
 use serde_json::Value;
 use squall_api::Kind;
+use squall_collections::Order;
 
 use super::unit::Unit;
 use crate::sources::references::{self, Reference};
@@ -207,7 +208,7 @@ impl<'a> Linker<'a> {
         units.retain(|other| Some(self.distance(unit, *other)) == min_distance);
         // Among equally near units, prefer one without workloads. The objects of such a unit are more likely meant for
         // other units.
-        units.sort_by_key(|other| (self.units[*other].has_workloads, self.units[*other].path.iter().count()));
+        units.order_by_key(|other| (self.units[*other].has_workloads, self.units[*other].path.iter().count()));
         units
     }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
+use squall_collections::Order;
 use squall_objects::ObjectId;
 
 use super::file::ManifestFile;
@@ -66,7 +67,7 @@ pub fn divide(named: Vec<ManifestFile>, found: Vec<ManifestFile>) -> Vec<Unit> {
             units.push(Unit::new(directory, together));
         }
     }
-    units.sort_by(|left, right| left.path.cmp(&right.path));
+    units.order_by(|left, right| left.path.cmp(&right.path));
     units
 }
 

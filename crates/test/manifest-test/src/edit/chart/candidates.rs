@@ -1,6 +1,7 @@
 //! Proposes Helm values that may produce a wanted change in a chart's rendered objects.
 
 use serde_json::{Map, Value, json};
+use squall_collections::{CollectMap, Order};
 use squall_manifest_files::change::{self, Change};
 use squall_manifest_files::target::Document;
 use squall_manifest_files::yaml::to_block_yaml;
@@ -93,7 +94,7 @@ fn for_field(mut clues: Clues<'_>, goal: Goal<'_>, pointer: &str) -> Vec<Candida
         }
     }
     guesses.retain(|(_, candidates)| !candidates.is_empty());
-    guesses.sort_by_key(|(score, _)| -score);
+    guesses.order_by_key(|(score, _)| -score);
     guesses.into_iter().take(MAX_GUESSES).flat_map(|(_, candidates)| candidates).collect()
 }
 
@@ -105,7 +106,7 @@ fn for_object(mut clues: Clues<'_>, goal: Goal<'_>, object: &Value) -> Vec<Candi
         let pods = goal.object["spec"]["replicas"].as_u64().unwrap_or(0);
         let budgets = clues.guesses(&["pdb", "disruptionbudget"], &Value::Null).into_iter();
         let mut guesses: Vec<Guess> = budgets.flat_map(|guess| clues.with_components(guess)).collect();
-        guesses.sort_by_key(|guess| -guess.score);
+        guesses.order_by_key(|guess| -guess.score);
         for guess in guesses.iter().take(MAX_GUESSES) {
             candidates.extend(Slot::new(catalog, &guess.pointer).for_budget(&object["spec"], pods));
         }
@@ -255,7 +256,7 @@ fn with_known_fields(current: &Map<String, Value>, wanted: &Map<String, Value>) 
     let value = |name: &String, old: &Value| {
         wanted.get(name).cloned().or_else(|| default_of(name).filter(Value::is_number)).unwrap_or_else(|| old.clone())
     };
-    current.iter().map(|(name, old)| (name.clone(), value(name, old))).collect()
+    current.iter().map(|(name, old)| (name.clone(), value(name, old))).collect_map()
 }
 
 /// Returns how long a hook sleeps.

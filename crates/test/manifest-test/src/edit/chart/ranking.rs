@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use squall_collections::Order;
 use squall_manifest_files::change::escape;
 use squall_objects::pointer::is_within;
 
@@ -79,7 +80,7 @@ impl Clues<'_> {
             }
         }
         guesses.retain(|guess| guess.score >= MIN_SCORE);
-        guesses.sort_by_key(|guess| (-guess.score, guess.pointer.len()));
+        guesses.order_by_key(|guess| (-guess.score, guess.pointer.len()));
         guesses
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, bail, ensure};
 use futures_util::future::LocalBoxFuture;
+use squall_collections::Order;
 use squall_manifest_files::change::Change;
 use squall_manifest_files::rewrite::{FileChanges, Files, real_path};
 use squall_manifest_files::target::{ChartInput, Input, Target};
@@ -69,7 +70,7 @@ impl<'a> Chart<'a> {
             fix.finding.rule.has(Property::ChartNeeds(other.finding.rule.id))
                 && fix.finding.workload == other.finding.workload
         };
-        fixes.sort_by_key(|(_, fix)| (!self.fixes.iter().any(|other| needs(other, fix)), fix.finding.severity));
+        fixes.order_by_key(|(_, fix)| (!self.fixes.iter().any(|other| needs(other, fix)), fix.finding.severity));
         for (index, fix) in fixes {
             let workload = fix.finding.workload.map_or(0, |workload| model.workloads[workload].object.document);
             let needed = self.solutions.iter().filter(|(other, _)| needs(fix, &self.fixes[**other]));

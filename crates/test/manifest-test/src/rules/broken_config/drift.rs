@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use squall_api::core::v1::EnvVar;
+use squall_collections::Order;
 use squall_manifest_files::config;
 use squall_manifest_model::knowledge::COMMANDS;
 
@@ -81,7 +82,7 @@ pub fn find(case: &UpgradeCase<'_>, reported: &[Finding]) -> Option<Finding> {
     let mut found = Vec::from_iter(all.iter().filter(is_suspicious));
     found.retain(|it| seen.insert((&it.setting.name, &it.kind)));
     found.retain(|it| reported.iter().all(|other| other.location != it.item.location(&it.setting.pointer)));
-    found.sort_by_key(|it| (it.kind == Kind::Added, !it.setting.is_binding(), it.kind == Kind::Removed));
+    found.order_by_key(|it| (it.kind == Kind::Added, !it.setting.is_binding(), it.kind == Kind::Removed));
     let first = found.first()?;
     let reason = match first.kind {
         Kind::Added => "for an image that stays the same, and that may not support it",

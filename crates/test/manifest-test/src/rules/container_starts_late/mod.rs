@@ -1,6 +1,7 @@
 //! The rule `container-starts-late`.
 
 use serde_json::{Value, json};
+use squall_collections::CollectMap;
 use squall_referee::evidence::CauseKind;
 
 use crate::check::Check;
@@ -120,7 +121,7 @@ fn probe(case: &Case<'_>, member: &Member) -> Option<Value> {
 fn liveness_handler(case: &Case<'_>, member: &Member) -> Option<Value> {
     let liveness = case.declared_field(&container_edits::pointer(member, "/livenessProbe"))?.as_object()?;
     let kept = liveness.iter().filter(|(name, _)| HANDLERS.contains(&name.as_str()) || *name == "timeoutSeconds");
-    Some(kept.map(|(name, value)| (name.clone(), value.clone())).collect())
+    Some(kept.map(|(name, value)| (name.clone(), value.clone())).collect_map())
 }
 
 /// Reports an injected proxy that the app does not wait for.

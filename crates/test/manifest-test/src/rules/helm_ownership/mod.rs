@@ -9,6 +9,7 @@ use crate::finding::Finding;
 use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::UpgradeCase;
 use crate::upgrade::deploy::{Deploy, Obstacle};
+use squall_collections::Order;
 use squall_manifest_files::deploy_tool::Settings;
 use squall_manifest_files::target::{Input, TargetKind};
 use squall_manifest_model::KindDefinition;
@@ -110,7 +111,7 @@ fn missing_definitions(case: &UpgradeCase<'_>) -> Vec<Finding> {
             missing.push((new, format!("{kind} {version}"), user));
         }
     }
-    missing.sort_by_key(|(.., user)| user.is_none());
+    missing.order_by_key(|(.., user)| user.is_none());
     let Some(((definition, name, user), others)) = missing.split_first() else { return Vec::new() };
     let problem = format!("Helm does not upgrade the directory `crds`, so the cluster lacks {name}");
     let message = match user {

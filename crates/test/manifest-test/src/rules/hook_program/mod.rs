@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde_json::json;
+use squall_collections::Order;
 use squall_referee::evidence::CauseKind;
 
 use crate::check::Check;
@@ -39,7 +40,7 @@ fn hook_program(case: &Case<'_>) -> Option<Finding> {
     let members = case.workload.chain.members();
     let mut broken: Vec<(&Member, &MissingProgram)> =
         members.flat_map(|member| member.missing_programs.iter().map(move |missing| (member, missing))).collect();
-    broken.sort_by_key(|(_, missing)| missing.hook);
+    broken.order_by_key(|(_, missing)| missing.hook);
     let (member, MissingProgram { hook, program, malformed }) = *broken.first()?;
     let breaks_path = case.workload.chain.path.iter().any(Member::hook_fails);
     let evidence = container_edits::stop_evidence(case, &SYMPTOMS).filter(|_| breaks_path);

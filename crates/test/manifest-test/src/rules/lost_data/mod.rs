@@ -10,6 +10,7 @@ use crate::rules::transition_findings;
 use crate::rules::upgrade_case::{UpgradeCase, claims};
 use crate::upgrade::release::{Item, Key};
 use crate::upgrade::transition::Fate;
+use squall_collections::Order;
 use squall_manifest_files::deploy_tool::Program;
 use squall_manifest_files::target::Deletion;
 use squall_manifest_model::{Claim, Workload};
@@ -86,7 +87,7 @@ fn disowned(case: &UpgradeCase<'_>) -> Vec<Finding> {
         }
     }
     let findings = by_cause.into_iter().filter_map(|(deletion, mut objects)| {
-        objects.sort_by_key(|old| std::cmp::Reverse(rank(old)));
+        objects.order_by_key(|old| std::cmp::Reverse(rank(old)));
         let (worst, others) = objects.split_first()?;
         let has_data = rank(worst).is_some();
         let harm = if has_data { "and the data in it" } else { "and all of its pods at once" };

@@ -1,6 +1,7 @@
 //! The rule `network-policy`.
 
 use serde_json::{Value, json};
+use squall_collections::CollectMap;
 use squall_edge::ProfileName;
 
 use crate::finding::Finding;
@@ -99,7 +100,7 @@ fn allowing_policy(case: &Case<'_>, edge: &Edge, port: i32) -> Option<Value> {
     let usual = matches!(edge.profile.name, ProfileName::IngressNginx | ProfileName::Traefik);
     let usual = usual.then(|| edge.profile.name.to_string());
     let namespace = edge.settings.namespace.as_ref().or(usual.as_ref())?;
-    let usual_labels = || usual.iter().map(|name| ("app.kubernetes.io/name".to_owned(), name.clone())).collect();
+    let usual_labels = || usual.iter().map(|name| ("app.kubernetes.io/name".to_owned(), name.clone())).collect_map();
     let labels = edge.settings.labels.clone().unwrap_or_else(usual_labels);
     let object = &case.workload.object;
     let mut peer = json!({"namespaceSelector": {"matchLabels": {NAMESPACE_NAME_LABEL: namespace}}});

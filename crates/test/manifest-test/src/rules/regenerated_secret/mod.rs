@@ -4,6 +4,7 @@ mod certificates;
 mod declaration;
 
 use squall_api::core::v1::EnvVar;
+use squall_collections::Order;
 use squall_manifest_files::config;
 use squall_manifest_model::Workload;
 use squall_manifest_model::knowledge::COMMANDS;
@@ -29,7 +30,7 @@ fn regenerated(case: &UpgradeCase<'_>) -> Vec<Finding> {
         |item: &&Item<'_>| transition.tool.stage(item).is_some() && !transition.rejections.contains_key(&item.key);
     let findings = transition.new.items().filter(is_replaced).filter_map(|secret| {
         let mut all = Vec::from_iter(secret.regenerated.iter().filter_map(|key| of_key(case, secret, key)));
-        all.sort_by_key(|finding| finding.severity);
+        all.order_by_key(|finding| finding.severity);
         let details = all.iter().skip(1).map(|other| other.message.clone()).take(MAX_FURTHER_KEYS).collect();
         Some(Finding { details, ..all.into_iter().next()? })
     });
