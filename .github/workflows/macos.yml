@@ -17,6 +17,5 @@ jobs:
         with: {version: v3.17.3}
       # These crates call the system directly.
       - run: cargo test --locked -p squall-entropy -p squall-fork
-      - run: cargo build --locked --profile ci -p squall -p squall-ctl -p squall-tests --bins --test lab
-      - run: packaging/try-portable target/ci/squall
-      - run: cargo test --locked --profile ci -p squall -p squall-ctl -p squall-tests --test lab -- cases_match
+      - run: cargo test --locked --test rules
+      - run: packaging/try-portable target/debug/squall

@@ -10,6 +10,7 @@ use squall_client::wait_for;
 use tokio::io::AsyncWriteExt;
 use tokio::process::{Child, Command};
 
+use crate::binaries;
 use crate::transcript::Shell;
 
 /// The timeout of a command. It only ends a hang, and must leave room for simulations that run at a low priority.
@@ -38,16 +39,9 @@ pub struct Output {
 }
 
 impl Ctl {
-    /// Locates the `ctl` binary. Commands run in `dir`.
+    /// Builds the `ctl` binary if it is out of date. Commands run in `dir`.
     pub fn in_dir(dir: &Path) -> anyhow::Result<Self> {
-        let test_binary = std::env::current_exe().context("locating the test binary")?;
-        let binary = test_binary.ancestors().map(|dir| dir.join("ctl")).find(|path| path.is_file());
-        Ok(Self {
-            binary: binary.context("ctl is not built; run ./check")?,
-            dir: dir.to_owned(),
-            user: None,
-            env: Vec::new(),
-        })
+        Ok(Self { binary: binaries::directory()?.join("ctl"), dir: dir.to_owned(), user: None, env: Vec::new() })
     }
 
     /// Runs commands as another user, with the binary at the given path. Requires root.

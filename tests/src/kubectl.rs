@@ -8,7 +8,7 @@ use crate::transcript::Shell;
 
 /// The minor versions to look for on the machine, named `kubectl.1.NN` as in Google's package.
 const SYSTEM_MINOR_VERSIONS: std::ops::RangeInclusive<u32> = 27..=35;
-/// The minor versions that `.ci/run` installs into the target directory.
+/// The minor versions that `./check` installs into the target directory.
 const CI_MINOR_VERSIONS: [u32; 2] = [36, 37];
 
 /// An installed kubectl.

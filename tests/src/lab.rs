@@ -11,6 +11,7 @@ use squall_client::{Api, Client, Encoding, Manifest, ResourceRef, WAIT_TIMEOUT, 
 use squall_cluster::{Cluster, Lifetime, MemberName, Options, leaders, wait_until_ready};
 use tempfile::TempDir;
 
+use crate::binaries;
 use crate::ctl::Ctl;
 
 /// A cluster owned by one test.
@@ -59,6 +60,7 @@ impl Lab {
     }
 
     async fn start_in(dir: TempDir, options: Options) -> anyhow::Result<Self> {
+        binaries::directory()?;
         let mut cluster = Cluster::create(&dir.path().join(".squall"), options, Lifetime::Attached)?;
         cluster.start_all()?;
         let client = cluster.client()?;

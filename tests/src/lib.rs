@@ -1,5 +1,6 @@
 //! The harness of the black-box tests. Each test starts its own cluster, and runs `ctl` the way a user does.
 
+mod binaries;
 pub mod browser;
 mod ctl;
 pub mod hosts;
@@ -9,18 +10,21 @@ mod lab;
 pub mod manifests;
 pub mod markdown;
 pub mod modules;
+pub mod mutants;
 pub mod page;
 pub mod processes;
 pub mod raw;
 mod requirements;
 mod rest;
+pub mod rule_case;
+pub mod runs;
 pub mod transcript;
 mod webhook;
 
 pub use ctl::{Ctl, Output};
 pub use lab::Lab;
 pub use processes::{Scratch, running_members};
-pub use requirements::{require, require_some};
+pub use requirements::{require, require_for, require_some};
 pub use rest::Rest;
 pub use squall_checkers::traffic::{Tally, Traffic};
 pub use squall_client::wait_for;

@@ -14,13 +14,19 @@ const SKIPPED_FILE_VARIABLE: &str = "SQUALL_SKIPPED";
 ///
 /// # Panics
 ///
-/// Panics if the requirement is not met and `CI` is set, or if the skip cannot be recorded.
+/// Panics if the requirement is not met and `.ci/run` has set `SQUALL_NO_SKIP`, or if the skip cannot be recorded.
+#[must_use]
+pub fn require(what: &str, is_available: bool) -> bool {
+    require_for(std::thread::current().name().unwrap_or("unnamed test"), what, is_available)
+}
+
+/// Like [`require`], for a test whose thread does not have its name.
 #[must_use]
 #[expect(clippy::panic, reason = "a panic fails the calling test")]
-pub fn require(what: &str, is_available: bool) -> bool {
-    let environment = if std::env::var_os("CI").is_some() { Environment::Ci } else { Environment::Local };
+pub fn require_for(test: &str, what: &str, is_available: bool) -> bool {
+    let environment = if std::env::var_os("SQUALL_NO_SKIP").is_some() { Environment::Ci } else { Environment::Local };
     let missing = (!is_available).then_some(what);
-    match decide(std::thread::current().name().unwrap_or("unnamed test"), missing, environment) {
+    match decide(test, missing, environment) {
         Decision::Run => true,
         Decision::Fail(message) => panic!("{message}"),
         Decision::Skip(line) => {

@@ -3,7 +3,6 @@
 mod access;
 mod aggregation;
 mod bad_input;
-mod chapter;
 mod ci_scripts;
 mod command_line;
 mod conversion;

@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use squall_lab::scenario::built_in;
+use squall_tests::mutants::{SCENARIOS, fails_with};
+use squall_tests::runs::{Workdir, incident, incidents, outcome, reasons};
 
 use crate::SERIAL;
-use crate::runs::{Workdir, incident, incidents, outcome, reasons};
-use crate::simulated::mutants::{SCENARIOS, fails_with};
 
 /// The number of conclusive runs on processes within which a mutant must fail.
 const MUTANT_ATTEMPTS: usize = 3;

@@ -1,12 +1,12 @@
 //! Tests `squall chaos`, which runs scenarios: files with steps, faults and expectations.
 //!
-//! This module has the reports, the errors and the runs that need real processes. `mutants` runs every built-in
-//! scenario in a simulation.
+//! This module has the reports, the errors and the runs that need real processes. The suite `scenarios` runs every
+//! built-in scenario in a simulation.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
 
 use serde_json::Value;
-use squall_tests::{Ctl, Output, Scratch, require};
+use squall_tests::{Ctl, Output, Scratch};
 
 use crate::SERIAL;
 
@@ -16,48 +16,6 @@ fn outcome(output: &Output) -> (String, String) {
     let reasons = verdict["reasons"].as_array().unwrap();
     let reasons: Vec<&str> = reasons.iter().filter_map(|reason| reason["text"].as_str()).collect();
     (verdict["outcome"].as_str().unwrap().to_owned(), reasons.join("\n"))
-}
-
-#[tokio::test]
-async fn client_interrupted_scenario_passes_and_writes_reports() {
-    let _serial = SERIAL.lock().await;
-    let dir = tempfile::tempdir().unwrap();
-    let ctl = Ctl::in_dir(dir.path()).unwrap();
-    let output = ctl.run("chaos run client-interrupted --report out.html --junit out.xml -o json").await.unwrap();
-    assert_eq!((output.code, outcome(&output)), (0, ("pass".to_owned(), String::new())), "{}", output.stderr);
-    let record: Value = serde_json::from_str(&output.stdout).unwrap();
-    let arms = record[0]["arms"].as_array().unwrap();
-    assert_eq!(arms.len(), 4);
-    assert!(arms.iter().all(|arm| arm["requests"]["answered"]["v2"].as_u64() > Some(100)), "{arms:?}");
-    let html = std::fs::read_to_string(dir.path().join("out.html")).unwrap();
-    assert_eq!(html.matches("<svg").count(), 4);
-    for external in ["<script", "<link", "src=", "url(", "href=\"http"] {
-        assert!(!html.contains(external), "the report loads an external resource: {external}");
-    }
-    let xml = std::fs::read_to_string(dir.path().join("out.xml")).unwrap();
-    assert!(xml.contains("tests=\"1\"") && xml.contains("failures=\"0\"") && xml.contains("errors=\"0\""), "{xml}");
-    check_report_in_browser(&ctl, dir.path()).await;
-}
-
-/// Opens a report in a browser, in both color schemes.
-async fn check_report_in_browser(ctl: &Ctl, dir: &std::path::Path) {
-    let shell = ctl.shell(&dir.join("none"));
-    if !require("Chromium", shell.run("command -v chromium").await.unwrap().code == 0) {
-        return;
-    }
-    let browser = "chromium --headless --no-sandbox --disable-gpu --user-data-dir=browser --window-size=1300,1400";
-    let page = format!("file://{}/out.html", dir.display());
-    for (name, flag) in [("light", ""), ("dark", "--blink-settings=preferredColorScheme=0")] {
-        let screenshot = shell.run(&format!("{browser} {flag} --screenshot={name}.png {page}")).await.unwrap();
-        assert_eq!(screenshot.code, 0, "{screenshot:?}");
-        // A screenshot of an empty page is only a few kilobytes.
-        let bytes = std::fs::metadata(dir.join(format!("{name}.png"))).unwrap().len();
-        assert!(bytes > 40_000, "the screenshot has only {bytes} bytes");
-    }
-    let dom = shell.run(&format!("{browser} --dump-dom {page}")).await.unwrap();
-    for part in ["<title>client-interrupted: PASS</title>", "Faults and their receipts", "declarative-cut-off"] {
-        assert!(dom.stdout.contains(part), "{part} is not in the page");
-    }
 }
 
 /// A scenario that tests a user's own controller. It kills the controller and the controller's child processes,

@@ -1,13 +1,11 @@
-//! Tests of the commands that inject faults: `squall chaos`, `fault`, `demo`, `soak` and `test`.
+//! Tests of the commands that inject faults: `squall chaos`, `fault`, `soak` and `test`.
 
 mod backends;
 mod chaos;
-mod demo;
 mod fault_command;
 mod manifests;
 mod real_images;
 mod rules_on_processes;
-mod runs;
 mod scenarios;
 mod simulated;
 mod soak;

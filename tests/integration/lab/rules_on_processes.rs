@@ -3,9 +3,9 @@
 use anyhow::{Context, ensure};
 use futures_util::future::try_join_all;
 use serde_json::{Value, json};
+use squall_tests::rule_case::Case;
 
 use crate::SERIAL;
-use crate::simulated::rule_cases::case::Case;
 
 /// The cases that take only seconds in real time.
 const QUICK: [&str; 2] = ["pre-stop/no-hook", "selector/typo"];

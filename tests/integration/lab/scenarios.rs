@@ -8,10 +8,10 @@
 use serde_json::{Value, json};
 use squall_cluster::{Cluster, Lifetime};
 use squall_lab::faults::{Commands, Fault, FaultContext};
+use squall_tests::runs::{Runs, Workdir, outcome, reasons};
 use squall_tests::{Ctl, Lab, Rest};
 
 use crate::SERIAL;
-use crate::runs::{Runs, Workdir, outcome, reasons};
 
 /// Returns the steps that create a Deployment with the given spec, expose it as a Service and put it under load.
 fn app(spec: &str) -> String {

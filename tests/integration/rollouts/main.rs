@@ -2,7 +2,6 @@
 
 mod admission;
 mod autoscaler;
-mod bad_version;
 mod cascading_deletion;
 mod claims;
 mod deletion;
@@ -11,7 +10,6 @@ mod files;
 mod ingress;
 mod job;
 mod network_policies;
-mod node_loss;
 mod placement;
 mod pod_lifecycle;
 mod preemption;
@@ -19,8 +17,6 @@ mod process_images;
 mod quota;
 mod real_images;
 mod returning_node;
-mod rolling_update;
-mod rollout;
 mod sandbox;
 mod session_affinity;
 mod stacks;

@@ -7,6 +7,7 @@
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
 
+mod builds;
 mod documents;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -55,6 +56,7 @@ fn crate_table() -> BTreeMap<String, BTreeSet<String>> {
 fn package(dir: &str) -> &str {
     match dir {
         "tests/integration/clients" => "client-tests",
+        "ctl/core" => "ctl-core",
         "tests/compare/etcd" => "compare-etcd",
         "tests/compare/kwok" => "compare-kwok",
         other => other.rsplit('/').next().unwrap_or(other),
@@ -89,7 +91,7 @@ fn crate_dependencies_match_architecture_doc() {
 }
 
 /// The crates that do arithmetic on untrusted input.
-const CHECKED_ARITHMETIC_CRATES: [&str; 15] = [
+const CHECKED_ARITHMETIC_CRATES: [&str; 16] = [
     "apiserver",
     "controller-manager",
     "crates/api",
@@ -98,6 +100,7 @@ const CHECKED_ARITHMETIC_CRATES: [&str; 15] = [
     "crates/data-plane/edge",
     "crates/data-plane/image",
     "crates/foundation/journal",
+    "crates/foundation/kubeconfig",
     "crates/foundation/names",
     "crates/why/remote",
     "crates/data-plane/sandbox",
@@ -122,7 +125,7 @@ fn crates_that_run_in_a_simulation_cannot_bypass_the_platform() {
         text("clippy.toml").lines().filter(|line| !settings.contains(line)).map(str::to_owned).collect();
     assert!(missing.is_empty(), "the settings of components lack {missing:?}");
     // These crates use the platform's types, but run only in real processes.
-    let exempt = ["squall", "crates/lab/bench", "crates/lab/explore", "crates/lab/ui"];
+    let exempt = ["squall/lite", "crates/lab/bench", "crates/lab/explore", "crates/lab/ui"];
     for (name, uses) in crate_table() {
         if uses.contains("platform") && !exempt.contains(&name.as_str()) && !name.starts_with("tests") {
             assert_eq!(text(&format!("{name}/clippy.toml")), settings, "{name}/clippy.toml must link to the settings");
@@ -301,13 +304,13 @@ fn each_controller_is_started_and_described() {
 /// arm, and that each variant has a help text.
 #[test]
 fn each_command_has_a_module_match_arm_and_help() {
-    let list = text("ctl/src/commands/mod.rs");
-    let cli = text("ctl/src/cli/mod.rs");
+    let list = text("ctl/core/src/commands/mod.rs") + &text("ctl/src/commands/mod.rs");
+    let cli = text("ctl/core/src/cli/mod.rs");
     let modules: BTreeSet<&str> =
         list.lines().filter_map(|line| line.strip_prefix("mod ")?.strip_suffix(';')).collect();
     let helpers = BTreeSet::from(["change_cause"]);
     for module in modules.difference(&helpers) {
-        assert!(list.contains(&format!("=> {module}::")), "no command calls ctl/src/commands/{module}");
+        assert!(list.contains(&format!("=> {module}::")), "no command calls the module {module}");
     }
     let mut has_help = false;
     for line in cli.lines().skip_while(|line| !line.starts_with("pub enum Command")) {

@@ -2,8 +2,7 @@
 
 use serde_json::json;
 use squall_lab::argo;
-
-use crate::runs::{Workdir, outcome, reasons};
+use squall_tests::runs::{Workdir, outcome, reasons};
 
 /// Each arm replaces `STRATEGY`.
 const APP: &str = "

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
+use squall_tests::runs::{Workdir, reasons};
 
 use crate::SERIAL;
-use crate::runs::{Workdir, reasons};
 
 /// Returns an arm that replaces one pod of `image` under `load`. The pod has a preStop hook of `hook_seconds`.
 fn arm(name: &str, image: &str, hook_seconds: u32, mut load: Value) -> Value {

@@ -11,13 +11,13 @@ mod connections;
 mod containers;
 mod edges;
 mod edits;
+mod exhaustive;
 mod gitops;
 mod lean;
-pub mod mutants;
 mod old_versions;
 mod placement;
+mod renaming;
 mod repositories;
-pub mod rule_cases;
 mod run_cache;
 pub mod secrets;
 #[cfg(target_os = "linux")]

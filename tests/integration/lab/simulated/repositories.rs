@@ -21,7 +21,7 @@ const OLD_BASELINE: &str = include_str!("../../../data/fixtures/7c5fff9/baseline
 const OLD_RESULT: &str = include_str!("../../../data/fixtures/7c5fff9/result.json");
 const ROLLOUT: &str = "{apiVersion: argoproj.io/v1alpha1, kind: Rollout, metadata: {name: shop}}";
 
-/// Creates a repository with the given files. The returned [`Ctl`] finds Helm and kubectl if `.ci/run` has installed
+/// Creates a repository with the given files. The returned [`Ctl`] finds Helm and kubectl if `./check` has installed
 /// them.
 pub fn repository(files: &[(&str, &str)]) -> (TempDir, Ctl) {
     let directory = tempfile::tempdir().unwrap();
@@ -83,7 +83,7 @@ async fn charts_overlays_and_plain_manifests_are_found_and_tested_separately() {
         ("plain/apps/rollout.yaml", ROLLOUT),
     ]);
     let output = ctl.in_subdir("deploy").run("test .. -n shop --release blue --only rollout -o sarif").await.unwrap();
-    assert_eq!(output.code, 1, "this test needs Helm and kubectl, which .ci/run installs: {output:?}");
+    assert_eq!(output.code, 1, "this test needs Helm and kubectl, which ./check installs: {output:?}");
     let sarif: Value = serde_json::from_str(&output.stdout).unwrap();
     let results = sarif["runs"][0]["results"].as_array().unwrap().iter().map(|result| {
         let file = result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"].as_str().unwrap();

@@ -8,10 +8,10 @@ use rustix::process::Signal;
 use rustix::thread::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 use serde_json::Value;
 use squall_tests::processes::send_signal;
+use squall_tests::runs::{Runs, Workdir, outcome, reasons};
 use tokio::io::{AsyncBufReadExt, BufReader};
 
 use crate::SERIAL;
-use crate::runs::{Runs, Workdir, outcome, reasons};
 
 /// A scenario that fails because of its second fault only.
 const ONE_HARMFUL_FAULT: &str = "

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use serde_json::Value;
 use similar::{ChangeTag, TextDiff};
-use squall_tests::{Ctl, Output};
 
 use super::image;
+use crate::{Ctl, Output};
 
 /// The directory with one subdirectory for each rule, relative to the repository.
 pub const RULES_DIR: &str = "crates/test/manifest-test/src/rules";
@@ -86,6 +86,11 @@ impl Case {
         })
     }
 
+    /// Returns whether the case needs Helm.
+    pub fn is_chart(&self) -> bool {
+        self.files.values().any(|text| is_template(text))
+    }
+
     /// Tests the case on a backend.
     pub async fn run(&self, backend: &str) -> anyhow::Result<Run> {
         let output = self.output(&format!("-o json --backend {backend}")).await?;
@@ -101,7 +106,7 @@ impl Case {
             if name == image::DECLARATION {
                 let archive = image::archive(text).with_context(|| format!("building the image of {name}"))?;
                 fs::write(dir.path().join(image::ARCHIVE), archive)?;
-            } else if text.contains("{{") {
+            } else if is_template(text) {
                 let chart = dir.path().join(name);
                 fs::create_dir_all(chart.join("templates"))?;
                 fs::write(chart.join("Chart.yaml"), "apiVersion: v2\nname: case\nversion: 1.0.0\n")?;
@@ -110,9 +115,8 @@ impl Case {
                 fs::write(dir.path().join(name), text)?;
             }
         }
-        let path = format!("{}/../target/tools:{}", env!("CARGO_MANIFEST_DIR"), std::env::var("PATH")?);
         let ctl = Ctl::in_dir(dir.path())?
-            .with_env("PATH", &path)
+            .with_env("PATH", &search_path())
             .with_env("SQUALL_IMAGE_CACHE", &cache.path().join("images").to_string_lossy())
             .with_env("SQUALL_IMAGE_ENGINES", "")
             .with_env("SQUALL_OFFLINE", "true");
@@ -134,6 +138,20 @@ impl Run {
     pub fn list(&self, key: &str) -> impl Iterator<Item = &Value> {
         self.report[key].as_array().into_iter().flatten()
     }
+}
+
+/// Returns whether the cases that are charts can run.
+pub fn has_helm() -> bool {
+    std::env::split_paths(&search_path()).any(|dir| dir.join("helm").is_file())
+}
+
+/// Returns `PATH` with the tools that `./check` installs.
+fn search_path() -> String {
+    format!("{}/../target/tools:{}", env!("CARGO_MANIFEST_DIR"), std::env::var("PATH").unwrap_or_default())
+}
+
+fn is_template(text: &str) -> bool {
+    text.contains("{{")
 }
 
 /// Returns the sorted paths in a directory, without hidden ones.

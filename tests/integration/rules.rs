@@ -1,67 +1,40 @@
 //! Tests the rules of `squall test` with their cases: whole manifests that run through the real binary and the real
 //! simulation. `CONTRIBUTING.md` describes how to write a case.
+//!
+//! Each case is a test with the name `RULE/CASE`: `cargo test --test rules pre-stop/no-hook`.
 
-pub mod case;
-mod image;
-mod renaming;
-mod snapshot;
+use std::process::ExitCode;
 
-use std::collections::BTreeSet;
+use anyhow::ensure;
+use libtest_mimic::{Arguments, Completion, Failed, Trial};
+use squall_tests::rule_case::{Case, RULES_DIR, Run, has_helm, snapshot};
+use squall_tests::{Ctl, require_for};
 
-use anyhow::{Context, ensure};
-use futures_util::{StreamExt, TryStreamExt, stream};
-use squall_tests::Ctl;
-
-use self::case::{Case, RULES_DIR, Run};
-use crate::SERIAL;
-
-/// The environment variable that selects cases. It lists rules and cases, such as `budget,pre-stop/no-hook`.
-const SELECTION_VARIABLE: &str = "SQUALL_CASES";
 /// The most lines that a near miss may remove from and add to a failing case. One small object fits.
 const MAX_NEAR_MISS_LINES: usize = 8;
 
-#[tokio::test]
-async fn cases_match_their_headers_and_snapshots() -> anyhow::Result<()> {
-    let _serial = SERIAL.lock().await;
-    let cases = select(Case::all()?)?;
-    let results = stream::iter(&cases).map(|case| async move { check(case).await.with_context(|| case.id.clone()) });
-    let results: Vec<_> = results.buffer_unordered(std::thread::available_parallelism()?.get()).collect().await;
-    let failures: BTreeSet<String> =
-        results.into_iter().filter_map(Result::err).map(|error| format!("{error:#}\n\n")).collect();
-    ensure!(
-        failures.is_empty(),
-        "{} of {} cases failed\n\n{}To repeat a case, set {SELECTION_VARIABLE}=RULE/NAME. To accept new snapshots, set \
-         UPDATE_EXPECT=1.",
-        failures.len(),
-        cases.len(),
-        failures.iter().map(String::as_str).collect::<String>(),
-    );
-    Ok(())
+fn main() -> anyhow::Result<ExitCode> {
+    let mut tests: Vec<Trial> = Case::all()?.into_iter().map(test_of).collect();
+    tests.push(Trial::test("each_rule_has_a_failing_case_and_a_near_miss", || {
+        block_on(each_rule_has_a_failing_case_and_a_near_miss())
+    }));
+    Ok(libtest_mimic::run(&Arguments::from_args(), tests).exit_code())
 }
 
-#[tokio::test]
-async fn exhaustive_verification_gives_the_same_snapshots() -> anyhow::Result<()> {
-    let _serial = SERIAL.lock().await;
-    let mut cases = Vec::new();
-    for case in Case::all()? {
-        // With at most one fix, a case has the same runs both ways unless nodes fail.
-        let snapshot = std::fs::read_to_string(&case.snapshot)?;
-        let fixes = snapshot.lines().filter(|line| line.starts_with("  fix:")).count();
-        let has_failing_nodes = case.flags.iter().any(|flag| flag.contains("node-") || flag.contains("zone"));
-        cases.extend((fixes > 1 || has_failing_nodes).then_some(case));
-    }
-    ensure!(!cases.is_empty(), "no case has several fixes");
-    let results = stream::iter(&cases).map(|case| async move {
-        let mut exhaustive = case.clone();
-        exhaustive.flags.push("--exhaustive".to_owned());
-        let actual = snapshot::render(case, &exhaustive.run("simulation").await?)?;
-        ensure!(actual == std::fs::read_to_string(&case.snapshot)?, "{} differs with --exhaustive:\n{actual}", case.id);
-        Ok(())
-    });
-    results.buffer_unordered(std::thread::available_parallelism()?.get()).try_collect().await
+fn test_of(case: Case) -> Trial {
+    Trial::ignorable_test(case.id.clone(), move || {
+        if case.is_chart() && !require_for(&case.id, "Helm", has_helm()) {
+            return Ok(Completion::ignored_with("needs Helm"));
+        }
+        block_on(check(&case)).map(|()| Completion::Completed)
+    })
 }
 
-#[tokio::test]
+fn block_on(test: impl Future<Output = anyhow::Result<()>>) -> Result<(), Failed> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    runtime.block_on(test).map_err(|error| format!("{error:#}").into())
+}
+
 async fn each_rule_has_a_failing_case_and_a_near_miss() -> anyhow::Result<()> {
     let (rules, cases) = (rules().await?, Case::all()?);
     let mut problems = Vec::new();
@@ -85,21 +58,6 @@ async fn each_rule_has_a_failing_case_and_a_near_miss() -> anyhow::Result<()> {
     }
     ensure!(problems.is_empty(), "{}", problems.join("\n"));
     Ok(())
-}
-
-/// Returns the cases that [`SELECTION_VARIABLE`] names, or all cases if it is not set.
-fn select(mut cases: Vec<Case>) -> anyhow::Result<Vec<Case>> {
-    let Some(selection) = std::env::var_os(SELECTION_VARIABLE) else { return Ok(cases) };
-    let selection = selection.to_string_lossy().replace('_', "-");
-    let matches = |case: &Case, name: &str| case.rule == name || case.id == name;
-    for name in selection.split(',') {
-        ensure!(
-            cases.iter().any(|case| matches(case, name)),
-            "{SELECTION_VARIABLE}: no rule or case is named {name:?}"
-        );
-    }
-    cases.retain(|case| selection.split(',').any(|name| matches(case, name)));
-    Ok(cases)
 }
 
 /// Runs a case. The header is checked first, so that `UPDATE_EXPECT` cannot record a result that contradicts it.

@@ -10,8 +10,8 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use regex::{Captures, Regex};
 use serde_json::Value;
 use squall_api::manifest;
+use squall_tests::rule_case::Case;
 
-use super::case::Case;
 use crate::SERIAL;
 
 /// The cases whose well-known image is in a Job. Only workloads have profiles, so no profile reports that image.

@@ -1,12 +1,13 @@
-//! Runs `squall chaos` and reads its JSON records, for the other modules.
+//! Runs `squall chaos` and reads its JSON records.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
 
 use std::path::Path;
 
 use serde_json::Value;
-use squall_tests::{Ctl, Output};
 use tempfile::TempDir;
+
+use crate::{Ctl, Output};
 
 /// The directory of the scenarios that reproduce production incidents.
 const INCIDENTS_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/incidents");
@@ -26,6 +27,12 @@ pub struct Workdir {
 pub struct Runs {
     pub records: Vec<Value>,
     pub output: Output,
+}
+
+impl Default for Workdir {
+    fn default() -> Self {
+        Self::new()
+    }
 }
 
 impl Workdir {

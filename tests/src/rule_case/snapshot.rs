@@ -44,7 +44,11 @@ pub fn compare(path: &Path, actual: &str) -> anyhow::Result<()> {
         result => result.with_context(|| format!("reading {}", path.display()))?,
     };
     let diff = TextDiff::from_lines(expected.as_str(), actual);
-    ensure!(expected == actual, "the snapshot differs\n{}", diff.unified_diff().header("expected", "actual"));
+    ensure!(
+        expected == actual,
+        "the snapshot differs; to accept it, set UPDATE_EXPECT=1\n{}",
+        diff.unified_diff().header("expected", "actual")
+    );
     Ok(())
 }
 

@@ -1,0 +1,10 @@
+//! Tests what a new user runs first, on real processes.
+
+mod client_interrupted;
+mod demo;
+mod lite;
+
+use tokio::sync::Mutex;
+
+/// Serializes the tests that need the whole machine. On two cores, concurrent runs would disturb the timing of faults.
+static SERIAL: Mutex<()> = Mutex::const_new(());

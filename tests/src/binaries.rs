@@ -1,0 +1,46 @@
+//! Builds the binaries under test. Cargo does that only for the binaries of a test's own package, so without this module a
+//! test would run whichever old binaries it found.
+
+use std::io::{Write, stderr};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::LazyLock;
+
+use anyhow::{Context, anyhow, ensure};
+
+/// `./check` sets this variable after it has built the binaries itself.
+const BUILT_VARIABLE: &str = "SQUALL_BUILT";
+
+/// Returns the directory of the binaries. The first call in a process brings them up to date.
+pub fn directory() -> anyhow::Result<&'static Path> {
+    static BUILT: LazyLock<anyhow::Result<PathBuf>> = LazyLock::new(build);
+    BUILT.as_deref().map_err(|error| anyhow!("building the binaries under test: {error:#}"))
+}
+
+fn build() -> anyhow::Result<PathBuf> {
+    // A test binary is in `TARGET/PROFILE/deps`.
+    let test_binary = std::env::current_exe().context("locating the test binary")?;
+    let directory = test_binary.ancestors().nth(2).context("the test binary is not in Cargo's target directory")?;
+    if std::env::var_os(BUILT_VARIABLE).is_some() {
+        return Ok(directory.to_owned());
+    }
+    let profile = match directory.file_name().and_then(|name| name.to_str()).unwrap_or_default() {
+        "debug" if cfg!(debug_assertions) => "dev",
+        "debug" => "test",
+        other => other,
+    };
+    let mut cargo = Command::new(env!("CARGO"));
+    // With a test among its targets, Cargo selects the same features as for `cargo test`, and reuses those libraries.
+    cargo.args(["build", "--bins", "--test", "tidy", "--profile", profile, "--target-dir"]).args(directory.parent());
+    cargo.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/.."));
+    // These variables describe the test's package. Build scripts that watch them would run again.
+    for (name, _) in std::env::vars_os() {
+        if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {
+            cargo.env_remove(name);
+        }
+    }
+    writeln!(stderr(), "building the binaries under test")?;
+    let status = cargo.status().context("starting Cargo")?;
+    ensure!(status.success(), "Cargo failed with {status}");
+    Ok(directory.to_owned())
+}
