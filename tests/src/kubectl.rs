@@ -79,8 +79,7 @@ impl Kubectl {
     }
 }
 
-/// Returns Cargo's target directory. Test binaries are in `target/PROFILE/deps`.
+/// Returns the directory into which `tests/install-tools` installs, whatever `CARGO_TARGET_DIR` is.
 fn target_dir() -> PathBuf {
-    let test_binary = std::env::current_exe().unwrap_or_default();
-    test_binary.ancestors().nth(3).map(Path::to_owned).unwrap_or_default()
+    Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("target")
 }

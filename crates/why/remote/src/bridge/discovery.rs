@@ -36,6 +36,9 @@ struct ResourceList {
 /// warning.
 pub async fn definitions(transport: &Transport, warnings: Warnings) -> Result<Vec<CustomResourceDefinition>, Error> {
     let document = transport.read("/apis", ACCEPT_AGGREGATED).await?;
+    if ["items", "groups"].iter().any(|list| !matches!(document[list], Value::Array(_) | Value::Null)) {
+        return Err(Error::internal("invalid discovery document: /apis has no list of groups"));
+    }
     let groups = match document["kind"].as_str() {
         Some("APIGroupDiscoveryList") => from_aggregated(&document),
         _ => read_each_group(transport, &document).await,
