@@ -19,7 +19,7 @@ const LIMITS: Limits = Limits { bytes: 4 << 20, entries: 100 };
 fn unpack(dir: &TempDir, layers: &[Vec<u8>]) -> Result<u64> {
     let mut unpacker = Unpacker::new(&dir.path().join("root"), LIMITS)?;
     for layer in layers {
-        unpacker.apply(gzip(layer).as_slice(), &digest::sha256(layer).parse().unwrap())?;
+        unpacker.apply(gzip(layer).as_slice(), &digest::sha256(layer).try_into().unwrap())?;
     }
     unpacker.finish(&dir.path().join("metadata"))
 }

@@ -198,7 +198,9 @@ mod tests {
     }
 
     fn channel() -> Channel {
-        let refuse = |_| future::ready(Err::<tokio::io::DuplexStream, _>(std::io::ErrorKind::ConnectionRefused.into()));
+        let refuse = |_| {
+            future::ready(Err::<tokio::io::DuplexStream, std::io::Error>(std::io::ErrorKind::ConnectionRefused.into()))
+        };
         let connection = crate::grpc::channel(Endpoint::from_static("http://server"), refuse);
         Channel::new(connection, "server", Some(&Caller::new("alice", &[])))
     }
