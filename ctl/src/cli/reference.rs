@@ -11,7 +11,7 @@ use squall_cluster::own_name;
 use squall_ctl_core::cli::Cli;
 
 const INTRODUCTION: &str = "\
-<!-- Generated from ctl/core/src/cli and ctl/src/cli. To update: UPDATE_EXPECT=1 ./check ctl -->
+<!-- Generated from ctl/core/src/cli and ctl/src/cli. To update: UPDATE_EXPECT=1 cargo test --lib cli_reference -->
 
 # Commands
 
