@@ -34,7 +34,7 @@ impl Args for ToolArgs {
         if let Some(add_arguments) = ADD_ARGUMENTS.get() {
             return add_arguments(command);
         }
-        // Accept any arguments, so that the user is told about the missing command instead of an unknown flag.
+        // Accept any arguments, so that the error reports the missing command instead of an unknown flag.
         let anything = Arg::new("arguments").num_args(0..).allow_hyphen_values(true);
         let help = not_in_this_build(&format!("the command {:?}", command.get_name()));
         command.arg(anything).override_help(help)
