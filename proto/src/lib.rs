@@ -26,6 +26,7 @@
 #![warn(clippy::arithmetic_side_effects)]
 
 mod compat;
+pub mod definitions;
 pub mod described;
 pub mod json;
 mod quantity;

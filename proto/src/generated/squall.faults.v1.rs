@@ -46,6 +46,45 @@ pub struct LinkFault {
     #[prost(bool, tag = "7")]
     pub one_way: bool,
 }
+/// The link faults of a cluster without a link proxy. Each member applies them to its own connections.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct LinkFaults {
+    /// The active faults, by name.
+    #[prost(btree_map = "string, message", tag = "1")]
+    pub faults: ::prost::alloc::collections::BTreeMap<
+        ::prost::alloc::string::String,
+        LinkFault,
+    >,
+    /// The address range of each end that accepts connections, such as `127.64.65.0/24` for `kubelet-1`.
+    #[prost(btree_map = "string, string", tag = "2")]
+    pub ranges: ::prost::alloc::collections::BTreeMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
+}
+/// The traffic that a link fault has affected.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LinkEffects {
+    #[prost(uint64, tag = "1")]
+    pub held_bytes: u64,
+    #[prost(uint64, tag = "2")]
+    pub delayed_bytes: u64,
+    #[prost(uint64, tag = "3")]
+    pub waiting_connections: u64,
+    #[prost(uint64, tag = "4")]
+    pub broken_connections: u64,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SyncLinksRequest {}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SyncLinksReply {
+    /// By the name of the fault.
+    #[prost(btree_map = "string, message", tag = "1")]
+    pub effects: ::prost::alloc::collections::BTreeMap<
+        ::prost::alloc::string::String,
+        LinkEffects,
+    >,
+}
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DiskFault {
     /// The delay added to each fsync.
@@ -541,6 +580,28 @@ pub mod faults_client {
                 .insert(GrpcMethod::new("squall.faults.v1.Faults", "Tap"));
             self.inner.streaming(req, path, codec).await
         }
+        /// Reads the cluster's `LinkFaults` file again, and returns the effects of its faults in this process.
+        pub async fn sync_links(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SyncLinksRequest>,
+        ) -> std::result::Result<tonic::Response<super::SyncLinksReply>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/squall.faults.v1.Faults/SyncLinks",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("squall.faults.v1.Faults", "SyncLinks"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -584,6 +645,14 @@ pub mod faults_server {
             &self,
             request: tonic::Request<tonic::Streaming<super::TapOrder>>,
         ) -> std::result::Result<tonic::Response<Self::TapStream>, tonic::Status>;
+        /// Reads the cluster's `LinkFaults` file again, and returns the effects of its faults in this process.
+        async fn sync_links(
+            &self,
+            request: tonic::Request<super::SyncLinksRequest>,
+        ) -> std::result::Result<tonic::Response<super::SyncLinksReply>, tonic::Status> {
+            drop(request);
+            Err(tonic::Status::unimplemented("the server does not implement this method"))
+        }
     }
     #[derive(Debug)]
     pub struct FaultsServer<T> {
@@ -830,6 +899,49 @@ pub mod faults_server {
                                 max_encoding_message_size,
                             );
                         let res = grpc.streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/squall.faults.v1.Faults/SyncLinks" => {
+                    #[allow(non_camel_case_types)]
+                    struct SyncLinksSvc<T: Faults>(pub Arc<T>);
+                    impl<T: Faults> tonic::server::UnaryService<super::SyncLinksRequest>
+                    for SyncLinksSvc<T> {
+                        type Response = super::SyncLinksReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SyncLinksRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Faults>::sync_links(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SyncLinksSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)

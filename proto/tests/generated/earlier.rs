@@ -6,7 +6,7 @@ use std::path::Path;
 
 use prost_reflect::{Cardinality, DescriptorPool, FieldDescriptor, Kind, MethodDescriptor};
 
-use super::{SQUALL_FILES, load};
+use super::{SQUALL_FILES, import_path, load};
 
 const RELEASES_DIR: &str = "../tests/data/fixtures/releases";
 /// The packages whose messages are stored or are used by external programs. The other packages are used only between
@@ -49,7 +49,7 @@ fn api_surface(pool: &DescriptorPool) -> BTreeMap<String, BTreeSet<String>> {
 
 #[test]
 fn messages_of_earlier_releases_are_supported() {
-    let current = api_surface(&load(SQUALL_FILES.map(|name| format!("squall/{name}.proto")).iter()).unwrap());
+    let current = api_surface(&load(SQUALL_FILES.map(import_path).iter()).unwrap());
     if let Ok(release) = std::env::var("SQUALL_RELEASE") {
         let own = current.iter().filter(|(name, _)| STABLE_PACKAGES.iter().any(|package| name.starts_with(package)));
         let lines =

@@ -38,7 +38,7 @@ const KUBERNETES_FILES: [&str; 15] = [
 ];
 /// The directory of the schema-defined kinds, with one file per kind. The apiserver handles these kinds from their
 /// schema, so only those that Squall's controllers use get Rust types.
-const SCHEMA_DEFINED_DIR: &str = "kept/";
+const SCHEMA_DEFINED_DIR: &str = "squall_proto/kept/";
 const SQUALL_FILES: [&str; 8] =
     ["admin.v1", "api.v1", "cri.v1", "faults.v1", "journal.v1", "node.v1", "openapi.v2", "raft.v1"];
 
@@ -55,12 +55,33 @@ const BOXED_FIELDS: [&str; 8] = [
     "PodSpec.dns_config",
 ];
 
+/// Returns the path by which a file is imported. Python derives module names from it, so it has no dots, and its first
+/// directory is the name of no other Python package.
+fn import_path(name: &str) -> String {
+    format!("squall_proto/{}.proto", name.replace('.', "_"))
+}
+
+/// Writes what other gRPC tools need: the descriptors for reflection, and a table of the source files.
+fn embed_definitions(pool: &DescriptorPool, out: &Path) -> Result<(), Error> {
+    let mut descriptors = prost_types::FileDescriptorSet::default();
+    let mut sources = String::from("&[\n");
+    for file in pool.file_descriptor_protos() {
+        descriptors.file.push(prost_types::FileDescriptorProto { source_code_info: None, ..file.clone() });
+        if !file.name().starts_with("google/") {
+            sources += &format!("    (\"{0}\", include_str!(\"../../proto/{0}\")),\n", file.name());
+        }
+    }
+    std::fs::write(out.join("descriptors.binpb"), descriptors.encode_to_vec())?;
+    Ok(std::fs::write(out.join("sources.rs"), sources + "]\n")?)
+}
+
 /// Writes the code into a directory.
 fn generate(out: &Path) -> Result<(), Error> {
-    let kubernetes = KUBERNETES_FILES.map(|name| format!("kubernetes/{name}.proto"));
-    let own = SQUALL_FILES.map(|name| format!("squall/{name}.proto"));
+    let kubernetes = KUBERNETES_FILES.map(|name| import_path(&format!("kubernetes/{name}")));
+    let own = SQUALL_FILES.map(import_path);
     let schema_defined = schema_defined_files()?;
     let pool = load(kubernetes.iter().chain(&schema_defined).chain(&own))?;
+    embed_definitions(&pool, out)?;
 
     let mut config = prost_build::Config::new();
     config.btree_map(["."]).bytes([".squall", ".google"]).out_dir(out).include_file("modules.rs");
@@ -106,8 +127,11 @@ fn generate(out: &Path) -> Result<(), Error> {
 
 /// The RPCs that are newer than their service. Their methods have a default body, so that existing implementations of
 /// the service still compile. tonic's option for default bodies would also change the types of the streaming methods.
-const OPTIONAL_METHODS: [(&str, &str); 2] =
-    [("squall.cri.v1.rs", "resize_container"), ("squall.cri.v1.rs", "sync_ports")];
+const OPTIONAL_METHODS: [(&str, &str); 3] = [
+    ("squall.cri.v1.rs", "resize_container"),
+    ("squall.cri.v1.rs", "sync_ports"),
+    ("squall.faults.v1.rs", "sync_links"),
+];
 
 /// Gives a method of a generated server trait a body that responds with `UNIMPLEMENTED`.
 fn with_default_body(code: &str, method: &str) -> Option<String> {
@@ -120,9 +144,9 @@ fn with_default_body(code: &str, method: &str) -> Option<String> {
 }
 
 /// Returns the files of a directory with their contents.
-fn files(dir: &Path) -> BTreeMap<String, String> {
+fn files(dir: &Path) -> BTreeMap<String, Vec<u8>> {
     let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
-    let text = |path| std::fs::read_to_string(path).unwrap_or_default();
+    let text = |path| std::fs::read(path).unwrap_or_default();
     entries.map(|entry| (entry.file_name().to_string_lossy().into_owned(), text(entry.path()))).collect()
 }
 

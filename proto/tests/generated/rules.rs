@@ -1,8 +1,8 @@
-//! The options that `squall/options.proto` gives to fields, messages and kinds.
+//! The options that `squall_proto/options.proto` gives to fields, messages and kinds.
 
 use prost_reflect::{DynamicMessage, FieldDescriptor, MessageDescriptor, Value};
 
-/// The options of a field, as defined in `squall/options.proto`.
+/// The options of a field, as defined in `squall_proto/options.proto`.
 pub struct Rules {
     pub inline: bool,
     pub keep_zero: bool,

@@ -2,7 +2,7 @@
 //! of a Rust type. Squall's controllers use some of them through typed views (`typed.rs`). The others are stored for
 //! third-party controllers.
 //!
-//! A file in `proto/proto/kept` describes each kind's fields, defaults, subresources and columns. This module has the
+//! A file in `proto/proto/squall_proto/kept` describes each kind's fields, defaults, subresources and columns. This module has the
 //! rules that cannot be expressed as data, organized by API group.
 
 mod approval;
