@@ -31,11 +31,8 @@ impl StoreBuilder<TypeConfig, LogStorage, StateMachine, TempDir> for Builder {
         };
         let metrics = Metrics::new();
         let snapshots = SnapshotDirectory::open(Arc::new(LocalDisk), &dir.path().join("snapshots")).unwrap();
-        Ok((
-            dir,
-            LogStorage::open(log_dir, self.0, metrics.fsync.clone()).unwrap(),
-            StateMachine::open(1, snapshots, self.0, metrics.apply.clone()).unwrap(),
-        ))
+        let log = LogStorage::open(log_dir, self.0, metrics.fsync.clone()).unwrap();
+        Ok((dir, log.clone(), StateMachine::open(1, log, snapshots, self.0, metrics.apply.clone()).unwrap()))
     }
 }
 

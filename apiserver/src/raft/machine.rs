@@ -12,7 +12,7 @@ use squall_platform::time::Instant;
 
 use super::codec::decode_command;
 use super::compaction::Compaction;
-use super::log::LogLimits;
+use super::log::{CommandReader, LogLimits, LogStorage};
 use super::snapshot::{self, Contents, SnapshotDirectory};
 use super::traced::ApplySpans;
 use super::types::{LogId, Outcomes, Payload, SnapshotMeta, StoredMembership, TypeConfig};
@@ -31,6 +31,7 @@ pub struct StateMachine {
     applied: Option<LogId>,
     membership: StoredMembership,
     view: Arc<View>,
+    log: LogStorage,
     dir: SnapshotDirectory,
     newest: NewestSnapshot,
     timer: Timer,
@@ -52,7 +53,7 @@ fn set_newest(newest: &NewestSnapshot, meta: SnapshotMeta, path: PathBuf) {
 
 impl StateMachine {
     /// Opens the state of member `id` from its newest snapshot, or starts empty. `timer` records apply durations.
-    pub fn open(id: u64, dir: SnapshotDirectory, limits: LogLimits, timer: Timer) -> io::Result<Self> {
+    pub fn open(id: u64, log: LogStorage, dir: SnapshotDirectory, limits: LogLimits, timer: Timer) -> io::Result<Self> {
         let (path, Contents { meta, state, requests, changes }) = match dir.newest()? {
             None => (None, Contents::default()),
             Some((path, contents)) => (Some(path), contents),
@@ -66,6 +67,7 @@ impl StateMachine {
             applied: meta.last_log_id,
             membership: meta.last_membership,
             view,
+            log,
             dir,
             newest,
             timer,
@@ -138,11 +140,13 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     {
         let start = Instant::now();
         let mut batch = ApplyBatch::default();
+        let mut commands = CommandReader::new(self.log.clone());
         while let Some((entry, responder)) = entries.try_next().await? {
             let mut outcomes = Outcomes::default();
             match entry.payload {
                 Payload::Blank => {}
-                Payload::Normal(command) => {
+                Payload::Normal(_) => {
+                    let command = commands.read(entry.log_id, entries.size_hint().0).await?;
                     self.compaction.applied(command.0.len());
                     batch.bytes = batch.bytes.saturating_add(command.0.len());
                     let transactions = decode_command(&command)?;

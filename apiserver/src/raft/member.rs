@@ -85,7 +85,7 @@ impl Member {
         config.dir.mark_log_initialized()?;
         let snapshots =
             SnapshotDirectory::open(disk.clone(), &config.dir.snapshots()).context("opening the snapshots")?;
-        let machine = StateMachine::open(config.id, snapshots.clone(), config.log, metrics.apply.clone())
+        let machine = StateMachine::open(config.id, log.clone(), snapshots.clone(), config.log, metrics.apply.clone())
             .context("reading the newest snapshot")?;
         consistency::check(log.vote(), log.purged(), machine.applied())
             .map_err(|detail| anyhow!("{}: {detail}; {CANNOT_RECOVER}", config.dir.path().display()))?;

@@ -26,6 +26,6 @@ pub use frame::write as frame_into;
 pub use limits::LogLimits;
 pub use recover::{CANNOT_RECOVER, read as read_segments};
 pub use segment::header as segment_header;
-pub use storage::LogStorage;
+pub use storage::{CommandReader, LogStorage};
 pub use tear::tear;
 pub use window::EntryLookup;

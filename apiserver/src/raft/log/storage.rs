@@ -5,6 +5,7 @@ use std::io;
 use std::ops::{Bound, Range, RangeBounds};
 use std::sync::Arc;
 
+use bytes::Bytes;
 use futures_util::stream::{self, Stream, StreamExt, TryStreamExt};
 use openraft::OptionalSend;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
@@ -19,7 +20,7 @@ use super::window::{EntryLookup, Window};
 use super::writer::{self, Completion, Job};
 use crate::metrics::Timer;
 use crate::platform::{Disk, Work, run_blocking};
-use crate::raft::types::{Entry, LogId, TypeConfig, Vote};
+use crate::raft::types::{Command, Entry, LogId, Payload, TypeConfig, Vote};
 
 /// The maximum size of the entries read for one append or one apply step. A larger first entry is still read.
 const READ_BYTES: usize = 2 << 20;
@@ -108,6 +109,39 @@ async fn fetch(disk: &Arc<dyn Disk>, found: Vec<EntryLookup>) -> io::Result<Vec<
     run_blocking(disk.as_ref(), Work::Foreground, move || read(worker.as_ref(), found)).await
 }
 
+fn without_command(mut entry: Entry) -> Entry {
+    if let Payload::Normal(command) = &mut entry.payload {
+        *command = Command(Bytes::new());
+    }
+    entry
+}
+
+/// Reads the commands of committed entries in ascending order, and holds at most [`READ_BYTES`] of them.
+pub struct CommandReader {
+    log: LogStorage,
+    read_ahead: std::vec::IntoIter<Entry>,
+}
+
+impl CommandReader {
+    pub fn new(log: LogStorage) -> Self {
+        Self { log, read_ahead: Default::default() }
+    }
+
+    /// Returns the command of an entry. The caller will apply `following` more entries.
+    pub async fn read(&mut self, log_id: LogId, following: usize) -> io::Result<Command> {
+        let mut found = self.read_ahead.find(|entry| entry.log_id == log_id);
+        if found.is_none() {
+            let last = log_id.index.saturating_add(following as u64);
+            self.read_ahead = self.log.read(indexes(&(log_id.index..=last)), READ_BYTES).await?.into_iter();
+            found = self.read_ahead.find(|entry| entry.log_id == log_id);
+        }
+        match found.map(|entry| entry.payload) {
+            Some(Payload::Normal(command)) => Ok(command),
+            _ => Err(io::Error::other(format!("the log has no command for the committed entry {log_id}"))),
+        }
+    }
+}
+
 /// Converts range bounds to a half-open range of indexes.
 fn indexes(range: &impl RangeBounds<u64>) -> Range<u64> {
     let start = match range.start_bound() {
@@ -135,7 +169,9 @@ impl RaftLogReader<TypeConfig> for LogStorage {
         self.read(start..end, READ_BYTES).await
     }
 
-    /// Reads in batches, because a member that catches up may have to apply more than fits in memory.
+    /// Returns the entries without their commands. openraft collects this whole stream before it applies any of it, and a
+    /// member that catches up may have to apply more than fits in memory. The state machine reads the commands itself,
+    /// with a [`CommandReader`].
     async fn entries_stream<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: RB,
@@ -144,9 +180,9 @@ impl RaftLogReader<TypeConfig> for LogStorage {
         let steps = stream::try_unfold((self.clone(), start), move |(log, next)| async move {
             let entries = if next < end { log.read(next..end, READ_BYTES).await? } else { Vec::new() };
             let last = entries.last().map(|entry| entry.log_id.index);
-            Ok::<_, io::Error>(
-                last.map(|last| (stream::iter(entries.into_iter().map(Ok)), (log, last.saturating_add(1)))),
-            )
+            Ok::<_, io::Error>(last.map(|last| {
+                (stream::iter(entries.into_iter().map(without_command).map(Ok)), (log, last.saturating_add(1)))
+            }))
         });
         steps.try_flatten().boxed()
     }
@@ -202,6 +238,7 @@ mod tests {
     use crate::metrics::Metrics;
     use crate::platform::{InPlaceFile, LocalDisk, Work, WritableFile};
     use crate::raft::log::LogInitialized;
+    use crate::raft::types::LeaderId;
 
     /// A disk whose fsyncs fail while the flag is set.
     #[derive(Clone, Default)]
@@ -271,6 +308,33 @@ mod tests {
         }
         fn run(&self, work: Work) -> io::Result<()> {
             LocalDisk.run(work)
+        }
+    }
+
+    #[tokio::test]
+    async fn catching_up_holds_a_bounded_part_of_the_log() {
+        let dir = tempfile::tempdir().unwrap();
+        let log_dir = LogDirectory {
+            disk: Arc::new(LocalDisk),
+            path: dir.path().to_owned(),
+            mark: dir.path().join("mark"),
+            member: 1,
+            initialized: LogInitialized::No,
+        };
+        let limits = LogLimits { cache_bytes: 0, ..LogLimits::default() };
+        let mut log = LogStorage::open(log_dir, limits, Metrics::new().fsync.clone()).unwrap();
+        let command = |number: u8| Command(vec![number; READ_BYTES / 4].into());
+        for number in 0..12 {
+            let log_id = LogId::new(LeaderId { term: 1, node_id: 1 }, number.into());
+            log.write(Record::Append(Entry { log_id, payload: Payload::Normal(command(number)) })).await.unwrap();
+        }
+        let collected: Vec<Entry> = log.entries_stream(0..12).await.try_collect().await.unwrap();
+        assert_eq!(collected.len(), 12);
+        let mut reader = CommandReader::new(log);
+        for (number, entry) in (0..).zip(collected) {
+            assert!(matches!(entry.payload, Payload::Normal(command) if command.0.is_empty()));
+            assert_eq!(reader.read(entry.log_id, 12).await.unwrap(), command(number));
+            assert!(reader.read_ahead.len() <= 4);
         }
     }
 
