@@ -36,7 +36,7 @@ pub fn summary(args: &SummaryArgs) -> anyhow::Result<SnapshotSummary> {
 pub fn restore(flags: &RestoreFlags) -> anyhow::Result<SnapshotSummary> {
     let dir = DataDirectory::open(Arc::new(LocalDisk), &flags.data_dir, flags.id, Origin::New)?;
     let initial_members = flags.founder.iter().map(|founder| (founder.id, founder.url.clone())).collect_map();
-    raft::restore(&flags.file, &dir, &initial_members)
+    raft::restore(&flags.file, &dir, &initial_members, flags.bump_revision)
 }
 
 /// Initializes a member's data directory from a JSON array of objects of built-in kinds. The objects skip admission, so

@@ -88,15 +88,19 @@ pub fn restore(
     file: &Path,
     dir: &DataDirectory,
     initial_members: &BTreeMap<u64, String>,
+    skipped_revisions: u64,
 ) -> anyhow::Result<SnapshotSummary> {
-    let contents = snapshot::read(&LocalDisk, file)?;
+    let mut contents = snapshot::read(&LocalDisk, file)?;
     contents.check().with_context(|| file.display().to_string())?;
     let snapshots = SnapshotDirectory::open(Arc::new(LocalDisk), &dir.snapshots()).context("opening the snapshots")?;
     ensure!(snapshots.newest()?.is_none(), "{} already holds data", dir.snapshots().display());
     let index = contents.meta.last_log_id.map_or(0, |log_id| log_id.index);
     let meta = initial_meta(index, initial_members)?;
     let temporary = snapshots.temporary();
-    // The new group has no watchers yet, so it needs no change history.
+    let revision = contents.state.revision().saturating_add(skipped_revisions);
+    ensure!(i64::try_from(revision).is_ok(), "the revision {revision} is too large; use a smaller --bump-revision");
+    contents.state.skip_to(revision);
+    // Without a change history, a watch from any earlier revision has expired.
     let contents = snapshot::Contents { meta, changes: Vec::new(), ..contents };
     snapshot::write(&LocalDisk, &temporary, &contents).context("writing the snapshot")?;
     let committed = snapshots.commit(&temporary, index).context("committing the snapshot")?;

@@ -146,6 +146,11 @@ impl State {
         Self { revision, ..Self::default() }
     }
 
+    /// Continues at a later revision, without a change.
+    pub fn skip_to(&mut self, revision: Revision) {
+        self.revision = revision.max(self.revision);
+    }
+
     /// Restores an entry of a snapshot.
     pub fn restore_entry(&mut self, key: Arc<str>, entry: Entry) {
         self.hash = self.hash.wrapping_add(hash_entry(&key, &entry));

@@ -48,7 +48,9 @@ impl Cluster {
             )?,
             None => Registry::lock()?.reserve_unused(options.nodes, &path)?,
         };
-        let mut dir = create(path, options, &reservation, |dir| restore_apiservers(dir, file))?;
+        // A read-only cluster shows the old timeline itself.
+        let bump = if options.read_only { 0 } else { revision_bump(summary.revision, squall_platform::time::now()) };
+        let mut dir = create(path, options, &reservation, |dir| restore_apiservers(dir, file, bump))?;
         dir.set_founded()?;
         Ok((Self::from_dir(dir, Lifetime::Detached, Some(reservation))?, summary))
     }
@@ -100,13 +102,23 @@ fn copy_journal(from: &Path, to: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn restore_apiservers(dir: &ClusterDir, file: &Path) -> anyhow::Result<()> {
+/// Returns how many revisions a restored cluster skips, so that it reuses none of the old cluster. The first revision also
+/// follows the clock, faster than any cluster writes, so that two restores of one snapshot share none either.
+fn revision_bump(revision: u64, now: jiff::Timestamp) -> u64 {
+    const START_OF_2026_MS: i64 = 1_767_225_600_000;
+    const REVISIONS_PER_MS: u64 = 100;
+    let by_clock = u64::try_from(now.as_millisecond() - START_OF_2026_MS).unwrap_or(0) * REVISIONS_PER_MS;
+    by_clock.saturating_sub(revision).saturating_add(RestoreFlags::DEFAULT_BUMP)
+}
+
+fn restore_apiservers(dir: &ClusterDir, file: &Path, bump_revision: u64) -> anyhow::Result<()> {
     for member in dir.members().into_iter().filter(|member| member.role == Role::Apiserver) {
         let flags = RestoreFlags {
             file: file.to_owned(),
             id: raft_id(member.index),
             data_dir: dir.data(member),
             founder: dir.founders(),
+            bump_revision,
         };
         let mut command = Programs::find()?.command("apiserver")?;
         run_for_summary(command.arg("restore").args(flags.to_args()))

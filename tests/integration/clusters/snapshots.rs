@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
 use serde_json::Value;
-use squall_tests::Scratch;
+use squall_tests::{Rest, Scratch};
 
 const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-and-service-v1.yaml");
 const SIZE_FLAGS: &str = "--apiservers 1 --controller-managers 1 --nodes 1";
@@ -53,6 +53,24 @@ async fn restored_cluster_has_the_snapshot_state() {
     assert_eq!(output.code, 0, "{output:?}");
     ctl.succeed(&format!("rollout status deployment kubia {restored}")).await.unwrap();
     ctl.succeed("cluster down --dir again").await.unwrap();
+}
+
+#[tokio::test]
+async fn watch_from_any_earlier_timeline_has_expired() -> anyhow::Result<()> {
+    let (dir, ctl) = Scratch::new()?;
+    ctl.succeed(&format!("cluster up --detach {SIZE_FLAGS}")).await?;
+    ctl.succeed("snapshot save kept").await?;
+    // The second round restores the same snapshot again.
+    for _ in 0..2 {
+        let lost = ctl.succeed("create configmap lost -o jsonpath={.metadata.resourceVersion}").await?.stdout;
+        ctl.succeed("cluster down --delete").await?;
+        ctl.succeed(&format!("snapshot restore kept {SIZE_FLAGS}")).await?;
+        ctl.succeed("cluster up --detach").await?;
+        let watch = format!("/api/v1/configmaps?watch=1&timeoutSeconds=1&resourceVersion={}", lost.trim());
+        let response = Rest::from_kubeconfig(&dir.path().join(".squall/kubeconfig"))?.text(&watch).await?;
+        anyhow::ensure!(response.contains(r#""code":410"#), "{response}");
+    }
+    Ok(())
 }
 
 #[tokio::test]

@@ -98,6 +98,7 @@ fn restore(args: &RestoreArgs) -> Result<(), Failure> {
     let (_, summary) = Cluster::restore(&args.dir, options_from_topology(&args.topology)?, &args.file)?;
     let dir = args.dir.display();
     line(&format!("created a cluster in {dir} with {} objects at revision {}", summary.objects, summary.revision));
+    line("it continues at a much higher revision, so that watches of the old cluster expire");
     line(&format!("start it with \"{} cluster up --dir {dir}\"", own_name()));
     Ok(())
 }

@@ -24,17 +24,25 @@ pub struct RestoreFlags {
     /// Member of the new Raft group, such as 1=https://127.0.0.1:6443; repeat for each member
     #[arg(long, value_name = "ID=URL", required = true)]
     pub founder: Vec<Founder>,
+
+    /// Skip this many revisions, so that watches of the old cluster expire; must be the same for all members
+    #[arg(long, value_name = "COUNT", default_value_t = Self::DEFAULT_BUMP)]
+    pub bump_revision: u64,
 }
 
 impl RestoreFlags {
+    /// The default of `--bump-revision`.
+    pub const DEFAULT_BUMP: u64 = 1_000_000_000;
+
     /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> ArgList {
-        let Self { file, id, data_dir, founder } = self;
+        let Self { file, id, data_dir, founder, bump_revision } = self;
         ArgList::default()
             .flag("id", id.to_string())
             .flag("data-dir", data_dir)
             .repeated("founder", founder::flag_values(founder))
+            .flag("bump-revision", bump_revision.to_string())
             // The file name may start with a dash.
             .arg("--")
             .arg(file)
@@ -49,6 +57,7 @@ mod tests {
     #[test]
     fn flags_round_trip() {
         let flags = RestoreFlags {
+            bump_revision: 7,
             file: "-kept".into(),
             id: 2,
             data_dir: "data/apiserver-1".into(),

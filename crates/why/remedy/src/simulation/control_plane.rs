@@ -93,7 +93,8 @@ impl ControlPlane {
 async fn import(cluster: &Cluster, objects: &Path) -> anyhow::Result<()> {
     let founder = Founder { id: 1, url: cluster.apiserver_url(APISERVER.index) };
     let data_dir = cluster.dir().join(format!("data/{APISERVER}"));
-    let flags = RestoreFlags { file: objects.to_owned(), id: founder.id, data_dir, founder: vec![founder] };
+    let flags =
+        RestoreFlags { file: objects.to_owned(), id: founder.id, data_dir, founder: vec![founder], bump_revision: 0 };
     let args = std::iter::once("import".into()).chain(flags.to_args()).collect();
     let log = cluster.log(APISERVER);
     let process = Process::spawn(Command { args, log: Some(File::create(&log)?), ..Command::new("apiserver") })?;
