@@ -1,6 +1,7 @@
 //! The admin service of a member (one apiserver of the Raft group): status, metrics, membership, snapshots and the
 //! journal. The journal is the member's on-disk record of all applied changes.
 
+use std::pin::pin;
 use std::time::Duration;
 
 use futures_util::StreamExt;
@@ -57,7 +58,7 @@ impl Admin for AdminService {
         let journal = self.registry.journal().ok_or_else(disabled)?;
         let mut lost = self.registry.contact_lost();
         if *lost.borrow_and_update() {
-            return Err(Status::unavailable("this apiserver has lost contact with the others and would miss changes"));
+            return Err(Status::unavailable(squall_api::Error::no_quorum().to_string()));
         }
         if !follow {
             // Wait until the journal contains every write acknowledged before this call.
@@ -102,7 +103,8 @@ impl Admin for AdminService {
 
     async fn status(&self, request: Request<proto::StatusRequest>) -> Result<Response<proto::StatusReply>, Status> {
         let member = self.registry.member();
-        let quorum = member.read_barrier(later(Instant::now(), READY_TIMEOUT)).await.is_ok();
+        let barrier = member.read_barrier(later(Instant::now(), READY_TIMEOUT));
+        let quorum = self.registry.with_quorum(pin!(barrier)).await.is_ok();
         let ready = quorum && self.registry.is_bootstrapped();
         let status = member.status();
         let state = member.view().state();

@@ -13,9 +13,9 @@ use super::propose_error::ProposeError;
 use super::queues::ReadIndex;
 
 impl Member {
-    /// Returns whether a quorum is reachable. Makes a single attempt, unlike [`Self::read_barrier`].
+    /// Returns whether a quorum responds before the deadline.
     pub async fn can_reach_quorum(&self, deadline: Instant) -> bool {
-        self.read_index(deadline).await.is_ok()
+        self.read_index_with_retries(deadline).await.is_ok()
     }
 
     /// Waits until this member has applied everything that was acknowledged before the call.
@@ -23,13 +23,18 @@ impl Member {
         if self.skips_log() {
             return self.wait_for_last_entry(deadline).await;
         }
+        let index = self.read_index_with_retries(deadline).await?;
+        self.wait_applied(index, deadline).await
+    }
+
+    async fn read_index_with_retries(&self, deadline: Instant) -> ReadIndex {
         let mut last_error = None;
         let mut leadership = self.raft().server_metrics();
         while Instant::now() < deadline {
             // Mark the current leadership as seen, so that any later change ends the wait below.
             drop(leadership.borrow_and_update());
             match self.read_index(deadline).await {
-                Ok(index) => return self.wait_applied(index, deadline).await,
+                Ok(index) => return Ok(index),
                 Err(ProposeError::Stopped(reason)) => return Err(ProposeError::Stopped(reason)),
                 Err(error) => last_error = Some(error.to_string()),
             }

@@ -1,7 +1,8 @@
 //! Detects when this member (one apiserver of the Raft group) has lost contact with the quorum. Its watches would then
-//! silently miss changes. The watches are therefore ended, and their clients reconnect to another member.
+//! silently miss changes. Its watches therefore end, its requests fail at once, and clients move to another member.
 
 use std::convert::Infallible;
+use std::pin::Pin;
 use std::time::Duration;
 
 use squall_api::Error;
@@ -10,6 +11,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::Registry;
+use crate::raft::ProposeError;
 
 /// The quorum is checked when no entry has been committed for this long. That is unusual, because even an idle cluster
 /// renews its Leases every second.
@@ -19,11 +21,8 @@ const RECHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// Even while entries arrive, the quorum is checked after this many times [`IDLE_PERIOD`], because a member may be able
 /// to receive but not send.
 const PERIODS_PER_CHECK: u32 = 2;
-/// Timeout of a quorum check.
-const CHECK_TIMEOUT: Duration = Duration::from_millis(700);
-/// The number of consecutive failed checks after which the quorum counts as lost. These checks take longer than a
-/// normal election, so an election does not end watches.
-const MAX_FAILED_CHECKS: u32 = 3;
+/// The quorum counts as lost if it does not respond for this long. A normal election is shorter, so it ends no watch.
+const CHECK_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// Whether contact with the quorum has been lost, as of the last check.
 pub struct Contact {
@@ -39,17 +38,17 @@ impl Default for Contact {
 impl Registry {
     /// Checks repeatedly whether a quorum is reachable.
     pub async fn monitor_quorum(&self) -> Infallible {
-        let mut failures = 0_u32;
+        let mut lost = false;
         let mut applied = self.member().view().watch_applied();
         loop {
             let group_changed = self.member().group_changed();
             // A leader that is the only voter is a quorum by itself.
-            if failures == 0 && self.is_leader() && self.member().status().voters.len() == 1 {
+            if !lost && self.is_leader() && self.member().status().voters.len() == 1 {
                 group_changed.await;
                 continue;
             }
             drop(group_changed);
-            for _ in 0..if failures == 0 { PERIODS_PER_CHECK } else { 0 } {
+            for _ in 0..if lost { 0 } else { PERIODS_PER_CHECK } {
                 applied.mark_unchanged();
                 tokio::time::sleep(IDLE_PERIOD).await;
                 if !applied.has_changed().unwrap_or(false) {
@@ -57,16 +56,28 @@ impl Registry {
                 }
             }
             let started = Instant::now();
-            let is_reachable = self.member().can_reach_quorum(later(started, CHECK_TIMEOUT)).await;
-            failures = if is_reachable { 0 } else { failures.saturating_add(1) };
-            let lost = failures >= MAX_FAILED_CHECKS;
+            lost = !self.member().can_reach_quorum(later(started, CHECK_TIMEOUT)).await;
             let changed = self.inner.contact.lost.send_if_modified(|current| std::mem::replace(current, lost) != lost);
             if changed {
                 tracing::warn!(lost, "contact with the other apiservers has changed");
             }
-            if !is_reachable {
+            if lost {
                 tokio::time::sleep_until(later(started, RECHECK_INTERVAL)).await;
             }
+        }
+    }
+
+    /// Runs work that needs a quorum. Fails as soon as this member knows that it has none. A write that had already started
+    /// may still be applied.
+    pub async fn with_quorum<T>(
+        &self,
+        work: Pin<&mut impl Future<Output = Result<T, ProposeError>>>,
+    ) -> Result<T, Error> {
+        let mut lost = self.contact_lost();
+        tokio::select! {
+            biased;
+            _ = lost.wait_for(|lost| *lost) => Err(Error::no_quorum()),
+            result = work => Ok(result?),
         }
     }
 
@@ -81,9 +92,4 @@ impl Registry {
     pub fn contact_lost(&self) -> watch::Receiver<bool> {
         self.inner.contact.lost.subscribe()
     }
-}
-
-/// Returns the error for watches of a member that has lost contact.
-pub fn contact_lost_error() -> Error {
-    Error::unavailable("this apiserver has lost contact with the others and would miss changes")
 }

@@ -1,5 +1,6 @@
 //! Gets and lists.
 
+use std::pin::pin;
 use std::sync::Arc;
 
 use prost_types::Any;
@@ -166,7 +167,7 @@ impl Registry {
     async fn fresh_state(&self, freshness: Freshness) -> Result<Arc<State>, Error> {
         match freshness {
             Freshness::MostRecent if Mutant::LocalReads.is_on() => {}
-            Freshness::MostRecent => self.member().read_barrier(self.deadline()).await?,
+            Freshness::MostRecent => self.with_quorum(pin!(self.member().read_barrier(self.deadline()))).await?,
             Freshness::Any => {}
             Freshness::NotOlderThan(revision) => self.wait_for_revision(revision).await?,
             Freshness::Exact(revision) => {

@@ -1,5 +1,7 @@
 //! Builds and proposes store transactions, and reads back the resulting object.
 
+use std::pin::pin;
+
 use bytes::Bytes;
 use prost::Message;
 use squall_api::author::Author;
@@ -55,7 +57,11 @@ impl Registry {
         }
         let author = self.author(options).encode_to_vec().into();
         let transaction = Transaction { request_id: attempt.transaction_id(id), compares, writes, author };
-        match self.member().propose(transaction, self.deadline()).await? {
+        let outcome = self.with_quorum(pin!(self.member().propose(transaction, self.deadline()))).await;
+        if outcome.as_ref().is_err_and(Error::is_no_quorum) {
+            self.member().metrics().record_proposal(crate::metrics::Outcome::Unconfirmed);
+        }
+        match outcome? {
             Outcome::Applied(revision) => Ok(WriteOutcome::Applied(revision)),
             Outcome::CompareFailed(position, _) if position == fence_index => {
                 Err(Error::forbidden(Kind::Lease, "", "the writer is no longer the elected leader"))

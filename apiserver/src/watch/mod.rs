@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use crate::authorization::network_fields_of;
 use crate::conversion::convert_entries;
 use crate::keys;
-use crate::registry::{Freshness, Registry, Selection, WatchStart, contact_lost_error, definition_key};
+use crate::registry::{Freshness, Registry, Selection, WatchStart, definition_key};
 use crate::request::ServedKind;
 use crate::store::{Change, Entry, Limit, Revision};
 
@@ -128,7 +128,7 @@ impl Watcher {
         let barriers = [keys::NAMESPACES, keys::FENCES].map(|prefix| view.watch_collection(prefix));
         let catch_up = view.watch_catch_up();
         if *lost.borrow() {
-            return Err(contact_lost_error());
+            return Err(Error::no_quorum());
         }
         registry.member().metrics().watchers.inc();
         let mut watcher = Self {
@@ -345,7 +345,7 @@ impl Watcher {
                 self.bookmark_at = self.bookmark_at.min(later(Instant::now(), BOOKMARK_INTERVAL));
                 Some(changed)
             }
-            _ = self.lost.wait_for(|lost| *lost) => return Err(contact_lost_error()),
+            _ = self.lost.wait_for(|lost| *lost) => return Err(Error::no_quorum()),
             () = tokio::time::sleep_until(due) => None,
         };
         if let Some(changed) = changed {

@@ -95,7 +95,7 @@ impl Client {
         with_retries(later(Instant::now(), self.deadline()), || self.try_each_apiserver(&call)).await
     }
 
-    /// Tries each apiserver in turn until one responds.
+    /// Tries each apiserver in turn until one with a quorum responds.
     async fn try_each_apiserver<A, F>(&self, call: &impl Fn(AccessClient<AuthChannel>) -> F) -> Result<A, Error>
     where
         F: Future<Output = Result<Response<A>, Status>>,
@@ -104,7 +104,9 @@ impl Client {
         for (_, channel) in self.channels() {
             match tokio::time::timeout(self.deadline(), call(AccessClient::new(channel))).await {
                 Ok(Ok(reply)) => return Ok(reply.into_inner()),
-                Ok(Err(status)) if !status.details().is_empty() => return Err(api_error(&status).into()),
+                Ok(Err(status)) if !status.details().is_empty() && !api_error(&status).is_no_quorum() => {
+                    return Err(api_error(&status).into());
+                }
                 Ok(Err(status)) => last_status = status,
                 Err(_) => {}
             }

@@ -27,11 +27,12 @@ use crate::bearer::{AuthChannel, Bearer};
 use crate::endpoints::{Connect, Endpoints, Origin, over_tls};
 use crate::error::Error;
 use crate::exchange::Observer;
+use crate::failover::{Attempts, OnOutage};
 use crate::kubeconfig::ClusterEntry;
 use crate::retry::with_retries;
 use crate::status::api_error;
 use crate::stub::{Stub, WatchStream};
-use crate::transport::{is_connection_refused, is_transport_error, timed_out, unreachable_error};
+use crate::transport::{is_transport_error, timed_out, unreachable_error};
 use crate::write_batch::WriteBatcher;
 
 /// The name in every apiserver's certificate.
@@ -42,8 +43,6 @@ const DEFAULT_DEADLINE: Duration = Duration::from_secs(15);
 const PERSISTENT_DEADLINE: Duration = Duration::from_secs(24 * 60 * 60);
 /// The longest timeout of one attempt at one apiserver.
 const MAX_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(12);
-/// The delay between two rounds of attempts over all apiservers.
-const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// A hook that delays a watch event. It receives the object's kind, namespace and name, and resolves when the event may
 /// be delivered.
@@ -73,6 +72,9 @@ pub struct Client {
     /// The field manager recorded for writes. Empty means none.
     field_manager: &'static str,
     deadline: Duration,
+    on_outage: OnOutage,
+    /// Called when a call has failed at every apiserver, and tries them again.
+    on_retry: Option<fn(&Error)>,
     /// Called after each request.
     pub(crate) observer: Option<Observer>,
     /// Delays the events of watches.
@@ -122,6 +124,8 @@ impl Client {
             based_on: None,
             field_manager: "",
             deadline: DEFAULT_DEADLINE,
+            on_outage: OnOutage::Retry,
+            on_retry: None,
             observer: None,
             gate: None,
             request_gate: None,
@@ -170,6 +174,19 @@ impl Client {
     #[must_use]
     pub fn persistent(&self) -> Self {
         self.with_deadline(PERSISTENT_DEADLINE)
+    }
+
+    /// Returns a client whose calls fail once every apiserver has refused or reset the connection, or has no quorum. A call
+    /// that gets no response still waits until its deadline.
+    #[must_use]
+    pub fn failing_fast(&self) -> Self {
+        Self { on_outage: OnOutage::Fail, ..self.clone() }
+    }
+
+    /// Returns a client that calls `hook` whenever a call has failed at every apiserver and tries them again.
+    #[must_use]
+    pub fn with_retry_hook(&self, hook: fn(&Error)) -> Self {
+        Self { on_retry: Some(hook), ..self.clone() }
     }
 
     /// Returns a client that reports each request to `observer`.
@@ -360,9 +377,9 @@ impl Client {
     where
         F: Future<Output = Result<Response<A>, Status>>,
     {
-        let mut refused = 0_usize;
+        let mut attempts = Attempts::new(self.endpoints.len());
         let mut lagging = 0_usize;
-        for attempt in 1.. {
+        loop {
             // Wait outside the attempt's timeout, so that the delay does not count against the apiserver.
             self.wait_at_request_gate(deadline).await?;
             let (index, client) = self.endpoints.current();
@@ -388,15 +405,27 @@ impl Client {
                 Err(_) => timed_out(),
             };
             self.endpoints.fail_over(index);
-            refused = refused.saturating_add(usize::from(is_connection_refused(&status)));
-            let all_refused = refused == attempt && attempt >= self.endpoints.len().saturating_mul(2);
-            if Instant::now() >= deadline || all_refused {
-                return Err(unreachable_error(&self.endpoints(), &status));
-            }
-            if attempt.checked_rem(self.endpoints.len()) == Some(0) {
-                tokio::time::sleep(RETRY_DELAY.min(deadline.saturating_duration_since(Instant::now()))).await;
+            if let Some(delay) = self.after_failure(&mut attempts, status, deadline)? {
+                tokio::time::sleep(delay).await;
             }
         }
-        Err(Error::Config("no attempt was made".to_owned()))
+    }
+
+    /// Returns the delay before the next attempt, or the error with which the call ends.
+    fn after_failure(
+        &self,
+        attempts: &mut Attempts,
+        status: Status,
+        deadline: Instant,
+    ) -> Result<Option<Duration>, Error> {
+        let error = unreachable_error(&self.endpoints(), &attempts.record(status));
+        let remaining = deadline.saturating_duration_since(Instant::now());
+        if remaining.is_zero() || attempts.is_hopeless(self.on_outage) {
+            return Err(error);
+        }
+        if let Some(hook) = self.on_retry.filter(|_| attempts.is_lasting(self.on_outage)) {
+            hook(&error);
+        }
+        Ok(attempts.delay().map(|delay| delay.min(remaining)))
     }
 }

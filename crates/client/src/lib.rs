@@ -50,6 +50,7 @@ mod error;
 pub mod events;
 mod eviction;
 mod exchange;
+mod failover;
 pub mod files;
 mod journal;
 mod kubeconfig;

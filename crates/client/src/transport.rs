@@ -1,5 +1,7 @@
 //! Transport failures. After such a failure, the client does not know whether the request was applied.
 
+use std::io;
+
 use tonic::{Code, Status};
 
 use crate::error::Error;
@@ -17,24 +19,16 @@ pub fn is_transport_error(status: &Status) -> bool {
         )
 }
 
-pub fn is_connection_refused(status: &Status) -> bool {
-    let mut source: Option<&dyn std::error::Error> = Some(status);
-    while let Some(error) = source {
-        if error
-            .downcast_ref::<std::io::Error>()
-            .is_some_and(|error| error.kind() == std::io::ErrorKind::ConnectionRefused)
-        {
-            return true;
-        }
-        source = error.source();
-    }
-    false
+/// Returns the kind of the innermost I/O error behind a status.
+pub fn io_error_kind(status: &Status) -> Option<io::ErrorKind> {
+    let chain = std::iter::successors(Some(status as &dyn std::error::Error), |error| error.source());
+    chain.filter_map(|error| error.downcast_ref()).map(io::Error::kind).last()
 }
 
 pub fn unreachable_error(endpoints: &[String], status: &Status) -> Error {
     Error::Unreachable {
         endpoints: endpoints.to_vec(),
         reason: status.message().to_owned(),
-        refused: is_connection_refused(status),
+        refused: io_error_kind(status) == Some(io::ErrorKind::ConnectionRefused),
     }
 }

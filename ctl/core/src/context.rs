@@ -1,7 +1,8 @@
 //! The cluster and the namespace that a command works on.
 
+use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -10,6 +11,7 @@ use squall_client::{Client, ClusterEntry, Kubeconfig};
 use squall_cluster::Cluster;
 use squall_kubeconfig::{Connection, Secrets, Target, Warnings};
 use squall_platform::is_simulated;
+use squall_platform::process::ProcessLocal;
 use tokio::sync::OnceCell;
 
 use crate::cli::{DirArgs, Global, Intent, not_in_this_build};
@@ -54,6 +56,9 @@ impl Context {
         if let Some(observer) = request_log::observer(global.verbosity) {
             client = client.observed_by(observer);
         }
+        if !is_simulated() && global.intent != Intent::Monitor && std::io::stderr().is_terminal() {
+            client = client.with_retry_hook(warn_about_outage);
+        }
         let mut flags = global.connection.clone();
         if connection.is_some() {
             // A pasted command must reach the same cluster, even if the current context has changed since.
@@ -84,6 +89,11 @@ impl Context {
         }
         let connection = self.connection.clone().or_else(|| rest_connection(&self.global, &self.target).ok())?;
         connection.client(Secrets::NamesOnly).ok()
+    }
+
+    /// Returns `--request-timeout`, if it is set.
+    pub fn request_timeout(&self) -> Option<Duration> {
+        request_timeout(&self.global)
     }
 
     /// Returns the first kubeconfig file of the command, if it has one.
@@ -167,6 +177,14 @@ impl Context {
             kinds.attach_printer_columns(&mut object);
         }
         object
+    }
+}
+
+/// Tells a waiting user once why the command makes no progress.
+fn warn_about_outage(error: &squall_client::Error) {
+    static WARNED: ProcessLocal<Once> = ProcessLocal::new(Once::new);
+    if let squall_client::Error::Unreachable { reason, .. } = error {
+        WARNED.call_once(|| line_error(&format!("warning: retrying: {reason}")));
     }
 }
 

@@ -7,6 +7,9 @@ use squall_proto::meta::v1::{StatusCause, StatusDetails};
 use super::{Error, Reason};
 use crate::field::Errors;
 
+/// The reason in the cause of [`Error::no_quorum`].
+const NO_QUORUM: &str = "NoQuorum";
+
 impl Error {
     /// The request is malformed.
     pub fn bad_request(message: impl Into<String>) -> Self {
@@ -169,6 +172,22 @@ impl Error {
     /// No quorum, no leader, or no connection.
     pub fn unavailable(message: impl Into<String>) -> Self {
         Self::new(Reason::ServiceUnavailable, message.into(), None)
+    }
+
+    /// The apiserver cannot reach a majority of its Raft group.
+    #[must_use]
+    pub fn no_quorum() -> Self {
+        let message = "the apiserver has no quorum, because it cannot reach a majority of the apiservers; \
+            start or reconnect them (in a local cluster: \"squall fault heal --all\")";
+        let cause = StatusCause { reason: NO_QUORUM.to_owned(), ..StatusCause::default() };
+        let details = StatusDetails { causes: vec![cause], ..StatusDetails::default() };
+        Self::new(Reason::ServiceUnavailable, message.to_owned(), Some(details))
+    }
+
+    /// Returns whether this is the error of [`Self::no_quorum`].
+    #[must_use]
+    pub fn is_no_quorum(&self) -> bool {
+        self.status.details.iter().flat_map(|details| &details.causes).any(|cause| cause.reason == NO_QUORUM)
     }
 
     /// More requests than the server handles at once.

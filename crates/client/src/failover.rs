@@ -1,0 +1,129 @@
+//! Decides how a call continues after an attempt at one apiserver has failed.
+
+use std::io::ErrorKind;
+use std::time::Duration;
+
+use tonic::{Code, Status};
+
+use crate::status::api_error;
+use crate::transport::{io_error_kind, is_transport_error, timed_out};
+
+/// The delay between two rounds of attempts over all apiservers.
+const RETRY_DELAY: Duration = Duration::from_millis(50);
+/// The same delay without a quorum, which takes at least an election to return.
+const NO_QUORUM_DELAY: Duration = Duration::from_millis(250);
+
+/// What a call does when every apiserver has rejected it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OnOutage {
+    /// It tries again until its deadline, unless nothing was listening from the start.
+    Retry,
+    Fail,
+}
+
+/// The failed attempts of one call.
+pub struct Attempts {
+    apiservers: usize,
+    count: usize,
+    refused: usize,
+    /// How many of the latest attempts were refused, reset or told that there is no quorum. Other attempts got no response.
+    rejected_in_a_row: usize,
+    /// The latest response that named a lost quorum, and the number of its attempt.
+    no_quorum: Option<(usize, Status)>,
+}
+
+impl Attempts {
+    pub const fn new(apiservers: usize) -> Self {
+        Self { apiservers, count: 0, refused: 0, rejected_in_a_row: 0, no_quorum: None }
+    }
+
+    /// Records a failed attempt, and returns the status that explains the failures best.
+    pub fn record(&mut self, status: Status) -> Status {
+        use ErrorKind::{BrokenPipe, ConnectionRefused, ConnectionReset, TimedOut, UnexpectedEof};
+        let kind = io_error_kind(&status);
+        let has_no_quorum = api_error(&status).is_no_quorum();
+        let is_rejected =
+            has_no_quorum || matches!(kind, Some(ConnectionRefused | ConnectionReset | BrokenPipe | UnexpectedEof));
+        self.count = self.count.saturating_add(1);
+        self.refused = self.refused.saturating_add(usize::from(kind == Some(ConnectionRefused)));
+        self.rejected_in_a_row = if is_rejected { self.rejected_in_a_row.saturating_add(1) } else { 0 };
+        if has_no_quorum {
+            self.no_quorum = Some((self.count, status.clone()));
+        }
+        self.no_quorum.take_if(|(attempt, _)| self.count.saturating_sub(*attempt) > self.apiservers);
+        match &self.no_quorum {
+            Some((_, no_quorum)) => no_quorum.clone(),
+            // Several timers can end an attempt, each with its own wording.
+            None if kind == Some(TimedOut) || (is_transport_error(&status) && status.code() == Code::Cancelled) => {
+                timed_out()
+            }
+            None => status,
+        }
+    }
+
+    /// Returns whether the call must fail before its deadline.
+    pub const fn is_hopeless(&self, on_outage: OnOutage) -> bool {
+        match on_outage {
+            OnOutage::Retry => self.refused == self.count && self.count >= self.apiservers.saturating_mul(2),
+            // The first attempt may have used an old connection, so its apiserver gets another.
+            OnOutage::Fail => self.rejected_in_a_row > self.apiservers,
+        }
+    }
+
+    /// Returns whether the failures are more than a failover, and the call is not about to fail.
+    pub const fn is_lasting(&self, on_outage: OnOutage) -> bool {
+        self.count > self.apiservers
+            && match on_outage {
+                OnOutage::Retry => self.refused < self.count,
+                OnOutage::Fail => self.rejected_in_a_row == 0,
+            }
+    }
+
+    /// Returns the delay before the next round, if the latest attempt has completed a round.
+    pub fn delay(&self) -> Option<Duration> {
+        let delay = if self.no_quorum.is_some() { NO_QUORUM_DELAY } else { RETRY_DELAY };
+        self.count.is_multiple_of(self.apiservers).then_some(delay)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use prost::Message;
+
+    use super::*;
+
+    fn status(name: &str) -> Status {
+        let failed = |kind: ErrorKind| Status::from_error(Box::new(std::io::Error::from(kind)));
+        match name {
+            "refused" => failed(ErrorKind::ConnectionRefused),
+            "reset" => failed(ErrorKind::ConnectionReset),
+            "silent" => failed(ErrorKind::TimedOut),
+            _ => Status::with_details(
+                Code::Unavailable,
+                name,
+                squall_api::Error::no_quorum().status.encode_to_vec().into(),
+            ),
+        }
+    }
+
+    #[test]
+    fn outcome_depends_on_all_three_apiservers() {
+        for (failures, hopeless, cause) in [
+            ("refused refused", [false, false], "refused"),
+            ("reset refused refused refused", [false, true], "refused"),
+            ("refused refused refused refused refused refused", [true, true], "refused"),
+            ("refused silent refused refused silent", [false, false], "no response"),
+            ("refused quorum refused refused", [false, true], "quorum"),
+            ("quorum silent silent silent silent", [false, false], "no response"),
+        ] {
+            let mut attempts = Attempts::new(3);
+            let causes: Vec<Status> = failures.split(' ').map(|name| attempts.record(status(name))).collect();
+            assert!(causes.last().unwrap().message().contains(cause), "{failures}: {causes:?}");
+            assert_eq!(
+                [OnOutage::Retry, OnOutage::Fail].map(|policy| attempts.is_hopeless(policy)),
+                hopeless,
+                "{failures}"
+            );
+        }
+    }
+}
