@@ -29,7 +29,7 @@ use crate::front::connections::{self, ServeContext};
 use crate::front::fairness::Fairness;
 use crate::front::panics::CatchPanicLayer;
 use crate::front_proxy::FrontProxy;
-use crate::grpc::{AccessService, AdminService, ObjectsService, masters_only, members_only};
+use crate::grpc::{AccessService, AdminService, ObjectsService, masters_only, members_only, with_standard_services};
 use crate::heavy::HeavyThread;
 use crate::journal::Journal;
 use crate::platform::{Clock, FaultyDisk, LocalNetwork};
@@ -180,7 +180,7 @@ where
         .with_heavy_thread(setup.heavy)
         .with_front_proxy(front_proxy.context("creating the client certificate for extension apiservers")?)
         .with_tokens(tokens);
-    let routes = Routes::from(rest::router(registry.clone()))
+    let routes = Routes::from(with_standard_services(rest::router(registry.clone()), registry.clone()))
         .add_service(InterceptedService::new(RaftService::server(member.clone()), members_only))
         .add_service(ObjectsService::server(registry.clone()))
         .add_service(AccessService::server(registry.clone()))

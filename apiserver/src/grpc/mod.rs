@@ -5,6 +5,7 @@ mod admin;
 mod aggregated;
 mod fields;
 mod objects;
+mod standard;
 mod status;
 mod writes;
 
@@ -17,6 +18,7 @@ use crate::registry::Registry;
 pub use access::AccessService;
 pub use admin::AdminService;
 pub use objects::ObjectsService;
+pub use standard::with_standard_services;
 pub(crate) use status::status;
 
 /// Returns the authenticated caller of a request, or the anonymous caller.

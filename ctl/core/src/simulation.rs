@@ -62,6 +62,7 @@ const fn can_be_simulated(command: &Command) -> bool {
         | Command::Cluster(_)
         | Command::Snapshot(_)
         | Command::Image(_)
+        | Command::Grpc(_)
         | Command::ManPages { .. } => false,
     }
 }

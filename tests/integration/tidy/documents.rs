@@ -96,7 +96,8 @@ fn guide_code_blocks() -> Vec<(String, CodeBlock)> {
 
 #[test]
 fn guide_excerpts_appear_in_the_source() {
-    let files = sources(&root()).into_iter().chain(files_with_extension(&root().join("packaging/python"), "py"));
+    let python = ["packaging/python", "examples"].map(|dir| files_with_extension(&root().join(dir), "py"));
+    let files = sources(&root()).into_iter().chain(python.into_iter().flatten());
     let all: Vec<String> = files.map(|path| fs::read_to_string(path).unwrap()).collect();
     let mut excerpts = guide_code_blocks();
     excerpts.retain(|(_, block)| ["rust", "python"].contains(&block.language.as_str()));

@@ -6,6 +6,7 @@ mod cluster;
 mod create;
 mod data;
 mod fault;
+mod grpc;
 mod help;
 mod hints;
 mod image;
@@ -53,6 +54,7 @@ pub use data::{
     EntryArgs,
 };
 pub use fault::{FaultCommand, FaultFlags, FaultListArgs, HealArgs, InjectArgs};
+pub use grpc::GrpcCommand;
 pub use help::{DEFINITION, command};
 pub use hints::with_hint;
 pub use image::ImageCommand;
@@ -194,6 +196,9 @@ pub enum Command {
         &["doctor", "doctor -o json"],
     ))]
     Doctor(DoctorArgs),
+    /// Write the .proto files and credentials for other gRPC clients
+    #[command(subcommand)]
+    Grpc(GrpcCommand),
     /// Show the kubeconfig, or set the default namespace
     #[command(subcommand)]
     Config(ConfigCommand),

@@ -20,6 +20,7 @@ mod explain;
 mod expose;
 mod fault;
 mod get;
+mod grpc;
 mod history;
 mod image;
 mod logs;
@@ -72,6 +73,7 @@ pub async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Watch(args) => watch::run(global, args).await,
         Command::Cluster(command) => cluster::run(command).await,
         Command::Snapshot(command) => snapshot::run(global, command).await,
+        Command::Grpc(command) => grpc::run(global, command).await,
         Command::Image(command) => image::run(command),
         Command::Explain(args) => explain::run(global, &args).await,
         Command::ApiResources(args) => api_resources::run(global, &args).await,
