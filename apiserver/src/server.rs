@@ -6,12 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use futures_util::{Stream, StreamExt, stream};
+use futures_util::{Stream, StreamExt, TryStreamExt, stream};
 use squall_collections::CollectMap;
 use squall_platform::is_simulated;
 use squall_platform::net::TcpListener;
 use squall_server::flags::{ApiserverFlags, TlsFlags};
 use squall_server::identity::{self, Caller};
+use squall_server::links::{LinkStream, can_clients_connect};
 use squall_server::tls::{self, ServerConfig};
 use squall_server::{Gateway, Work, accept_shared, direct, lean};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -111,12 +112,13 @@ async fn serve_locally(flags: ApiserverFlags, stopping: CancellationToken) -> an
     let draining = stopping.clone();
     let incoming = |registry: &Registry| {
         let registry = registry.clone();
-        let is_healthy = move || registry.is_ready() && !draining.is_cancelled();
+        let is_healthy = move || registry.is_ready() && !draining.is_cancelled() && can_clients_connect();
         let shared = stream::iter(shared)
             .flat_map(move |(address, handover)| accept_shared(address, handover, is_healthy.clone()));
         let suite =
             stream::iter(suite).flat_map(|(listener, tls)| identity::incoming(identity::accepted(listener), tls));
-        Box::pin(stream::select(identity::incoming(stream::select(identity::accepted(listener), shared), tls), suite))
+        let accepted = stream::select(identity::accepted(listener), shared).map_ok(LinkStream::accepted);
+        Box::pin(stream::select(identity::incoming(accepted, tls), suite))
     };
     let heavy = (!is_simulated()).then(HeavyThread::start).transpose()?;
     let setup = ServerSetup {

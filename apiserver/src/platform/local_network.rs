@@ -28,7 +28,7 @@ pub struct LocalNetwork {
 
 impl Network for LocalNetwork {
     fn channel(&self, endpoint: Endpoint) -> Result<Channel, Error> {
-        let connect = |address| async { tokio::time::timeout(CONNECT_TIMEOUT, grpc::connect_tcp(address)).await? };
+        let connect = |address| async { tokio::time::timeout(CONNECT_TIMEOUT, grpc::connect_internal(address)).await? };
         Ok(grpc::channel(endpoint.tls_config(self.members.clone())?, connect))
     }
 

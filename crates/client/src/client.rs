@@ -24,7 +24,7 @@ use tonic::{Code, Request, Response, Status};
 use uuid::Uuid;
 
 use crate::bearer::{AuthChannel, Bearer};
-use crate::endpoints::{Connect, Endpoints, Origin, over_tls};
+use crate::endpoints::{Connect, Endpoints, Origin, Route, over_tls};
 use crate::error::Error;
 use crate::exchange::Observer;
 use crate::failover::{Attempts, OnOutage};
@@ -94,12 +94,22 @@ pub struct Client {
 impl Client {
     /// Creates a client of the cluster. It connects on first use.
     pub fn new(entry: &ClusterEntry) -> Result<Self, Error> {
+        Self::with_route(entry, Route::External)
+    }
+
+    /// Creates a client that faults on the cluster's clients do not affect. This function is not part of the stable API.
+    #[doc(hidden)]
+    pub fn internal(entry: &ClusterEntry) -> Result<Self, Error> {
+        Self::with_route(entry, Route::Internal)
+    }
+
+    fn with_route(entry: &ClusterEntry, route: Route) -> Result<Self, Error> {
         let mut tls = ClientTlsConfig::new().ca_certificate(Certificate::from_pem(&entry.ca)).domain_name(SERVER_NAME);
         if !entry.certificate.is_empty() {
             tls = tls.identity(Identity::from_pem(&entry.certificate, &entry.key));
         }
         let origin = Caller::of_pem(&entry.certificate).map(|caller| Origin { caller, link_port: None });
-        let endpoints = Endpoints::new(&entry.endpoints, over_tls(tls, None), origin)?;
+        let endpoints = Endpoints::new(&entry.endpoints, over_tls(tls, route), origin)?;
         Ok(Self::with_endpoints(endpoints.with_bearer(Bearer::new(&entry.token)?)))
     }
 
@@ -107,7 +117,8 @@ impl Client {
     #[doc(hidden)]
     pub fn for_component(endpoints: &[String], files: &TlsFlags, link_port: Option<u16>) -> Result<Self, Error> {
         let unreadable = |error| Error::Config(format!("{error:#}"));
-        let connect = over_tls(tls::client(files).map_err(unreadable)?, link_port);
+        let connect =
+            over_tls(tls::client(files).map_err(unreadable)?, link_port.map_or(Route::Internal, Route::Proxied));
         let origin = tls::caller(files).map_err(unreadable)?.map(|caller| Origin { caller, link_port });
         Endpoints::new(endpoints, connect, origin).map(Self::with_endpoints)
     }

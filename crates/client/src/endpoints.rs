@@ -149,18 +149,28 @@ fn new_connection(address: &str, connect: &Connect, origin: Option<&Origin>) -> 
     Ok((address.to_owned(), direct::Channel::new(channel, &dialed, origin.map(|origin| &origin.caller))))
 }
 
-/// Connects over TCP with TLS. If `link_port` is set, it replaces the port of each apiserver. The connection then goes
-/// through a link proxy, a TCP proxy that injects network faults.
-pub fn over_tls(tls: ClientTlsConfig, link_port: Option<u16>) -> Connect {
+/// How a client reaches the apiservers, which decides the link faults that apply to it.
+#[derive(Clone, Copy)]
+pub enum Route {
+    /// From outside the cluster.
+    External,
+    /// From a member, or from a tool that manages the members.
+    Internal,
+    /// Through the link proxy, which listens on this port of each apiserver's address.
+    Proxied(u16),
+}
+
+/// Connects over TCP with TLS.
+pub fn over_tls(tls: ClientTlsConfig, route: Route) -> Connect {
     // With tonic's own connector, the connect timeout would cover only TCP.
     Arc::new(move |endpoint| {
         let endpoint = endpoint.tls_config(tls.clone())?;
         Ok(grpc::channel(endpoint, move |address: Uri| async move {
-            let address = match link_port {
-                Some(port) => with_port(address, port)?,
-                None => address,
-            };
-            connect(address).await
+            match route {
+                Route::External => connect(address).await.map(Into::into),
+                Route::Internal => Ok(grpc::connect_internal(address).await?),
+                Route::Proxied(port) => connect(with_port(address, port)?).await.map(Into::into),
+            }
         }))
     })
 }

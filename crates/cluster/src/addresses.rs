@@ -41,6 +41,9 @@ impl Network {
     /// The network of every simulated cluster. It is wide, so it fits any number of nodes.
     pub const SIMULATED: Self = Self(NETWORKS.start);
 
+    /// The network of a cluster that is started by hand. No other cluster uses it.
+    pub const BY_HAND: Self = Self(NETWORKS.start - 1);
+
     /// Returns the networks that clusters use.
     pub fn all() -> impl Iterator<Item = Self> {
         NETWORKS.map(Self)
@@ -63,7 +66,8 @@ impl Network {
         NETWORKS.contains(&second).then_some(Self(second))
     }
 
-    fn apiserver_ip(self, index: usize) -> Ipv4Addr {
+    /// Returns the IP address of an apiserver.
+    pub fn apiserver_ip(self, index: usize) -> Ipv4Addr {
         Ipv4Addr::new(127, self.0, 48, u8::try_from(index + 1).unwrap_or(u8::MAX))
     }
 

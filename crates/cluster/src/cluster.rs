@@ -11,9 +11,9 @@ use squall_server::privileged_ports::is_forbidden;
 
 use crate::backend::{self, Backend};
 use crate::certificates::{enable_shared_address, update_kubeconfig};
-use crate::cluster_dir::ClusterDir;
+use crate::cluster_dir::{ClusterDir, FOREGROUND, LINK_FAULTS};
 use crate::creation::{create, create_simulated, prepare, remove_files};
-use crate::files::last_line;
+use crate::files::{last_line, remove_if_present};
 use crate::lock::LOCK;
 use crate::member::{MULTI_NODE, MemberName};
 use crate::options::Options;
@@ -84,10 +84,7 @@ impl Cluster {
         self.backend.stop_strays(&self.dir)?;
         let path = self.dir();
         remove_files(path)?;
-        let catalog = path.join(crate::creation::REAL_IMAGES_CATALOG);
-        if catalog.exists() {
-            std::fs::remove_file(catalog).context("removing the image catalog")?;
-        }
+        remove_if_present(&path.join(crate::creation::REAL_IMAGES_CATALOG))?;
         if !self.dir.description.simulated {
             std::fs::remove_file(path.join(LOCK)).context("removing the lock")?;
         }
@@ -117,9 +114,9 @@ impl Cluster {
         self.dir.kubeconfig()
     }
 
-    /// Creates a client with the admin's certificate.
+    /// Creates a client with the admin's certificate. Faults on the cluster's clients do not affect it.
     pub fn client(&self) -> anyhow::Result<Client> {
-        Ok(Client::new(&self.dir.admin()?)?)
+        Ok(Client::internal(&self.dir.admin()?)?)
     }
 
     /// Returns whether ports below 1024, such as 80, are served on substitute ports because the user may not listen on
@@ -178,6 +175,9 @@ impl Cluster {
         self.backend.reserve_network(&self.dir)?;
         self.backend.stop_strays(&self.dir)?;
         let alive = self.backend.alive(&self.dir);
+        if alive.is_empty() {
+            remove_if_present(&self.dir().join(LINK_FAULTS))?;
+        }
         enable_shared_address(&mut self.dir, &alive)?;
         // Adding or removing an apiserver may have been interrupted before the kubeconfig was updated.
         update_kubeconfig(&self.dir)?;
@@ -263,6 +263,9 @@ impl Cluster {
     pub fn down(&mut self) -> anyhow::Result<()> {
         let _lock = self.dir.lock()?;
         self.stop_members(&self.members())?;
+        // These files may not exist, and a read-only disk must not keep a cluster from stopping.
+        drop(std::fs::remove_dir_all(self.dir().join(FOREGROUND)));
+        drop(std::fs::remove_file(self.dir().join(LINK_FAULTS)));
         self.backend.stop_strays(&self.dir)
     }
 

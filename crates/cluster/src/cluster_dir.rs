@@ -137,6 +137,11 @@ impl ClusterDir {
         options.crowd && matches!(member.role, Role::Runtime | Role::Kubelet) && member.index < options.nodes
     }
 
+    /// Returns whether the members apply link faults themselves, instead of a link proxy.
+    pub fn members_apply_link_faults(&self) -> bool {
+        !self.options().links && !self.description.simulated
+    }
+
     /// Returns the addresses of a node and its pods.
     pub fn node_range(&self, index: usize) -> String {
         self.description.network.node(index, self.options().nodes)
@@ -221,6 +226,12 @@ pub const HANDOVER: &str = "run/apiservers.sock";
 /// The socket on which a simulated link proxy accepts a connection in place of SIGHUP. The path is relative to the
 /// cluster directory.
 pub const RELOAD_LINKS: &str = "run/links.reload";
+
+/// The marker files of the commands that run the cluster in the foreground, relative to the cluster directory.
+pub const FOREGROUND: &str = "run/foreground";
+
+/// The link faults of a cluster without a link proxy, relative to the cluster directory.
+pub const LINK_FAULTS: &str = "run/link-faults";
 
 /// Returns a member's fault injection socket, relative to the cluster directory.
 pub fn faults_socket(member: MemberName) -> String {

@@ -10,7 +10,7 @@ use squall_server::flags::{
 };
 
 use crate::addresses::PORT;
-use crate::cluster_dir::{ClusterDir, HANDOVER, data, faults_socket, raft_id, runtime_socket};
+use crate::cluster_dir::{ClusterDir, HANDOVER, LINK_FAULTS, data, faults_socket, raft_id, runtime_socket};
 use crate::leaders::REMAINING;
 use crate::links::End;
 use crate::member::{MemberName, Role};
@@ -156,7 +156,7 @@ fn runtime(dir: &ClusterDir, member: MemberName) -> RuntimeFlags {
         socket: runtime_socket(member.index).into(),
         gateway: gateway(dir, member),
         containers: container_flags(dir),
-        faults: FaultFlags { faults: None, ..fault_flags(dir, member) },
+        faults: fault_flags(dir, member),
     }
 }
 
@@ -211,7 +211,14 @@ fn gateway(dir: &ClusterDir, member: MemberName) -> Option<SocketAddr> {
 }
 
 fn fault_flags(dir: &ClusterDir, member: MemberName) -> FaultFlags {
-    FaultFlags { faults: Some(faults_socket(member).into()), mutant: dir.options().mutant.clone() }
+    let applies_link_faults = dir.members_apply_link_faults();
+    FaultFlags {
+        // A runtime has no other faults.
+        faults: (applies_link_faults || member.role != Role::Runtime).then(|| faults_socket(member).into()),
+        link_faults: applies_link_faults.then(|| LINK_FAULTS.into()),
+        link_end: applies_link_faults.then(|| End::at_gateway(member).unwrap_or(End::Member(member)).to_string()),
+        mutant: dir.options().mutant.clone(),
+    }
 }
 
 /// Returns the certificate files of a member, relative to the cluster directory.

@@ -34,7 +34,7 @@ impl Cluster {
         }
         ensure!(
             self.options().links,
-            "this cluster has no links to break; create a cluster that has them with \"{} cluster up --links\"",
+            "this cluster has no link proxy; create a cluster that has one with \"{} cluster up --links\"",
             own_name()
         );
         self.switch(LINKS)

@@ -35,6 +35,14 @@ pub fn write_private(path: &Path, bytes: &[u8]) -> anyhow::Result<()> {
     write().with_context(|| format!("writing {}", path.display()))
 }
 
+/// Removes a file if it exists.
+pub fn remove_if_present(path: &Path) -> anyhow::Result<()> {
+    if !path.exists() {
+        return Ok(());
+    }
+    fs::remove_file(path).with_context(|| format!("removing {}", path.display()))
+}
+
 /// Opens a log file for appending, creating it if necessary.
 pub fn open_log(path: &Path) -> anyhow::Result<fs::File> {
     fs::File::options().create(true).append(true).open(path).with_context(|| format!("opening {}", path.display()))

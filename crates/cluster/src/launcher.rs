@@ -92,7 +92,7 @@ impl Launcher {
     /// Kills the started processes without using the directory, which may be gone. Members exit when their stdin
     /// closes, but a paused member would not notice that.
     pub fn abandon(&mut self) {
-        for child in &mut self.children {
+        for mut child in self.children.drain(..) {
             drop(child.process.kill());
             drop(child.process.wait());
         }

@@ -43,6 +43,15 @@ pub enum BenchCommand {
     /// Measure how long writes stall after the apiserver leader is killed
     #[command(after_help = examples(&["bench failover --rounds 20"]))]
     Failover(BenchFailoverArgs),
+    /// Measure writes while one of three apiservers is cut off from the others
+    Partition {
+        /// Number of writes with and without the fault
+        #[arg(long, default_value_t = 300, value_parser = clap::value_parser!(u16).range(1..))]
+        writes: u16,
+        /// Output format
+        #[arg(short, long, value_enum)]
+        output: Option<StatusOutput>,
+    },
     /// Measure the creation and rollout of a large Deployment
     ///
     /// The rollout is measured twice: without faults, and with the controller-manager leader killed midway.

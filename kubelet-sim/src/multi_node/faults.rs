@@ -13,7 +13,7 @@ use super::host::Host;
 
 /// The error for a partial partition. Such a partition is possible only if the node runs in its own processes.
 const PARTIAL_PARTITION_ERROR: &str = "nodes that share a process can only be partitioned from everything, \
-    in both directions and without a reset; for other link faults, create the cluster with --processes --links";
+    in both directions and without a reset; for other link faults, create the cluster with --processes";
 
 /// Injects faults into the nodes of this process.
 pub struct Faults {

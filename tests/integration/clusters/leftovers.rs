@@ -5,7 +5,8 @@ use std::fs;
 
 use rustix::process::Signal;
 use squall_tests::processes::{cluster_dir, processes_in, send_signal, wait_for_no_processes_in};
-use squall_tests::{Scratch, running_members, wait_for};
+use squall_tests::{Output, Scratch, running_members, wait_for};
+use tokio::io::{AsyncBufReadExt, BufReader};
 
 const UP: &str = "cluster up --detach --apiservers 1 --controller-managers 1 --nodes 1";
 
@@ -220,4 +221,19 @@ async fn partly_created_directory_is_recreated() {
     fs::write(dir.path().join(".squall/unfinished"), "ctl is creating a cluster in this folder\n").unwrap();
     ctl.succeed(UP).await.unwrap();
     assert_eq!(ctl.run("cluster down --delete").await.unwrap().stdout, "all members have stopped\nremoved .squall\n");
+}
+
+#[tokio::test]
+async fn foreground_up_ends_with_its_cluster_and_spares_the_next() -> anyhow::Result<()> {
+    let (_dir, ctl) = Scratch::new()?;
+    let mut foreground = ctl.start("cluster up --apiservers 1 --controller-managers 1 --nodes 0")?;
+    let mut lines = BufReader::new(foreground.stdout.as_mut().unwrap()).lines();
+    while !lines.next_line().await?.unwrap().contains("Ctrl-C") {}
+    // The command must notice the end of its cluster even if it looks only after the next start.
+    send_signal(foreground.id(), Signal::STOP)?;
+    ctl.succeed("cluster down").await?;
+    ctl.succeed("cluster up --detach").await?;
+    send_signal(foreground.id(), Signal::CONT)?;
+    assert_eq!(Output::collect(foreground).await?.code, 0);
+    ctl.succeed("get namespaces").await.map(drop)
 }

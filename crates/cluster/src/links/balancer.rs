@@ -72,7 +72,7 @@ impl Proxy {
         // Prefer the API servers that `from` can reach. A real load balancer would check health over the same network
         // path, so its checks of the partitioned API servers would fail.
         let (reachable, partitioned): (Vec<_>, Vec<_>) =
-            all.into_iter().partition(|backend| self.is_open(Direction { from, to: backend.end }));
+            all.into_iter().partition(|backend| self.lanes(Direction { from, to: backend.end }).is_open());
         let chosen = match healthiest(reachable, client).await {
             Some(backend) => backend,
             None => partitioned.into_iter().next().ok_or(io::ErrorKind::NotConnected)?,

@@ -4,6 +4,8 @@
 use std::fmt::{self, Display};
 use std::str::FromStr;
 
+use squall_server::faults::LinkFault;
+
 use crate::member::{MemberName, Role};
 
 /// The number of clients that the proxy can tell apart, so that their connections can be broken separately.
@@ -78,7 +80,32 @@ pub struct Direction {
     pub to: End,
 }
 
+/// Checks that the ends of a fault exist, and that there is a link between them.
+pub fn check_ends(fault: &LinkFault, exists: impl Fn(End) -> bool) -> Result<(), String> {
+    let parse = |text: &str| if text.is_empty() { Ok(None) } else { text.parse().map(Some) };
+    let ends = [parse(&fault.from)?, parse(&fault.to)?];
+    if let [Some(from), Some(to)] = ends
+        && !(Direction { from, to }).is_link()
+    {
+        return Err(format!(
+            "there is no link between {from} and {to}: one of them must be an apiserver, or both must be nodes"
+        ));
+    }
+    match ends.into_iter().flatten().find(|end| !exists(*end)) {
+        Some(missing) => Err(format!("{missing} has no links in this cluster")),
+        None => Ok(()),
+    }
+}
+
 impl Direction {
+    /// Returns whether one end is an apiserver, or both are nodes.
+    fn is_link(self) -> bool {
+        let count = |role| {
+            [self.from, self.to].iter().filter(|end| matches!(end, End::Member(member) if member.role == role)).count()
+        };
+        self.from != self.to && (count(Role::Apiserver) > 0 || count(Role::Kubelet) == 2)
+    }
+
     /// Returns the opposite direction.
     #[must_use]
     pub fn reversed(self) -> Self {

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use squall_platform::net::TcpStream;
+use squall_server::links::Lanes;
 use squall_server::{confirm_connected, destination};
 
 use super::direction::{Direction, End};
-use super::lane::Lane;
-use super::proxy::{Lanes, Proxy, accept_loop};
+use super::proxy::{Proxy, accept_loop};
 
 /// The time within which a client must send its destination.
 const DESTINATION_TIMEOUT: Duration = Duration::from_secs(5);
@@ -45,13 +45,7 @@ impl Proxy {
     ) -> io::Result<()> {
         let target = tokio::time::timeout(DESTINATION_TIMEOUT, destination(&mut inbound)).await??;
         let to = owner_of(target.ip()).ok_or_else(|| io::Error::other(format!("no node has the address {target}")))?;
-        // Traffic between a node and its own pods never leaves the node, so no fault applies to it.
-        let lanes = if from == to {
-            Lanes { forward: Arc::new(Lane::new()), back: Arc::new(Lane::new()) }
-        } else {
-            self.lanes(Direction { from, to })
-        };
-        relay(inbound, target, &lanes).await
+        relay(inbound, target, &self.lanes(Direction { from, to })).await
     }
 }
 
@@ -71,11 +65,7 @@ async fn relay(mut inbound: TcpStream, target: SocketAddr, lanes: &Lanes) -> io:
         let (far_read, far_write) = outbound.into_split();
         tokio::try_join!(forward.forward(near_read, far_write), back.forward(far_read, near_write)).map(drop)
     };
-    tokio::select! {
-        result = relaying => result,
-        () = forward.wait_for_reset() => Ok(()),
-        () = back.wait_for_reset() => Ok(()),
-    }
+    lanes.until_reset(relaying).await
 }
 
 async fn connect(target: SocketAddr, Lanes { forward, back }: &Lanes) -> io::Result<TcpStream> {

@@ -7,19 +7,15 @@
 //! first.
 //!
 //! - `direction` defines the ends and directions of links.
-//! - `condition` combines the faults that affect one direction.
-//! - `lane` forwards the bytes of one direction.
 //! - `proxy` accepts connections to API servers and applies the faults.
 //! - `gateway` accepts connections to nodes.
 //! - `balancer` accepts connections to the address that all API servers share.
 
 mod balancer;
-mod condition;
 mod direction;
 mod gateway;
-mod lane;
 mod proxy;
 
 pub use balancer::Backend;
-pub use direction::{CLIENTS, Direction, End};
+pub use direction::{CLIENTS, Direction, End, check_ends};
 pub use proxy::Proxy;

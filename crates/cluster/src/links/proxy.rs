@@ -1,12 +1,10 @@
 //! The link proxy, which accepts the connections within a cluster and forwards their bytes, subject to the active
-//! faults. A link connects two ends, such as a kubelet and an API server, and has one [`Lane`] for each direction. A
+//! faults. A link connects two ends, such as a kubelet and an API server, and has one lane for each direction. A
 //! fault's [`Receipt`] counts the traffic that the fault has affected.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::Context;
@@ -14,11 +12,10 @@ use parking_lot::{Mutex, MutexGuard};
 use squall_platform::net::{TcpListener, TcpStream};
 use squall_platform::task;
 use squall_server::direct;
-use squall_server::faults::{Fault, InForce, LinkFault, Passage, Receipt, Target, What};
+use squall_server::faults::{Fault, InForce, Receipt, Target, What};
+use squall_server::links::{Lanes, LinkTable, receipt};
 
-use super::condition::{Condition, FaultEnds, affects, ends, is_link};
-use super::direction::{Direction, End};
-use super::lane::Lane;
+use super::direction::{Direction, End, check_ends};
 
 /// The delay after a failed `accept`.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
@@ -29,64 +26,13 @@ pub struct Proxy(Mutex<State>);
 
 #[derive(Default)]
 struct State {
-    lanes: BTreeMap<Direction, Arc<Lane>>,
+    table: LinkTable,
     /// The directions that have a listener.
     listening: BTreeSet<Direction>,
     /// The ends that have a gateway to nodes.
     gateways: BTreeSet<End>,
     /// The ends that have a listener on the shared API server address.
     balanced: BTreeSet<End>,
-    faults: BTreeMap<String, Entry>,
-}
-
-struct Entry {
-    fault: Fault,
-    link: LinkFault,
-    /// The counters at the time the fault was injected.
-    before: Counters,
-}
-
-/// Counters for the effects of faults.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-struct Counters {
-    held: u64,
-    delayed: u64,
-    waiting: u64,
-    broken: u64,
-}
-
-impl Counters {
-    fn since(self, before: Self) -> Self {
-        Self {
-            held: self.held - before.held,
-            delayed: self.delayed - before.delayed,
-            waiting: self.waiting - before.waiting,
-            broken: self.broken - before.broken,
-        }
-    }
-
-    /// Keeps only the counters that this kind of fault can change. Changes to the other counters were caused by other
-    /// faults.
-    fn caused_by(self, link: &LinkFault) -> Self {
-        match link.passage() {
-            Passage::Open => Self { delayed: self.delayed, ..Self::default() },
-            Passage::Held => Self { held: self.held, waiting: self.waiting, ..Self::default() },
-            Passage::Reset => Self { broken: self.broken, ..Self::default() },
-        }
-    }
-
-    fn receipt(self) -> Receipt {
-        let parts = [
-            (self.held, "bytes held back"),
-            (self.waiting, "connections kept waiting"),
-            (self.broken, "connections broken off"),
-            (self.delayed, "bytes delayed"),
-        ];
-        let descriptions: Vec<String> =
-            parts.iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{count} {what}")).collect();
-        let text = if descriptions.is_empty() { "nothing was sent".to_owned() } else { descriptions.join(", ") };
-        Receipt { count: parts.iter().map(|(count, _)| count).sum(), text }
-    }
 }
 
 impl Proxy {
@@ -101,15 +47,14 @@ impl Proxy {
         if state.listening.contains(&direction) {
             return Ok(());
         }
-        let lanes = Lanes { forward: state.lane(direction), back: state.lane(direction.reversed()) };
-        let Lanes { forward, back } = lanes.clone();
-        direct::add_link(listen_address, target, move || forward.is_healthy() && back.is_healthy());
+        let lanes = state.lanes(direction);
+        let observed = lanes.clone();
+        direct::add_link(listen_address, target, move || observed.is_healthy());
         accept_loop(listen_address, move |stream| {
             let lanes = lanes.clone();
             async move { relay(stream, target, &lanes).await }
         })?;
         state.listening.insert(direction);
-        state.apply();
         Ok(())
     }
 }
@@ -131,109 +76,41 @@ impl Proxy {
         self.state().balanced.insert(from);
     }
 
-    /// Returns whether both directions are open.
-    pub(super) fn is_open(&self, direction: Direction) -> bool {
-        let Lanes { forward, back } = self.lanes(direction);
-        forward.is_open() && back.is_open()
-    }
-
     /// Returns the lanes of both directions, with the active faults applied.
     pub(super) fn lanes(&self, direction: Direction) -> Lanes {
-        let mut state = self.state();
-        let known = state.lanes.len();
-        let lanes = Lanes { forward: state.lane(direction), back: state.lane(direction.reversed()) };
-        if state.lanes.len() > known {
-            state.apply();
-        }
-        lanes
+        self.state().lanes(direction)
     }
 }
 
 impl State {
-    fn lane(&mut self, direction: Direction) -> Arc<Lane> {
-        self.lanes.entry(direction).or_insert_with(|| Arc::new(Lane::new())).clone()
-    }
-
-    /// Applies the active faults to every lane.
-    fn apply(&self) {
-        for (direction, lane) in &self.lanes {
-            let affected = self.faults.values().filter(|entry| entry.affects(*direction));
-            lane.set(affected.fold(Condition::HEALTHY, |condition, entry| condition.and(&entry.link)));
-        }
-    }
-
-    fn counters(&self, entry: &Entry) -> Counters {
-        let affected = || self.lanes.iter().filter(|(direction, _)| entry.affects(**direction)).map(|(_, lane)| lane);
-        let sum = |part: fn(&Lane) -> &AtomicU64| affected().map(|lane| part(lane).load(Ordering::Relaxed)).sum();
-        Counters {
-            held: sum(|lane| &lane.held),
-            delayed: sum(|lane| &lane.delayed),
-            waiting: sum(|lane| &lane.waiting),
-            broken: sum(|lane| &lane.broken),
-        }
-    }
-
-    fn receipt(&self, entry: &Entry) -> Receipt {
-        self.counters(entry).since(entry.before).caused_by(&entry.link).receipt()
-    }
-
-    fn check(&self, link: &LinkFault) -> Result<(), String> {
-        let FaultEnds { from, to } = ends(link)?;
-        if let (Some(from), Some(to)) = (from, to)
-            && !is_link(Direction { from, to })
-        {
-            return Err(format!(
-                "there is no link between {from} and {to}: one of them must be an apiserver, or both must be nodes"
-            ));
-        }
-        let has_links = |end: End| self.lanes.keys().any(|direction| direction.from == end);
-        match [from, to].into_iter().flatten().find(|end| !has_links(*end)) {
-            Some(missing) => Err(format!("{missing} has no links in this cluster")),
-            None => Ok(()),
-        }
-    }
-}
-
-impl Entry {
-    fn affects(&self, direction: Direction) -> bool {
-        ends(&self.link).is_ok_and(|ends| affects(&self.link, ends, direction))
+    fn lanes(&mut self, Direction { from, to }: Direction) -> Lanes {
+        self.table.lanes(&from.to_string(), &to.to_string())
     }
 }
 
 impl Target for Proxy {
     fn inject(&self, fault: Fault) -> Result<(), String> {
-        let Some(What::Link(link)) = fault.what.clone() else {
+        let Some(What::Link(link)) = fault.what else {
             return Err("the link proxy accepts only link faults".to_owned());
         };
-        let mut state = self.state();
-        state.check(&link)?;
-        let mut entry = Entry { fault, link, before: Counters::default() };
-        entry.before = state.counters(&entry);
-        state.faults.insert(entry.fault.name.clone(), entry);
-        state.apply();
+        let table = &mut self.state().table;
+        check_ends(&link, |end| table.has_end(&end.to_string()))?;
+        table.insert(&fault.name, link);
         Ok(())
     }
 
     fn heal(&self, name: &str) -> Option<Receipt> {
-        let mut state = self.state();
-        let entry = state.faults.remove(name)?;
-        state.apply();
-        Some(state.receipt(&entry))
+        Some(receipt(&[self.state().table.remove(name)?]))
     }
 
     fn list(&self) -> Vec<InForce> {
         let state = self.state();
-        let in_force =
-            |entry: &Entry| InForce { fault: Some(entry.fault.clone()), receipt: Some(state.receipt(entry)) };
-        state.faults.values().map(in_force).collect()
+        let faults = state.table.faults().map(|(name, link, effects)| InForce {
+            fault: Some(Fault { name: name.to_owned(), what: Some(What::Link(link.clone())) }),
+            receipt: Some(receipt(&[effects])),
+        });
+        faults.collect()
     }
-}
-
-/// The forward and reverse lanes of a connection.
-#[derive(Clone)]
-pub(super) struct Lanes {
-    pub forward: Arc<Lane>,
-    pub back: Arc<Lane>,
 }
 
 /// Accepts all connections to an address, for as long as the async runtime lives.
@@ -261,7 +138,8 @@ where
     Ok(())
 }
 
-pub(super) async fn relay(inbound: TcpStream, target: SocketAddr, Lanes { forward, back }: &Lanes) -> io::Result<()> {
+pub(super) async fn relay(inbound: TcpStream, target: SocketAddr, lanes: &Lanes) -> io::Result<()> {
+    let Lanes { forward, back } = lanes;
     let relaying = async {
         forward.wait_until_open(&forward.waiting, 1).await;
         let outbound = TcpStream::connect(target).await?;
@@ -276,15 +154,12 @@ pub(super) async fn relay(inbound: TcpStream, target: SocketAddr, Lanes { forwar
             result = back.forward(far_read, near_write) => result,
         }
     };
-    tokio::select! {
-        result = relaying => result,
-        () = forward.wait_for_reset() => Ok(()),
-        () = back.wait_for_reset() => Ok(()),
-    }
+    lanes.until_reset(relaying).await
 }
 
 #[cfg(test)]
 mod tests {
+    use squall_server::faults::{LinkFault, Passage};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
     use super::*;

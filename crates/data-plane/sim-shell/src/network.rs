@@ -4,8 +4,8 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use squall_platform::net::TcpStream;
 use squall_proto::squall::cri::v1 as cri;
+use squall_server::links::LinkStream;
 
 /// The network of a pod: name resolution and TCP connections inside the cluster.
 pub trait PodNetwork: Send + Sync {
@@ -113,7 +113,7 @@ pub enum Lookup {
 #[derive(Debug)]
 pub enum Connection {
     /// The connection was established.
-    Open(TcpStream, SocketAddr),
+    Open(LinkStream, SocketAddr),
     /// The connection was refused.
     Refused(SocketAddr),
     /// The attempt timed out.

@@ -10,6 +10,7 @@ use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use squall_platform::net::TcpStream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use crate::links::LinkStream;
 use crate::privileged_ports;
 
 /// The byte that the gateway sends when it is connected to the target.
@@ -32,17 +33,15 @@ impl Gateway {
     ///
     /// # Errors
     /// If nothing listens at the target. The gateway signals this by closing the connection.
-    pub async fn dial(self, target: SocketAddr) -> io::Result<TcpStream> {
+    pub async fn dial(self, target: SocketAddr) -> io::Result<LinkStream> {
         let (Some(gateway), SocketAddr::V4(target)) = (self.address, target) else {
-            let stream = privileged_ports::connect(target).await?;
-            stream.set_nodelay(true)?;
-            return Ok(stream);
+            return privileged_ports::connect_with(target, LinkStream::connect).await;
         };
         let mut stream = TcpStream::connect(gateway).await?;
         stream.set_nodelay(true)?;
         stream.write_all(&encode(target)).await?;
         match stream.read_u8().await? {
-            CONNECTED => Ok(stream),
+            CONNECTED => Ok(stream.into()),
             other => Err(io::Error::other(format!("unexpected byte {other} from the gateway {gateway}"))),
         }
     }

@@ -21,6 +21,7 @@ use tower::{BoxError, ServiceExt};
 
 use crate::direct;
 use crate::identity::{Caller, Connection};
+use crate::links::LinkStream;
 use crate::listener::ACCEPT_RETRY_DELAY;
 use crate::transport::{self, Duplex, Io};
 
@@ -62,6 +63,18 @@ pub async fn connect_tcp(uri: Uri) -> io::Result<TcpStream> {
     let stream = TcpStream::connect_to_host(uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(443)).await?;
     stream.set_nodelay(true)?;
     Ok(stream)
+}
+
+/// Like [`connect_tcp`], for a member of a cluster or a tool that manages it. See [`LinkStream::connect`].
+///
+/// # Errors
+/// If the host cannot be resolved, or does not accept the connection.
+pub async fn connect_internal(uri: Uri) -> io::Result<LinkStream> {
+    match uri.authority().and_then(|authority| authority.as_str().parse().ok()) {
+        Some(address) => LinkStream::connect(address).await,
+        // The members of a local cluster have no host names.
+        None => connect_tcp(uri).await.map(LinkStream::from),
+    }
 }
 
 /// Serves TLS connections until `incoming` ends. Each request has its [`Caller`] as an extension. Dropping the future

@@ -14,6 +14,7 @@ pub mod grpc;
 mod huge_pages;
 pub mod identity;
 pub mod lean;
+pub mod links;
 mod listener;
 mod panics;
 pub mod privileged_ports;

@@ -42,9 +42,9 @@ pub async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
 ///
 /// # Errors
 /// If nothing listens at either address.
-pub async fn connect_with<F>(address: SocketAddr, connect: impl Fn(SocketAddr) -> F) -> io::Result<TcpStream>
+pub async fn connect_with<S, F>(address: SocketAddr, connect: impl Fn(SocketAddr) -> F) -> io::Result<S>
 where
-    F: Future<Output = io::Result<TcpStream>>,
+    F: Future<Output = io::Result<S>>,
 {
     match (connect(address).await, fallback(address)) {
         (Err(error), Some(fallback)) if error.kind() == io::ErrorKind::ConnectionRefused => connect(fallback).await,

@@ -7,6 +7,8 @@ use std::{fs, io};
 
 use crate::flags::TlsFlags;
 use crate::identity::Caller;
+use crate::links::LinkStream;
+use crate::transport::Duplex;
 pub use crate::trust::{CertificateListVerifier, InsecureVerifier};
 use anyhow::Context;
 use squall_platform::net::TcpStream;
@@ -57,7 +59,7 @@ pub fn kubelet_client(files: &TlsFlags) -> anyhow::Result<ClientTlsConfig> {
 ///
 /// # Errors
 /// If `ca` has no valid certificate, or the server's certificate does not verify.
-pub async fn handshake(stream: TcpStream, name: &str, ca: &[u8]) -> io::Result<TlsStream<TcpStream>> {
+pub async fn handshake(stream: LinkStream, name: &str, ca: &[u8]) -> io::Result<TlsStream<LinkStream>> {
     Client::new(ca, None).map_err(|error| invalid(&error))?.handshake(stream, name).await
 }
 
@@ -100,7 +102,7 @@ impl Client {
     ///
     /// # Errors
     /// If the server's certificate does not verify.
-    pub async fn handshake(&self, stream: TcpStream, name: &str) -> io::Result<TlsStream<TcpStream>> {
+    pub async fn handshake<S: Duplex>(&self, stream: S, name: &str) -> io::Result<TlsStream<S>> {
         let name = ServerName::try_from(name.to_owned()).map_err(|error| invalid(&error))?;
         self.0.connect(name, stream).await
     }

@@ -9,11 +9,12 @@
 //! | [`store`] | The throughput and latency of puts, gets and watches |
 //! | [`size`] | Memory use and the time to list, snapshot and restart, with many objects |
 //! | [`failover`] | How long writes wait after the Raft leader is killed |
+//! | [`partition`] | The latency of writes while one apiserver is isolated |
 //! | [`rollout`] | The creation and rollout of a large Deployment |
 //! | [`workloads`] | The cost of other workload kinds relative to a Deployment |
 //! | [`scale`] | A cluster with thousands of nodes, against the Kubernetes scalability objectives |
 //!
-//! [`all`] runs these benchmarks at fixed sizes. It collects their metrics in a [`record::Record`], which formats
+//! [`all`] runs most of these at fixed sizes. It collects their metrics in a [`record::Record`], which formats
 //! Markdown tables and finds regressions against a saved baseline. [`load`] generates load and records latencies, and
 //! [`BenchCluster`] runs a cluster and reads its CPU and memory use.
 //!
@@ -28,6 +29,7 @@ pub mod failover;
 mod fan_out;
 mod keys;
 pub mod load;
+pub mod partition;
 pub mod record;
 pub mod rollout;
 pub mod scale;

@@ -103,7 +103,10 @@ pub struct TopologyArgs {
     /// Timing profile of the cluster [default: fast]
     #[arg(long, value_enum)]
     pub timing: Option<TimingProfile>,
-    /// Route traffic between members through proxies, so that "fault" can cut or delay it
+    /// Route all connections through a link proxy, as scenarios do
+    ///
+    /// Network faults also work without it. With it, the peer `client` means only the programs that use the kubeconfig
+    /// .squall/run/client-0.kubeconfig, so that other clients can watch.
     #[arg(long)]
     pub links: bool,
     /// Try another pod of a Service when a connection is refused

@@ -36,17 +36,23 @@ async fn inject(fault: &Fault, flags: FaultFlags) -> Result<(), Failure> {
     let cluster = open(&flags.dir)?;
     let before = manual::active_faults(&cluster).await;
     let name = flags.name.unwrap_or_else(|| manual::unused_name(&cluster, fault, &before));
-    // Write the kubeconfig that routes a client through the link proxies. A fault can cut off a client only if the
-    // client uses this kubeconfig.
-    if cluster.options().links {
-        cluster.client_kubeconfig(0)?;
-    }
+    // A link proxy knows a client only by the addresses in this kubeconfig.
+    let proxied_kubeconfig = cluster.options().links.then(|| cluster.client_kubeconfig(0)).transpose()?;
     let client = cluster.client()?;
     let commands = Commands::default();
     let cluster = Mutex::new(cluster);
     let target = FaultContext { cluster: &cluster, client: &client, commands: &commands, slot: 0 };
     let mut active = fault.inject(&name, &target).await?;
     line(&format!("{name}: {fault}"));
+    if fault.needs_links() && active.victims().is_empty() {
+        line_error("warning: the fault has no effect, because both ends are the same member");
+    }
+    if let Some(kubeconfig) = proxied_kubeconfig.filter(|_| fault.is_on_client_link()) {
+        line_error(&format!(
+            "note: this cluster has a link proxy (--links), so the fault affects only clients with the kubeconfig {}",
+            kubeconfig.display()
+        ));
+    }
     if flags.duration.is_none() && !fault.needs_polling() {
         return Ok(manual::record_fault_name(&*cluster.lock().await, &name, &before).await?);
     }
@@ -58,7 +64,8 @@ async fn inject(fault: &Fault, flags: FaultFlags) -> Result<(), Failure> {
     let end = async { drop(tokio::time::timeout(flags.duration.unwrap_or(Duration::MAX), interruption.wait()).await) };
     active.poll_during(&target, end).await;
     let receipt = active.heal(&target).await?;
-    line(&format!("{name} healed: {}", receipt.text));
+    let no_effect = if receipt.took_effect || receipt.failed { "" } else { "no effect: " };
+    line(&format!("{name} healed: {no_effect}{}", receipt.text));
     Ok(())
 }
 

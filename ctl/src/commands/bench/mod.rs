@@ -11,7 +11,7 @@ use serde::Serialize;
 use squall_bench::load::Load;
 use squall_bench::store::{self, Bench, Report};
 use squall_bench::workloads::{self, Workload};
-use squall_bench::{failover, rollout, startup};
+use squall_bench::{failover, partition, rollout, startup};
 use squall_cluster::TimingProfile;
 use squall_ctl_core::cli::StatusOutput;
 use squall_ctl_core::failure::Failure;
@@ -63,6 +63,9 @@ pub async fn run(args: BenchArgs) -> Result<(), Failure> {
         BenchCommand::Size(args) => size(args, printer).await,
         BenchCommand::Startup(args) => startup(args, printer).await,
         BenchCommand::Failover(args) => failover(args, printer).await,
+        BenchCommand::Partition { writes, output } => {
+            printer.show(&partition::run(writes.into()).await?, output, print_partition)
+        }
         BenchCommand::Rollout(args) => rollout(args, printer).await,
         BenchCommand::Scale(args) => scale::run(args, printer).await,
     }
@@ -85,6 +88,14 @@ async fn failover(args: BenchFailoverArgs, printer: &ReportPrinter) -> Result<()
             report.first_write_ms.len()
         ));
     })
+}
+
+fn print_partition(report: &partition::Report) {
+    for (label, durations) in [("all connected", &report.healthy_ms), ("one isolated", &report.isolated_ms)] {
+        if let Some([min, median, max]) = min_median_max(durations) {
+            line(&format!("write with {label}: min {min:.1} ms, median {median:.1} ms, max {max:.1} ms"));
+        }
+    }
 }
 
 async fn rollout(args: BenchRolloutArgs, printer: &ReportPrinter) -> Result<(), Failure> {

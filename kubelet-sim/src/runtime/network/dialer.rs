@@ -4,8 +4,8 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use squall_platform::net::TcpStream;
 use squall_server::Gateway;
+use squall_server::links::LinkStream;
 
 use super::firewall::Firewall;
 use super::loss_log::LossLog;
@@ -35,7 +35,7 @@ impl Dialer {
     }
 
     /// Connects to a pod. If the pod's node is partitioned, waits until the partition is healed.
-    pub async fn connect(&self, pod: SocketAddr) -> io::Result<TcpStream> {
+    pub async fn connect(&self, pod: SocketAddr) -> io::Result<LinkStream> {
         if let Some(link) = (self.links)(pod.ip()) {
             link.wait_until_up().await;
         }

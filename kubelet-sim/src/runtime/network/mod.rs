@@ -21,8 +21,8 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use futures_util::future::BoxFuture;
-use squall_platform::net::TcpStream;
 use squall_proto::squall::cri::v1 as cri;
+use squall_server::links::LinkStream;
 use squall_sim_shell::network::{Connection, Lookup, PodIdentity, PodNetwork};
 
 use crate::environment::NAME_SERVER;
@@ -135,7 +135,7 @@ impl Network {
         Connection::TimedOut(SocketAddr::new(address.unwrap_or(Ipv4Addr::UNSPECIFIED.into()), port))
     }
 
-    async fn dial(&self, pod: SocketAddr) -> io::Result<TcpStream> {
+    async fn dial(&self, pod: SocketAddr) -> io::Result<LinkStream> {
         self.dialer.firewall.wait_until_allowed(self.pod.address, pod).await;
         match (self.dialer.connect(pod).await, self.fallback_port) {
             (Err(_), Some(port)) if pod.ip() == self.pod.address => {

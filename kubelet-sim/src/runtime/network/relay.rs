@@ -5,18 +5,19 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use squall_platform::net::TcpStream;
+use squall_server::links::LinkStream;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf, copy_bidirectional};
 
 /// Copies data until both sides have closed, and returns the number of bytes that the pod sent. A close is passed on at
 /// once. After an error, both sides see a reset.
-pub async fn relay(mut client: TcpStream, pod: TcpStream) -> io::Result<u64> {
+pub async fn relay(mut client: TcpStream, pod: LinkStream) -> io::Result<u64> {
     // Disable Nagle's algorithm to avoid delaying small messages.
-    drop(client.set_nodelay(true).and_then(|()| pod.set_nodelay(true)));
+    drop((client.set_nodelay(true), pod.socket().map(|socket| socket.set_nodelay(true))));
     let mut pod = PodEnd { stream: pod, has_read_all: false, write_error: None };
     let copied = copy_bidirectional(&mut client, &mut pod).await;
     if copied.is_err() {
         // Best effort: if this fails, the peer sees a normal close instead of a reset.
-        drop((client.set_zero_linger(), pod.stream.set_zero_linger()));
+        drop((client.set_zero_linger(), pod.stream.socket().map(TcpStream::set_zero_linger)));
     }
     copied.map(|(_, from_pod)| from_pod)
 }
@@ -24,7 +25,7 @@ pub async fn relay(mut client: TcpStream, pod: TcpStream) -> io::Result<u64> {
 /// The connection to a pod. It reports a failed write only after everything that the pod sent has been read. Otherwise,
 /// a client that writes just after the pod has closed would lose the pod's last response.
 struct PodEnd {
-    stream: TcpStream,
+    stream: LinkStream,
     has_read_all: bool,
     write_error: Option<io::Error>,
 }
@@ -101,7 +102,7 @@ mod tests {
                 client.write_all(b"more").await.unwrap();
             }
             drop(pod);
-            task::spawn(relay(front, back));
+            task::spawn(relay(front, back.into()));
             let mut response = Vec::new();
             let end = client.read_to_end(&mut response).await.map_err(|error| error.kind());
             assert_eq!((response.as_slice(), end), (&b"bye"[..], expected));

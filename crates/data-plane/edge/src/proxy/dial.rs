@@ -6,8 +6,7 @@ use std::time::Duration;
 use hyper::client::conn::{http1, http2};
 use squall_platform::net::TcpStream;
 use squall_platform::task::{self, Executor};
-use squall_server::Gateway;
-use squall_server::transport;
+use squall_server::{privileged_ports, transport};
 
 use crate::headers::Failure;
 use crate::upstream::{Connection, Protocol, Upstream};
@@ -20,8 +19,10 @@ pub async fn tcp(upstream: &Upstream, pod: SocketAddr) -> Result<TcpStream, Fail
     if upstream.is_blocked(pod) {
         return Err(Failure::Blocked);
     }
-    let connected = tokio::time::timeout(CONNECT_TIMEOUT, Gateway::default().dial(pod)).await;
-    connected.map_err(|_| Failure::Timeout)?.map_err(|_| Failure::Refused)
+    let connected = tokio::time::timeout(CONNECT_TIMEOUT, privileged_ports::connect(pod)).await;
+    let stream = connected.map_err(|_| Failure::Timeout)?.map_err(|_| Failure::Refused)?;
+    stream.set_nodelay(true).map_err(|_| Failure::Refused)?;
+    Ok(stream)
 }
 
 pub async fn http(upstream: &Upstream, pod: SocketAddr, protocol: Protocol) -> Result<Connection, Failure> {

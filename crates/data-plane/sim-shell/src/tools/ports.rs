@@ -1,6 +1,6 @@
 //! Commands that connect to a port: `nc`, `telnet`, and bash's `/dev/tcp` redirection.
 
-use squall_platform::net::TcpStream;
+use squall_server::links::LinkStream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::options::Options;
@@ -50,7 +50,7 @@ pub async fn run(call: &Call<'_>) -> Outcome {
 }
 
 /// Sends the input and prints the response.
-async fn exchange_data(call: &Call<'_>, mut stream: TcpStream, seconds: Option<&str>) -> Outcome {
+async fn exchange_data(call: &Call<'_>, mut stream: LinkStream, seconds: Option<&str>) -> Outcome {
     let input = call.streams.input.as_deref().cloned().unwrap_or_default();
     if input.provenance == Provenance::Assumed || input.text.is_empty() {
         return call.assume();

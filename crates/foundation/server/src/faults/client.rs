@@ -6,7 +6,9 @@ use std::time::Duration;
 use anyhow::Context;
 use squall_platform::net::UnixStream;
 use squall_proto::squall::faults::v1::faults_client::FaultsClient;
-use squall_proto::squall::faults::v1::{Fault, HealRequest, InForce, InjectRequest, ListRequest, Receipt};
+use squall_proto::squall::faults::v1::{
+    Fault, HealRequest, InForce, InjectRequest, ListRequest, Receipt, SyncLinksReply, SyncLinksRequest,
+};
 use tokio_stream::StreamExt;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Response, Status};
@@ -75,6 +77,11 @@ impl FaultClient {
         let (handle, sent) = TapHandle::with_filter(filter);
         let mut client = self.client.clone().max_decoding_message_size(usize::MAX);
         Ok((handle, Box::pin(convert_response(client.tap(sent).await)?.map_while(Result::ok))))
+    }
+
+    /// Makes the process read the cluster's link faults again, and returns their effects in that process.
+    pub async fn sync_links(&self) -> Result<SyncLinksReply, FaultClientError> {
+        convert_response(self.client.clone().sync_links(SyncLinksRequest {}).await)
     }
 
     /// Returns the active faults.

@@ -18,5 +18,8 @@ pub fn init_with(flags: &FaultFlags, target: Arc<dyn Target>) -> anyhow::Result<
     if let Some(name) = &flags.mutant {
         mutants::choose(name).map_err(anyhow::Error::msg)?;
     }
+    if let (Some(file), Some(end)) = (&flags.link_faults, &flags.link_end) {
+        crate::links::init(file, end)?;
+    }
     flags.faults.as_deref().map_or(Ok(()), |socket| service::serve(socket, target))
 }

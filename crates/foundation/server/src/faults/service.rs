@@ -9,13 +9,14 @@ use squall_platform::net::UnixListener;
 use squall_platform::task;
 use squall_proto::squall::faults::v1::faults_server::{Faults, FaultsServer};
 use squall_proto::squall::faults::v1::{
-    Fault, HealReply, HealRequest, InForce, InjectReply, InjectRequest, ListReply, ListRequest, Receipt, Step, TapOrder,
+    Fault, HealReply, HealRequest, InForce, InjectReply, InjectRequest, ListReply, ListRequest, Receipt, Step,
+    SyncLinksReply, SyncLinksRequest, TapOrder,
 };
 use tonic::service::Routes;
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::faults::taps;
-use crate::grpc;
+use crate::{grpc, links};
 
 /// Something that faults can be injected into: a process, or the network links between a cluster's processes.
 pub trait Target: Send + Sync + 'static {
@@ -52,6 +53,11 @@ impl Faults for Service {
         let receipt = receipt.ok_or_else(|| Status::not_found(format!("no active fault is named {name:?}")))?;
         tracing::warn!(fault = name, receipt = receipt.text, "fault healed");
         Ok(Response::new(HealReply { receipt: Some(receipt) }))
+    }
+
+    async fn sync_links(&self, _: Request<SyncLinksRequest>) -> Result<Response<SyncLinksReply>, Status> {
+        let effects = links::sync().map_err(|error| Status::invalid_argument(format!("{error:#}")))?;
+        Ok(Response::new(SyncLinksReply { effects }))
     }
 
     async fn list(&self, _: Request<ListRequest>) -> Result<Response<ListReply>, Status> {

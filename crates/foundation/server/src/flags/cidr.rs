@@ -1,7 +1,7 @@
 //! Address ranges.
 
 use std::fmt::{self, Display};
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::str::FromStr;
 
 /// An IPv4 address range, such as `127.64.0.0/20`.
@@ -22,6 +22,12 @@ impl Cidr {
     #[must_use]
     pub fn bits(self) -> u32 {
         self.bits
+    }
+
+    /// Returns whether an address is in the range.
+    #[must_use]
+    pub fn contains(self, address: IpAddr) -> bool {
+        matches!(address, IpAddr::V4(address) if (address.to_bits() ^ self.base.to_bits()) >> self.bits == 0)
     }
 }
 

@@ -13,6 +13,14 @@ pub struct FaultFlags {
     #[arg(long, value_name = "FILE")]
     pub faults: Option<PathBuf>,
 
+    /// Apply the link faults in this file to the connections of this process
+    #[arg(long, value_name = "FILE", requires = "link_end", hide = true)]
+    pub link_faults: Option<PathBuf>,
+
+    /// Name of this process in link faults, such as kubelet-0
+    #[arg(long, value_name = "NAME", requires = "link_faults", hide = true)]
+    pub link_end: Option<String>,
+
     /// Disable this safety mechanism, to verify that the checks then fail
     #[arg(long, value_name = "NAME", hide = true)]
     pub mutant: Option<String>,
@@ -22,12 +30,21 @@ impl FaultFlags {
     /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> ArgList {
-        let Self { faults, mutant } = self;
-        ArgList::default().option("faults", faults.as_ref()).option("mutant", mutant.as_ref())
+        let Self { faults, link_faults, link_end, mutant } = self;
+        ArgList::default()
+            .option("faults", faults.as_ref())
+            .option("link-faults", link_faults.as_ref())
+            .option("link-end", link_end.as_ref())
+            .option("mutant", mutant.as_ref())
     }
 }
 
 #[cfg(test)]
 pub fn example() -> FaultFlags {
-    FaultFlags { faults: Some("run/a.faults".into()), mutant: Some("no-fence".to_owned()) }
+    FaultFlags {
+        faults: Some("run/a.faults".into()),
+        link_faults: Some("run/link-faults".into()),
+        link_end: Some("kubelet-0".to_owned()),
+        mutant: Some("no-fence".to_owned()),
+    }
 }

@@ -19,6 +19,7 @@ use tonic::transport::server::Connected;
 
 use super::Caller;
 use super::slots::{Closed, Limits, Slot, Slots};
+use crate::links::LinkStream;
 use crate::listener::ACCEPT_RETRY_DELAY;
 
 /// The timeout of a TLS handshake.
@@ -34,7 +35,7 @@ const EVICTED_HANDSHAKES: usize = 64;
 
 /// An encrypted connection and its caller.
 pub struct Connection {
-    stream: FirstRequestTimeout<TlsStream<TcpStream>>,
+    stream: FirstRequestTimeout<TlsStream<LinkStream>>,
     permit: Permit,
 }
 
@@ -69,7 +70,7 @@ pub fn accepted(listener: TcpListener) -> impl Stream<Item = io::Result<TcpStrea
 /// Performs the TLS handshakes of accepted connections. A slow or failed handshake does not delay other clients: when
 /// too many are in progress, the oldest is evicted.
 pub fn incoming(
-    accepted: impl Stream<Item = io::Result<TcpStream>>,
+    accepted: impl Stream<Item = io::Result<impl Into<LinkStream>>>,
     tls: impl Into<Arc<ServerConfig>>,
 ) -> impl Stream<Item = io::Result<Connection>> {
     let acceptor = TlsAcceptor::from(tls.into());
@@ -81,7 +82,7 @@ pub fn incoming(
             let slots = slots.clone();
             let slot = accepted.is_ok().then(|| slots.acquire_for_handshake());
             async move {
-                let stream = accepted?;
+                let stream = accepted?.into();
                 let Some((slot, closed)) = slot else { return Err(io::ErrorKind::ConnectionAborted.into()) };
                 // Run the handshake in its own task, because its signature operation takes significant CPU time.
                 let handshake = task::spawn(async move {
@@ -106,8 +107,8 @@ async fn evicted(closed: Closed) {
     }
 }
 
-async fn perform_handshake(acceptor: TlsAcceptor, stream: TcpStream, slots: Slots) -> io::Result<Connection> {
-    stream.set_nodelay(true)?;
+async fn perform_handshake(acceptor: TlsAcceptor, stream: LinkStream, slots: Slots) -> io::Result<Connection> {
+    stream.socket().map(|socket| socket.set_nodelay(true)).transpose()?;
     let handshake = tokio::time::timeout(HANDSHAKE_TIMEOUT, acceptor.accept(stream)).await;
     let stream = handshake.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
     let (_, session) = stream.get_ref();

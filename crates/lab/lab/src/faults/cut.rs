@@ -17,9 +17,9 @@ use crate::help::examples_below;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[command(after_help = examples_below(
-    "Needs a cluster with --links. Each peer is a member (apiserver-0), a node (node-1) or a role (raft-leader, \
-     controller-leader, apiservers, kubelets). The peer `any` means every peer. The peer `client` means any program \
-     that uses the kubeconfig .squall/run/client-0.kubeconfig.",
+    "Each peer is a member (apiserver-0), a node (node-1) or a role (raft-leader, controller-leader, apiservers, \
+     kubelets). The peer `any` means every peer. The peer `client` means your own commands, kubectl and any other \
+     program outside the cluster. The commands `fault` and `cluster` keep working.",
     &["fault cut client any", "fault cut raft-leader apiservers --for 5s", "fault cut node-1 any --reset"],
 ))]
 pub struct Cut {

@@ -1,5 +1,5 @@
 //! Faults that a process injects into itself on request. Cluster processes (members) do this for disk, clock and watch
-//! faults. The link proxy does it for network faults.
+//! faults. Network faults go to the link proxy, or else to all members.
 //!
 //! When a fault is healed, the process returns a *receipt*, which counts the operations that the fault affected.
 
@@ -61,10 +61,18 @@ impl Injections {
     }
 }
 
+/// Where a fault is active.
+pub enum Holder {
+    /// In the process behind this client.
+    Process(FaultClient),
+    /// In every member. This is a link fault of a cluster without a link proxy.
+    AllMembers,
+}
+
 /// A fault that a process has injected on request.
 pub struct Injection {
-    /// The client for the process's fault API.
-    pub fault_client: FaultClient,
+    /// Where the fault is active.
+    pub holder: Holder,
     /// The fault's name in that process.
     pub name: String,
     /// The name of the member or link.
@@ -92,7 +100,7 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
             Ok(()) => {
                 let victim = member.to_string();
                 injections.all.push(Injection {
-                    fault_client,
+                    holder: Holder::Process(fault_client),
                     name: name.to_owned(),
                     target: victim,
                     member: Some(member),
@@ -152,9 +160,9 @@ pub async fn heal(
             texts.push(text);
             continue;
         }
-        let (had_effect, text) = match heal_with_retry(injection).await {
-            Ok(receipt) => (receipt.count > 0, describe_receipt(&receipt, injections.unit)),
-            Err(FaultClientError::NoSuchFault(_)) => (false, "the process restarted and lost its receipt".to_owned()),
+        let (had_effect, text) = match heal_with_retry(injection, context).await {
+            Ok(Some(receipt)) => (receipt.count > 0, describe_receipt(&receipt, injections.unit)),
+            Ok(None) => (false, "the process restarted and lost its receipt".to_owned()),
             Err(error) => {
                 failed = true;
                 (false, format!("no receipt: {error:#}"))
@@ -172,14 +180,23 @@ pub fn describe_receipt(receipt: &squall_server::faults::Receipt, unit: Option<&
 }
 
 /// Heals one injection. Retries while the process does not respond, because a frozen process responds once it resumes.
-async fn heal_with_retry(injection: &Injection) -> Result<squall_server::faults::Receipt, FaultClientError> {
+/// Returns `None` if the fault was no longer active.
+async fn heal_with_retry(
+    injection: &Injection,
+    context: &FaultContext<'_>,
+) -> anyhow::Result<Option<squall_server::faults::Receipt>> {
+    let client = match &injection.holder {
+        Holder::Process(client) => client,
+        Holder::AllMembers => return context.cluster.lock().await.heal_link_fault(&injection.name).await,
+    };
     let start = Instant::now();
     loop {
-        match injection.fault_client.heal(&injection.name).await {
+        match client.heal(&injection.name).await {
             Err(FaultClientError::NoResponse(_)) if start.elapsed() < HEAL_TIMEOUT => {
                 tokio::time::sleep(RETRY_DELAY).await;
             }
-            result => return result,
+            Err(FaultClientError::NoSuchFault(_)) => return Ok(None),
+            result => return Ok(Some(result?)),
         }
     }
 }

@@ -1,11 +1,11 @@
-//! Injects network faults through the link proxy, which carries the traffic between cluster processes and clients. A
-//! link is the path between two of these peers, which are called its ends.
+//! Injects network faults into links. A link is the path between two members, or between a client and an apiserver.
+//! These peers are called its ends.
 
-use squall_cluster::End;
-use squall_server::faults::{LinkFault, What};
+use squall_cluster::{Cluster, End, Role};
+use squall_server::faults::{Fault, LinkFault, What};
 
 use super::harm::link_harm;
-use super::in_process::{Injection, Injections, heal};
+use super::in_process::{Holder, Injection, Injections, heal};
 use super::{FaultContext, LinkEnd};
 
 /// Returns the arrow that reports show between the ends of a link.
@@ -13,7 +13,7 @@ pub fn arrow(one_way: bool) -> &'static str {
     if one_way { "→" } else { "↔" }
 }
 
-/// Formats the ends of a link fault that the link proxy reports.
+/// Formats the ends of a link fault.
 pub fn describe_ends(link: &LinkFault) -> String {
     let end = |text: &str| if text.is_empty() { "any".to_owned() } else { text.to_owned() };
     format!("{} {} {}", end(&link.from), arrow(link.one_way), end(&link.to))
@@ -35,25 +35,37 @@ pub async fn inject(
 ) -> anyhow::Result<Injections> {
     let senders = context.ends(from).await?;
     let receivers = context.ends(to).await?;
-    let (fault_client, members) = {
-        let cluster = context.cluster.lock().await;
-        (cluster.links()?, cluster.members())
-    };
+    let members = context.cluster.lock().await.members();
     let text = |end: Option<End>| end.map(|end| end.to_string()).unwrap_or_default();
     let links = pairs(&senders, &receivers);
     let mut injections = Injections { harm: link_harm(link, &links, &members), ..Injections::default() };
     for (from, to) in links {
         let name = format!("{name}/{}", injections.all.len());
         let link = LinkFault { from: text(from), to: text(to), ..link.clone() };
-        let fault = squall_server::faults::Fault { name: name.clone(), what: Some(What::Link(link)) };
-        if let Err(error) = fault_client.inject(fault).await {
-            heal(injections, context, |_| true).await?;
-            return Err(error.into());
-        }
+        let injected = inject_one(&*context.cluster.lock().await, &name, link, [from, to]).await;
+        let holder = match injected {
+            Ok(holder) => holder,
+            Err(error) => {
+                heal(injections, context, |_| true).await?;
+                return Err(error);
+            }
+        };
         let target = [from, to].map(|end| end.map_or_else(|| "any".to_owned(), |end| end.to_string())).join(" and ");
-        injections.all.push(Injection { fault_client: fault_client.clone(), name, target, member: None });
+        injections.all.push(Injection { holder, name, target, member: None });
     }
     Ok(injections)
+}
+
+async fn inject_one(cluster: &Cluster, name: &str, link: LinkFault, ends: [Option<End>; 2]) -> anyhow::Result<Holder> {
+    let has_node = ends.iter().any(|end| matches!(end, Some(End::Member(member)) if member.role == Role::Kubelet));
+    // Nodes that share a process also share their connections, so only that process can partition one of them.
+    if cluster.options().links || (cluster.options().crowd && has_node) {
+        let client = cluster.links()?;
+        client.inject(Fault { name: name.to_owned(), what: Some(What::Link(link)) }).await?;
+        return Ok(Holder::Process(client));
+    }
+    cluster.inject_link_fault(name, link).await?;
+    Ok(Holder::AllMembers)
 }
 
 #[cfg(test)]

@@ -9,10 +9,13 @@ use std::time::Duration;
 use anyhow::Context;
 use serde::Serialize;
 use squall_cluster::{Cluster, MemberName, ProcessState, Role, member_of};
-use squall_server::faults::{InForce, LinkFault, What};
+use squall_server::faults::{InForce, LinkFault, Receipt, What};
 
 use super::in_process::describe_receipt;
 use super::{Fault, recognize};
+
+/// The member under which link faults are listed, even if the cluster has no link proxy.
+const LINKS: MemberName = MemberName { role: Role::Links, index: 0 };
 
 /// The timeout for querying one member.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
@@ -46,6 +49,20 @@ pub struct InjectedFault {
 
 /// Returns all active faults, in member order.
 pub async fn active_faults(cluster: &Cluster) -> Vec<InjectedFault> {
+    let mut found = shared_link_faults(cluster).await;
+    found.extend(member_faults(cluster).await);
+    found
+}
+
+/// Returns the link faults that all members apply together.
+async fn shared_link_faults(cluster: &Cluster) -> Vec<InjectedFault> {
+    match cluster.link_faults().await {
+        Ok(faults) => faults.into_iter().filter_map(|fault| to_injected_fault(LINKS, fault)).collect(),
+        Err(error) => vec![process_fault(LINKS, &format!("cannot report its faults: {error:#}"))],
+    }
+}
+
+async fn member_faults(cluster: &Cluster) -> Vec<InjectedFault> {
     let mut found = Vec::new();
     for member in cluster.members() {
         match cluster.state(member).0 {
@@ -172,9 +189,14 @@ pub async fn heal(cluster: &mut Cluster, name: Option<&str>) -> Vec<HealResult> 
         is_remembered || name.is_none_or(|name| fault.name == name || base_name(&fault.name) == name)
     };
     let mut healed = Vec::new();
+    for fault in shared_link_faults(cluster).await.into_iter().filter(is_selected) {
+        let receipt = cluster.heal_link_fault(&fault.name).await;
+        let receipt = receipt.map(|receipt| receipt.map(|receipt| describe_effect(&receipt, None)).unwrap_or_default());
+        healed.push(HealResult { fault, receipt });
+    }
     let mut started = Vec::new();
     // Heal stopped and frozen members first, because only a running member can report its faults.
-    for fault in active_faults(cluster).await.into_iter().filter(is_selected) {
+    for fault in member_faults(cluster).await.into_iter().filter(is_selected) {
         let result = match cluster.state(fault.member).0 {
             ProcessState::Paused => cluster.resume(fault.member),
             ProcessState::Stopped => {
@@ -187,7 +209,7 @@ pub async fn heal(cluster: &mut Cluster, name: Option<&str>) -> Vec<HealResult> 
     }
     // A member that was just started has no faults and cannot respond yet.
     let may_be_broken = |fault: &InjectedFault| is_selected(fault) && !started.contains(&fault.member);
-    for fault in active_faults(cluster).await.into_iter().filter(may_be_broken) {
+    for fault in member_faults(cluster).await.into_iter().filter(may_be_broken) {
         if cluster.state(fault.member).0 == ProcessState::Running {
             let receipt = receipt(cluster, &fault).await;
             healed.push(HealResult { fault, receipt });
@@ -205,7 +227,13 @@ pub async fn heal(cluster: &mut Cluster, name: Option<&str>) -> Vec<HealResult> 
 
 async fn receipt(cluster: &Cluster, fault: &InjectedFault) -> anyhow::Result<String> {
     let receipt = cluster.switch(fault.member)?.heal(&fault.name).await?;
-    Ok(describe_receipt(&receipt, fault.unit))
+    Ok(describe_effect(&receipt, fault.unit))
+}
+
+/// Describes the receipt of a healed fault, and points out if it affected nothing.
+fn describe_effect(receipt: &Receipt, unit: Option<&str>) -> String {
+    let text = describe_receipt(receipt, unit);
+    if receipt.count == 0 { format!("no effect: {text}") } else { text }
 }
 
 /// Returns the name under which a fault was injected. For example, a fault `cut` on two links is active as `cut/0` and

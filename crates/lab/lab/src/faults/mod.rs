@@ -213,7 +213,16 @@ impl Fault {
         matches!(self.injector(), Injector::Api(_))
     }
 
-    /// Returns whether the fault needs the link proxy, which not every cluster runs.
+    /// Returns whether this is a link fault that names the client.
+    #[must_use]
+    pub fn is_on_client_link(&self) -> bool {
+        matches!(
+            self.injector(),
+            Injector::Link { from: LinkEnd::Client, .. } | Injector::Link { to: LinkEnd::Client, .. }
+        )
+    }
+
+    /// Returns whether a scenario with this fault needs the link proxy.
     #[must_use]
     pub fn needs_links(&self) -> bool {
         match self.injector() {

@@ -19,8 +19,8 @@ use crate::help::examples_below;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[command(after_help = examples_below(
-    "Needs a cluster with --links.",
-    &["fault slow controller-leader any --delay 100ms --jitter 50ms"],
+    "The peers are the same as for `fault cut`.",
+    &["fault slow client any --delay 100ms", "fault slow controller-leader any --delay 100ms --jitter 50ms"],
 ))]
 pub struct Slow {
     /// Peer at one end of the link

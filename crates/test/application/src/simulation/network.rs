@@ -120,9 +120,9 @@ impl<'a> Caller<'a> {
         for pod in pods.iter().filter(|_| has_port) {
             let connection = match self.component {
                 Some(_) => self.network.connect(&pod.ip().to_string(), pod.port(), CONNECT_TIMEOUT).await,
-                None => {
-                    TcpStream::connect(*pod).await.map_or(Connection::Refused(*pod), |it| Connection::Open(it, *pod))
-                }
+                None => TcpStream::connect(*pod)
+                    .await
+                    .map_or(Connection::Refused(*pod), |it| Connection::Open(it.into(), *pod)),
             };
             match connection {
                 Connection::Open(..) | Connection::Outside => {}

@@ -69,6 +69,9 @@ async fn up(args: UpArgs) -> Result<(), Failure> {
     let is_new = !Cluster::exists(&cluster_dir(&args.dir)?);
     let mut cluster = find_or_create(&args)?;
     let started = cluster.start_all()?;
+    if !args.detach {
+        cluster.enter_foreground()?;
+    }
     let ready = async {
         let client = cluster.client()?;
         wait_until_usable(&mut cluster, &client, READY_TIMEOUT).await
@@ -111,9 +114,11 @@ async fn up(args: UpArgs) -> Result<(), Failure> {
     }
     let Some(pid) = args.exit_with else {
         line("press Ctrl-C to stop the cluster; its data is kept");
-        interruption.wait().await;
-        cluster.down()?;
-        return Ok(());
+        tokio::select! {
+            () = cluster.stopped_elsewhere() => line("another command has stopped the cluster"),
+            _ = interruption.wait() => {}
+        }
+        return Ok(cluster.leave_foreground()?);
     };
     line(&format!("the cluster ends with process {pid}"));
     tokio::select! {

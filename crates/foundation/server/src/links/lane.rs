@@ -1,12 +1,12 @@
-//! A lane is one direction of a proxied link between two processes. It forwards the bytes, and holds, delays or
+//! A lane is one direction of a link between two processes. It forwards the bytes, and holds, delays or
 //! throttles them as the active faults require.
 
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use squall_api::timing::later;
-use squall_server::faults::Passage;
+use squall_proto::squall::faults::v1::Passage;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until};
@@ -18,6 +18,38 @@ const MIN_BUFFER_BYTES: usize = 1 << 10;
 const MAX_BUFFER_BYTES: usize = 64 << 10;
 /// The maximum number of chunks in transit. Beyond that, the sender must wait.
 const MAX_CHUNKS_IN_TRANSIT: usize = 64;
+
+/// The two lanes of a connection.
+#[derive(Clone)]
+pub struct Lanes {
+    /// Leads away from the end that holds this value, or for which the link proxy holds it.
+    pub forward: Arc<Lane>,
+    pub back: Arc<Lane>,
+}
+
+impl Lanes {
+    /// Returns whether no fault affects either direction.
+    #[must_use]
+    pub fn is_healthy(&self) -> bool {
+        self.forward.is_healthy() && self.back.is_healthy()
+    }
+
+    /// Returns whether both directions are open.
+    #[must_use]
+    pub fn is_open(&self) -> bool {
+        self.forward.is_open() && self.back.is_open()
+    }
+
+    /// Runs `work`, unless a fault resets the connection first.
+    pub async fn until_reset<T>(&self, work: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+        tokio::select! {
+            biased;
+            () = self.forward.wait_for_reset() => Err(io::ErrorKind::ConnectionReset.into()),
+            () = self.back.wait_for_reset() => Err(io::ErrorKind::ConnectionReset.into()),
+            result = work => result,
+        }
+    }
+}
 
 /// One direction of a link, with counters for the effects of its faults.
 pub struct Lane {
@@ -32,8 +64,8 @@ pub struct Lane {
     pub broken: AtomicU64,
 }
 
-impl Lane {
-    pub fn new() -> Self {
+impl Default for Lane {
+    fn default() -> Self {
         Self {
             condition: watch::Sender::new(Condition::HEALTHY),
             held: AtomicU64::new(0),
@@ -42,9 +74,11 @@ impl Lane {
             broken: AtomicU64::new(0),
         }
     }
+}
 
+impl Lane {
     /// Sets the current condition.
-    pub fn set(&self, condition: Condition) {
+    pub(super) fn set(&self, condition: Condition) {
         self.condition.send_if_modified(|current| std::mem::replace(current, condition) != condition);
     }
 
@@ -53,12 +87,12 @@ impl Lane {
     }
 
     /// Returns whether no fault affects the direction.
-    pub fn is_healthy(&self) -> bool {
+    fn is_healthy(&self) -> bool {
         self.current_condition() == Condition::HEALTHY
     }
 
     /// Returns whether the direction is open.
-    pub fn is_open(&self) -> bool {
+    fn is_open(&self) -> bool {
         self.current_condition().passage == Passage::Open
     }
 
@@ -68,7 +102,7 @@ impl Lane {
     }
 
     /// Waits until a fault requires connections to be reset, and counts the caller's connection as broken.
-    pub async fn wait_for_reset(&self) {
+    async fn wait_for_reset(&self) {
         self.until(|passage| passage == Passage::Reset).await;
         self.broken.fetch_add(1, Ordering::Relaxed);
     }
@@ -92,7 +126,7 @@ impl Lane {
     async fn read_chunks(&self, mut read: impl AsyncRead + Unpin, chunks: mpsc::Sender<Chunk>) -> io::Result<()> {
         let mut buffer = Vec::with_capacity(MIN_BUFFER_BYTES);
         loop {
-            let capacity = (buffer.len() * 2).min(MAX_BUFFER_BYTES);
+            let capacity = buffer.len().saturating_mul(2).min(MAX_BUFFER_BYTES);
             buffer.clear();
             buffer.reserve_exact(capacity);
             if read.read_buf(&mut buffer).await? == 0 {
@@ -110,7 +144,7 @@ impl Lane {
     fn delivery_time(&self, bytes: usize) -> Option<Instant> {
         let condition = self.current_condition();
         let jitter = condition.jitter.mul_f64(fastrand::f64());
-        let delay = condition.delay + jitter;
+        let delay = condition.delay.saturating_add(jitter);
         (!delay.is_zero()).then(|| {
             self.delayed.fetch_add(bytes as u64, Ordering::Relaxed);
             later(Instant::now(), delay)
@@ -133,10 +167,13 @@ impl Lane {
             while !rest.is_empty() {
                 let limit = self.current_condition().bytes_per_second;
                 // Write in small parts, so the throttling ends soon after the limit is lifted.
-                let part =
-                    if limit == 0 { rest.len() } else { rest.len().min(usize::try_from(limit / 10 + 1).unwrap_or(1)) };
+                let part = if limit == 0 {
+                    rest.len()
+                } else {
+                    rest.len().min(usize::try_from((limit / 10).saturating_add(1)).unwrap_or(1))
+                };
                 if limit > 0 {
-                    free = free.max(Instant::now()) + Duration::from_secs_f64(part as f64 / limit as f64);
+                    free = later(free.max(Instant::now()), Duration::from_secs_f64(part as f64 / limit as f64));
                     self.delayed.fetch_add(part as u64, Ordering::Relaxed);
                     sleep_until(free).await;
                 }
@@ -148,6 +185,11 @@ impl Lane {
         self.wait_until_open(&self.held, 0).await;
         write.shutdown().await
     }
+}
+
+/// Adds a delay to a time. The delay is limited to a year, so that the sum cannot overflow.
+fn later(time: Instant, delay: Duration) -> Instant {
+    time.checked_add(delay.min(Duration::from_hours(365 * 24))).unwrap_or(time)
 }
 
 struct Chunk {
