@@ -2,7 +2,9 @@
 //! to them.
 
 mod bad_version;
+mod network;
 mod node_loss;
+mod outages;
 mod rolling_update;
 mod rollout;
 mod transcripts;

@@ -127,6 +127,11 @@ pub struct RollingUpdateArgs {
     /// Roll back an unfinished update
     #[arg(long)]
     pub rollback: bool,
+    /// Retry each request during an outage, as other commands do, for --request-timeout or 15s
+    ///
+    /// By default, a refused or reset connection ends the update and a hanging one stalls it, as in kubectl 1.17.
+    #[arg(long)]
+    pub retry: bool,
     /// Only print the old and the new controller
     #[arg(long, num_args = 0..=1, default_missing_value = "true", default_value_t = false, require_equals = true, action = clap::ArgAction::Set)]
     pub dry_run: bool,

@@ -1,5 +1,6 @@
 //! Reads and writes replication controllers and their pods.
 
+use std::cell::RefCell;
 use std::time::Duration;
 
 use squall_api::core::v1::{Pod, ReplicationController};
@@ -11,7 +12,8 @@ use squall_client::{Api, Client, DeleteRequest, Error, ResourceRef};
 use squall_platform::time::Instant;
 
 use super::TIMEOUT;
-use crate::context::Context;
+use super::connection::Connection;
+use super::leftovers::LastSeen;
 use crate::failure::Failure;
 
 /// The first and the longest wait between two attempts. Each wait is twice as long as the one before.
@@ -20,23 +22,31 @@ const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
 /// A client for the ReplicationControllers of one namespace.
 pub struct Controllers {
-    client: Client,
+    connection: Connection,
     namespace: String,
-    api: Api<ReplicationController>,
-    pods: Api<Pod>,
+    last_seen: RefCell<LastSeen>,
 }
 
 impl Controllers {
-    /// Creates a client for the command's namespace.
-    pub fn new(context: &Context) -> Self {
-        let client = context.client.clone();
-        let namespace = context.namespace.clone();
-        Self {
-            api: Api::new(client.clone(), &namespace),
-            pods: Api::new(client.clone(), &namespace),
-            client,
-            namespace,
-        }
+    pub fn new(connection: Connection, namespace: &str) -> Self {
+        Self { connection, namespace: namespace.to_owned(), last_seen: RefCell::default() }
+    }
+
+    pub fn into_last_seen(self) -> LastSeen {
+        self.last_seen.into_inner()
+    }
+
+    fn remember(&self, controller: ReplicationController) -> ReplicationController {
+        self.last_seen.borrow_mut().insert(controller.metadata.name.clone(), Some(controller.clone()));
+        controller
+    }
+
+    fn api(&self, client: Client) -> Api<ReplicationController> {
+        Api::new(client, &self.namespace)
+    }
+
+    fn pods(&self, client: Client) -> Api<Pod> {
+        Api::new(client, &self.namespace)
     }
 
     pub fn namespace(&self) -> &str {
@@ -48,12 +58,12 @@ impl Controllers {
     }
 
     pub async fn get(&self, name: &str) -> Result<ReplicationController, Error> {
-        self.api.get(name).await
+        Ok(self.remember(self.connection.read(async |client| self.api(client).get(name).await).await?))
     }
 
     /// Returns the controller, or `None` if it does not exist.
     pub async fn find(&self, name: &str) -> Result<Option<ReplicationController>, Error> {
-        match self.api.get(name).await {
+        match self.get(name).await {
             Ok(controller) => Ok(Some(controller)),
             Err(error) if error.is_not_found() => Ok(None),
             Err(error) => Err(error),
@@ -61,17 +71,19 @@ impl Controllers {
     }
 
     pub async fn list(&self) -> Result<Vec<ReplicationController>, Error> {
-        self.api.list("", "").await
+        self.connection.read(async |client| self.api(client).list("", "").await).await
     }
 
     pub async fn create(&self, controller: ReplicationController) -> Result<ReplicationController, Error> {
-        self.api.create(controller).await
+        Ok(self.remember(self.api(self.connection.writer()).create(controller).await?))
     }
 
     /// Deletes a controller and orphans its pods, which is kubectl's default for controllers.
     pub async fn delete(&self, name: &str) -> Result<(), Error> {
         let request = DeleteRequest { propagation_policy: "Orphan".to_owned(), ..DeleteRequest::default() };
-        self.client.delete(&self.resource(name), request).await.map(drop)
+        self.connection.writer().delete(&self.resource(name), request).await?;
+        self.last_seen.borrow_mut().insert(name.to_owned(), None);
+        Ok(())
     }
 
     /// Applies `change` to `controller` and writes the result. After a conflict, fetches the latest version and applies
@@ -82,13 +94,18 @@ impl Controllers {
         change: impl Fn(&mut ReplicationController),
     ) -> Result<ReplicationController, Error> {
         let name = controller.metadata.name.clone();
-        update_with_retry(controller, change, |controller| self.api.update(controller), || self.api.get(&name)).await
+        let api = self.api(self.connection.writer());
+        Ok(self.remember(
+            update_with_retry(controller, change, |controller| api.update(controller), || self.get(&name)).await?,
+        ))
     }
 
     /// Like `change`, for a pod.
     pub async fn change_pod(&self, pod: Pod, change: impl Fn(&mut Pod)) -> Result<Pod, Error> {
         let name = pod.metadata.name.clone();
-        update_with_retry(pod, change, |pod| self.pods.update(pod), || self.pods.get(&name)).await
+        let pods = self.pods(self.connection.writer());
+        let get = async || self.connection.read(async |client| self.pods(client).get(&name).await).await;
+        update_with_retry(pod, change, |pod| pods.update(pod), get).await
     }
 
     /// Waits until the controller-manager has seen this version of a controller. From then on, no pod is created from
@@ -107,26 +124,31 @@ impl Controllers {
 
     /// The pods that a controller selects.
     pub async fn pods_of(&self, controller: &ReplicationController) -> Result<Vec<Pod>, Error> {
-        self.pods.list(&Selector::from_map(&controller.spec.selector).to_string(), "").await
+        let selector = Selector::from_map(&controller.spec.selector).to_string();
+        self.connection.read(async |client| self.pods(client).list(&selector, "").await).await
     }
 
     pub async fn delete_pod(&self, name: &str) -> Result<(), Error> {
         let resource = ResourceRef::object(Kind::Pod, &self.namespace, name);
-        self.client.delete(&resource, DeleteRequest::default()).await.map(drop)
+        self.connection.writer().delete(&resource, DeleteRequest::default()).await.map(drop)
     }
 
     /// Returns a controller's replica counts as `(requested, actual)`.
     pub async fn sizes(&self, name: &str) -> Result<(i32, i32), Error> {
-        let scale = self.client.scale(&self.resource(name)).await?;
+        let scale = self.connection.read(async |client| client.scale(&self.resource(name)).await).await?;
         Ok((scale.spec.replicas, scale.status.replicas))
     }
 
     /// Sets the requested replicas of a controller.
     pub async fn resize(&self, name: &str, replicas: i32) -> Result<(), Error> {
         let resource = self.resource(name);
-        let mut scale = self.client.scale(&resource).await?;
+        let mut scale = self.connection.read(async |client| client.scale(&resource).await).await?;
         scale.spec.replicas = replicas;
-        self.client.set_scale(&resource, &scale).await.map(drop)
+        self.connection.writer().set_scale(&resource, &scale).await?;
+        if let Some(Some(controller)) = self.last_seen.borrow_mut().get_mut(name) {
+            controller.spec.replicas = Some(replicas);
+        }
+        Ok(())
     }
 }
 

@@ -7,10 +7,13 @@
 //!
 //! The `prologue` module labels the old pods to distinguish them from the new pods. The `update` module then scales
 //! both controllers to the sizes that the `arithmetic` module computes. Finally, the `finish` module cleans up.
+//! `connection` decides when an outage ends the update, and `leftovers` then explains its state.
 
 mod arithmetic;
+mod connection;
 mod controllers;
 mod finish;
+mod leftovers;
 mod prologue;
 mod steps;
 mod update;
@@ -25,6 +28,7 @@ use crate::cli::RollingUpdateArgs;
 use crate::context::Context;
 use crate::failure::{EXIT_USAGE, Failure};
 use crate::output::{Format, PrintOptions, line, line_error, print_objects};
+use connection::Connection;
 use controllers::Controllers;
 use finish::Cleanup;
 use steps::Steps;
@@ -80,32 +84,38 @@ pub fn check(args: &RollingUpdateArgs) -> Result<(), Failure> {
 
 /// Starts, continues or rolls back an update.
 pub async fn run(context: &Context, args: RollingUpdateArgs) -> Result<(), Failure> {
+    let controllers = Controllers::new(Connection::new(context, &args), &context.namespace);
+    match drive(&controllers, context, &args).await {
+        Err(failure) if failure.is_transient() => {
+            let mut flags = context.connection_flags.clone();
+            flags.extend(context.explicit_namespace.iter().flat_map(|namespace| ["-n".to_owned(), namespace.clone()]));
+            Err(failure.with_hint(leftovers::explain(&controllers.into_last_seen(), &args, &flags)))
+        }
+        result => result,
+    }
+}
+
+async fn drive(controllers: &Controllers, context: &Context, args: &RollingUpdateArgs) -> Result<(), Failure> {
     let format = Format::parse(args.output.as_deref())?;
     let mut steps = Steps::new(args.stop_after.as_deref());
-    let controllers = Controllers::new(context);
     let old_name = args.names.first().cloned().unwrap_or_default();
     // The new controller takes over the old name, unless a second argument or a file gives it another name.
     let keep_name = args.names.len() == 1 && args.filename.is_empty();
     let old = match controllers.get(&old_name).await {
         Ok(old) => old,
         Err(error) if error.is(Reason::NotFound) && !args.image.is_empty() && keep_name => {
-            return finish::resume_rename(&controllers, &old_name, &mut steps).await;
+            return finish::resume_rename(controllers, &old_name, &mut steps).await;
         }
         Err(error) => return Err(error.into()),
     };
-    let prepared = prologue::prepare(&controllers, context, &args, old, &mut steps).await?;
-    check_pair(&args, &prepared.old, &prepared.new)?;
+    let prepared = prologue::prepare(controllers, context, args, old, &mut steps).await?;
+    check_pair(args, &prepared.old, &prepared.new)?;
     if args.dry_run {
         return dry_run(&prepared.old, &prepared.new, &format);
     }
     let name = prepared.new.metadata.name.clone();
     let cleanup = if keep_name && !args.rollback { Cleanup::Rename } else { Cleanup::Delete };
-    let update = Update {
-        controllers: &controllers,
-        update_period: args.update_period,
-        poll_interval: args.poll_interval,
-        cleanup,
-    };
+    let update = Update { controllers, update_period: args.update_period, poll_interval: args.poll_interval, cleanup };
     if args.rollback {
         let (old, new) = update::swap_for_rollback(prepared.old, prepared.new)?;
         // Retry this write after a conflict. kubectl tried it only once and ignored errors, so a conflict made the next
@@ -119,8 +129,8 @@ pub async fn run(context: &Context, args: RollingUpdateArgs) -> Result<(), Failu
         update.run(prepared.old, prepared.new, &mut steps).await?;
     }
     match keep_name {
-        true => report(&controllers, &old_name, "", &format).await,
-        false => report(&controllers, &name, &format!(" to {name:?}"), &format).await,
+        true => report(controllers, &old_name, "", &format).await,
+        false => report(controllers, &name, &format!(" to {name:?}"), &format).await,
     }
 }
 
