@@ -11,6 +11,7 @@ async fn fault_command_injects_lists_and_heals_faults() {
     assert_eq!(ctl.run("fault list").await.unwrap().stdout, "no active faults\n");
     let cut = ctl.run("fault cut client any").await.unwrap();
     assert_eq!((cut.code, cut.stdout.as_str()), (0, "cut-1: cut client ↔ any\n"), "{cut:?}");
+    assert!(cut.stderr.contains("client-0.kubeconfig"), "{cut:?}");
     let linked = "--kubeconfig .squall/run/client-0.kubeconfig --request-timeout=1s get ns";
     let rejected = ctl.run(linked).await.unwrap();
     assert!(rejected.code == 1 && rejected.stderr.starts_with("Unable to connect"), "{rejected:?}");
@@ -78,6 +79,8 @@ async fn node_partition_blocks_logs_and_history_shows_authors() {
     let first: Value = serde_json::from_str(history.lines().next().unwrap()).unwrap();
     assert_eq!((&first["user"], &first["elected"]), (&Value::from("admin"), &Value::Null), "{first}");
     let pods = ctl.succeed("history po -o json").await.unwrap().stdout;
+    let empty = ctl.succeed("history pods -n kube-public").await.unwrap();
+    assert!(empty.stderr.starts_with("No changes found in kube-public namespace."), "{empty:?}");
     let is_controller_write = |line: &str| line.contains("pod/kubia-") && line.contains("controller-manager-0");
     assert!(pods.lines().any(is_controller_write), "{pods}");
     let down = ctl.run("cluster down --delete").await.unwrap();

@@ -58,7 +58,7 @@ pub enum ChaosCommand {
          run with \"chaos run --keep\". Inspect the replay from another terminal, with this CLI or kubectl.",
         &[
             "chaos replay /tmp/run/cluster/data/apiserver-0/journal --revision 1042",
-            "--kubeconfig replay/kubeconfig history pods",
+            "--kubeconfig replay/kubeconfig history pods --all-namespaces",
         ],
     ))]
     Replay(ReplayArgs),

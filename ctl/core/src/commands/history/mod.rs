@@ -35,6 +35,7 @@ pub async fn run(context: &Context, args: HistoryArgs) -> Result<(), Failure> {
     let mut kinds = Kinds::default();
     let mut journal = context.client.journal(args.since, args.watch);
     let mut stop = pin!(interrupted_or_stdout_closed());
+    let mut is_empty = true;
     loop {
         let step = tokio::select! {
             step = journal.next() => step?,
@@ -43,6 +44,7 @@ pub async fn run(context: &Context, args: HistoryArgs) -> Result<(), Failure> {
         match step {
             Some(Step::Changed(change)) if change.revision > args.since => {
                 if filter.matches(&change.key) {
+                    is_empty = false;
                     print(kinds.of(context, &change.key).await?, &change, is_json)?;
                 }
             }
@@ -54,7 +56,12 @@ pub async fn run(context: &Context, args: HistoryArgs) -> Result<(), Failure> {
                 ));
             }
             Some(_) => {}
-            None => return Ok(()),
+            None => {
+                if is_empty {
+                    line_error(&filter.nothing_found());
+                }
+                return Ok(());
+            }
         }
         if is_broken() {
             return Ok(());
@@ -89,6 +96,15 @@ impl KeyFilter {
             }
         }
         Ok(Self { prefixes, namespace })
+    }
+
+    fn nothing_found(&self) -> String {
+        match self.namespace.as_str() {
+            "" => "No changes found.".to_owned(),
+            namespace => {
+                format!("No changes found in {namespace} namespace. Use --all-namespaces to search the others.")
+            }
+        }
     }
 
     fn matches(&self, key: &str) -> bool {
