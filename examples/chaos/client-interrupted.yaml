@@ -7,7 +7,8 @@ explain: |
   request, and the control plane drives the update. The same fault on its client has no effect: the Deployment
   converges.
 
-  Four arms run in parallel: each kind of update, with its client killed and with its client cut off.
+  Four arms run in parallel: each kind of update, with its client killed and with its client cut off. Each fault comes
+  when the second of three new pods exists. `rolling-update` waits there for the fault (`--stop-after`).
 mutant: no-floor
 
 arms:
@@ -16,10 +17,13 @@ arms:
   - ctl: create -f ../careful/controller.yaml
   - await: {controller: {name: kubia-v1, available: 3}}
   - load: {service: kubia}
-  - ctl: rolling-update kubia-v1 kubia-v2 --image=luksa/kubia:v2 --update-period=200ms --poll-interval=50ms
+  - ctl: >-
+      rolling-update kubia-v1 kubia-v2 --image=luksa/kubia:v2 --update-period=200ms --poll-interval=50ms
+      --stop-after=scale-up:2
     as: updater
+  - await: {command: {name: updater, is: stopped}}
+  - await: {pods: {image: "luksa/kubia:v2", active: 2}}
   - fault: {kill: command updater}
-    when: {controller: {name: kubia-v2, replicas: ">=2"}}
     name: client-killed
   - await: {command: {name: updater, is: ended}}
   expect:
@@ -37,11 +41,13 @@ arms:
   - load: {service: kubia}
   - ctl: >-
       rolling-update kubia-v1 kubia-v2 --image=luksa/kubia:v2 --update-period=200ms --poll-interval=50ms
-      --request-timeout=2s
+      --request-timeout=5s --stop-after=scale-up:2
     as: updater
+  - await: {command: {name: updater, is: stopped}}
+  - await: {pods: {image: "luksa/kubia:v2", active: 2}}
   - fault: {cut: {from: client}}
-    when: {controller: {name: kubia-v2, replicas: ">=2"}}
     name: client-cut-off
+  - resume: updater
   - await: {command: {name: updater, is: ended}}
   expect:
   - that: {controller: {name: kubia-v1, replicas: ">=1", available: ">=1"}}
@@ -56,11 +62,13 @@ arms:
   - ctl: create -f ../careful/deployment.yaml
   - await: {rolledOut: {deployment: kubia}}
   - load: {service: kubia}
+  # Each new pod must stay ready for a moment, so that the fault finds the rollout under way even on a busy machine.
+  - ctl: patch deployment kubia -p '{"spec":{"minReadySeconds":10}}'
   - ctl: set image deployment kubia nodejs=luksa/kubia:v2
   - ctl: rollout status deployment kubia
     as: watcher
   - fault: {kill: command watcher}
-    when: {newReplicaSet: {deployment: kubia, replicas: ">=2"}}
+    when: {pods: {image: "luksa/kubia:v2", active: ">=2"}}
     name: client-killed
   - await: {command: {name: watcher, is: ended}}
   expect:
@@ -73,11 +81,13 @@ arms:
   - ctl: create -f ../careful/deployment.yaml
   - await: {rolledOut: {deployment: kubia}}
   - load: {service: kubia}
+  # Each new pod must stay ready for a moment, so that the fault finds the rollout under way even on a busy machine.
+  - ctl: patch deployment kubia -p '{"spec":{"minReadySeconds":10}}'
   - ctl: set image deployment kubia nodejs=luksa/kubia:v2
   - ctl: rollout status deployment kubia
     as: watcher
   - fault: {cut: {from: client}}
-    when: {newReplicaSet: {deployment: kubia, replicas: ">=1"}}
+    when: {pods: {image: "luksa/kubia:v2", active: ">=2"}}
     name: client-cut-off
     until: {rolledOut: {deployment: kubia, image: "luksa/kubia:v2"}}
   - await: {rolledOut: {deployment: kubia, image: "luksa/kubia:v2"}}

@@ -30,6 +30,15 @@ async fn client_interrupted_scenario_passes_and_writes_reports() {
     check_report_in_browser(&ctl, dir.path()).await;
 }
 
+#[tokio::test]
+async fn report_leads_with_both_results() {
+    let dir = tempfile::tempdir().unwrap();
+    let output =
+        Ctl::in_dir(dir.path()).unwrap().succeed("chaos run client-interrupted --backend simulation").await.unwrap();
+    let head = output.stdout.lines().take(15).map(|line| Vec::from_iter(line.split_whitespace()).join(" "));
+    assert_eq!(head.filter(|line| line == "result left half done finished").count(), 2, "{}", output.stdout);
+}
+
 /// Opens a report in a browser, in both color schemes.
 async fn check_report_in_browser(ctl: &Ctl, dir: &std::path::Path) {
     let shell = ctl.shell(&dir.join("none"));

@@ -1,6 +1,6 @@
 //! Tests `squall demo`.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use squall_lab::demo::Phase;
 use squall_tests::Ctl;
 
@@ -21,8 +21,19 @@ async fn demo_passes_and_reports_its_figures() {
     assert!(killed[0].starts_with("apiserver-") && killed[1].starts_with("controller-manager-"), "{killed:?}");
     assert!(faults.iter().all(|fault| fault["killed"] != fault["successor"]), "{faults:?}");
     assert!(summary["verdict"]["changes"].as_u64() > Some(30), "{summary}");
+    let ends = summary["updates"].as_array().unwrap().iter();
+    let ends: Value = ends.map(|update| json!([update["method"], update["finished"], update["podsAtEnd"]])).collect();
+    assert_eq!(ends, json!([["rolling-update", false, {"v1": 2, "v2": 2}], ["deployment", true, {"v2": 3}]]));
     // Without a terminal, standard error has one line per phase.
     let phases: Vec<&str> = output.stderr.lines().filter_map(|line| Some(line.split_once(" s  ")?.1)).collect();
-    let expected = [Phase::Starting, Phase::Deploying, Phase::RollingOut, Phase::Leaderless, Phase::Rejoining];
+    let expected = [
+        Phase::Starting,
+        Phase::Deploying,
+        Phase::RollingOut,
+        Phase::Leaderless,
+        Phase::Rejoining,
+        Phase::UpdatingTwice,
+        Phase::CutOff,
+    ];
     assert_eq!(phases, expected.map(Phase::as_str), "{}", output.stderr);
 }

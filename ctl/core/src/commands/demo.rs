@@ -2,7 +2,8 @@
 
 use std::path::PathBuf;
 
-use squall_lab::demo::{self, Summary, View};
+use squall_lab::demo::{self, Phase, Summary, View};
+use squall_lab::report::updates::side_by_side;
 use squall_platform::time::Instant;
 use tokio::sync::watch;
 
@@ -45,7 +46,10 @@ pub async fn run(args: LabArgs) -> Result<(), Failure> {
 
 fn keep_logs(dir: tempfile::TempDir) {
     let path: PathBuf = dir.keep();
-    line_error(&format!("the logs of the cluster are in {}", path.join("cluster/logs").display()));
+    let logs = [path.clone(), path.join(demo::SECOND_RUN_DIRECTORY)].map(|run| run.join("cluster/logs"));
+    for logs in logs.iter().filter(|logs| logs.exists()) {
+        line_error(&format!("the logs of the cluster are in {}", logs.display()));
+    }
 }
 
 /// On a terminal, redraws the view at each update. Without a terminal, prints one line per phase. Never returns.
@@ -69,6 +73,9 @@ async fn show(mut views: watch::Receiver<View>) {
 fn lines_of(View { phase, runner: status }: &View) -> Vec<String> {
     let leader = |leader: &str| if leader.is_empty() { "none".to_owned() } else { leader.to_owned() };
     let mut lines = vec![phase.as_str().to_owned()];
+    if matches!(phase, Phase::UpdatingTwice | Phase::CutOff) {
+        return lines;
+    }
     let versions = status.pods.keys().chain(status.requests.keys()).collect::<std::collections::BTreeSet<_>>();
     for version in versions {
         let pods = status.pods.get(version).copied().unwrap_or_default();
@@ -137,4 +144,7 @@ fn report(summary: &Summary, nodes: usize) {
     }
     row("members", format!("all agree at revision {} on the state {}", summary.agreed.0, summary.agreed.1));
     row("total", format!("{:.1} s", summary.total_seconds));
+    line("");
+    line("The client's network was cut in the middle of both kinds of update:");
+    side_by_side(&summary.updates).iter().for_each(|text| line(text));
 }

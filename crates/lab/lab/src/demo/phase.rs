@@ -21,10 +21,14 @@ pub enum Phase {
     Leaderless,
     /// The killed members are starting again.
     Rejoining,
+    /// In a new cluster, `rolling-update` and a Deployment update the same app.
+    UpdatingTwice,
+    /// The clients of those updates have lost their network.
+    CutOff,
 }
 
 impl Phase {
-    /// Returns the phase that `note` starts, if any.
+    /// Returns the phase that a note of the first scenario starts, if any.
     #[must_use]
     pub fn started_by(note: &Note) -> Option<Self> {
         match &note.kind {
@@ -48,6 +52,8 @@ impl Phase {
             Self::RollingOut => "rolling out v2 under load",
             Self::Leaderless => "both leaders killed, rollout continues",
             Self::Rejoining => "killed members restarted, checking every revision",
+            Self::UpdatingTwice => "updating with rolling-update and with a Deployment",
+            Self::CutOff => "client network cut during both updates",
         }
     }
 }

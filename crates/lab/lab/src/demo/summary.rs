@@ -9,6 +9,7 @@ use squall_referee::judge::{Extremes, Judgement, extremes};
 use squall_referee::verdict::Outcome;
 
 use super::phase::{CONTROLLER_LEADER_FAULT, Phase, RAFT_LEADER_FAULT};
+use crate::report::updates::{Update, updates};
 use crate::runner::Record;
 
 /// A leader that was killed, and its successor.
@@ -57,17 +58,23 @@ pub struct Summary {
     pub extremes: Extremes,
     /// The revision and state hash that all apiservers agree on.
     pub agreed: (u64, String),
+    /// The two updates whose client was cut off.
+    pub updates: Vec<Update>,
 }
 
 impl Summary {
-    /// Summarizes the record of a demo run.
+    /// Summarizes the run that kills the leaders, and the run that cuts off the client.
     #[must_use]
-    pub fn from_record(record: &Record) -> Self {
+    pub fn from_records(record: &Record, client_cut_off: &Record) -> Self {
         let leaderships = [(RAFT_LEADER_FAULT, LeaderRole::Raft), (CONTROLLER_LEADER_FAULT, LeaderRole::Controllers)];
         let takeovers =
             leaderships.map(|(fault, leadership)| takeover(&record.faults, &record.lanes, fault, leadership));
         let verdict = &record.verdict;
-        let failed = verdict.reasons.iter().filter(|reason| reason.outcome != Outcome::Pass);
+        let failed = verdict
+            .reasons
+            .iter()
+            .chain(&client_cut_off.verdict.reasons)
+            .filter(|reason| reason.outcome != Outcome::Pass);
         let missing_takeovers = takeovers.iter().filter_map(|takeover| takeover.as_ref().err().cloned());
         let (from, to) = rollout_period(record);
         let Requests { succeeded, failed: failed_requests, slowest_ms, .. } =
@@ -77,7 +84,7 @@ impl Summary {
             timing: record.timing.clone(),
             ready_seconds: record.ready_seconds,
             rollout_seconds: to.saturating_sub(from).as_secs_f64(),
-            total_seconds: record.seconds,
+            total_seconds: record.seconds + client_cut_off.seconds,
             requests: succeeded,
             failed_requests,
             slowest_request_ms: slowest_ms,
@@ -85,6 +92,7 @@ impl Summary {
             verdict: verdict.referee.clone(),
             extremes: extremes(&record.history, from),
             agreed: verdict.agreed.clone().unwrap_or_default(),
+            updates: updates(client_cut_off),
         }
     }
 }

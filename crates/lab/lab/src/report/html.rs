@@ -7,6 +7,7 @@ use squall_collections::Order;
 
 use super::Summary;
 use super::chart::{self, Chart};
+use super::updates::{side_by_side, updates};
 use crate::runner::Record;
 use squall_referee::evidence::ArmRecord;
 use squall_referee::invariants;
@@ -116,6 +117,8 @@ pub fn section(record: &Record) -> String {
                     @for reason in &verdict.reasons { li { (badge(reason.outcome)) " " (reason.text) } }
                 }
             }
+            @let comparison = side_by_side(&updates(record));
+            @if !comparison.is_empty() { pre { (comparison.join("\n")) } }
             div.arms { @for arm in &record.arms { (arm_section(record, arm)) } }
             (legend(record))
             (faults(record))

@@ -5,6 +5,7 @@
 //!   lists.
 //! - [`junit`] formats runs for CI systems.
 //! - [`Summary`] is the stored result of one run. The HTML and JUnit reports combine many summaries.
+//! - [`updates`] compares `rolling-update` with a Deployment.
 //! - [`series()`] computes the pod counts over time.
 
 mod chart;
@@ -13,6 +14,7 @@ pub mod junit;
 mod series;
 mod summary;
 pub mod text;
+pub mod updates;
 
 pub use series::{Point, series};
 pub use summary::Summary;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::series::{self, series};
+use super::updates::{side_by_side, updates};
 use crate::runner::{ProgramLog, Record};
 use squall_referee::evidence::ArmRecord;
 
@@ -16,6 +17,7 @@ const INDENT: usize = 14;
 pub fn text(record: &Record) -> String {
     let mut lines = vec![headline(record)];
     lines.extend(record.verdict.reasons.iter().map(|reason| format!("  {}: {}", reason.outcome, reason.text)));
+    lines.extend(side_by_side(&updates(record)));
     for arm in &record.arms {
         lines.push(String::new());
         lines.extend(arm_lines(record, arm));
