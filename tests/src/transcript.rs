@@ -97,6 +97,7 @@ pub fn masked(text: &str) -> anyhow::Result<String> {
         (r"\.[0-9a-f]{16}\b", ".EVENT"),
         (r"\b(in|for|has|renewed) [0-9]+(ms|s|m|h)[0-9a-z]*", "$1 TIME"),
         (r" \([0-9]+ times\)", " (N times)"),
+        (r"[0-9]+ bytes held", "N bytes held"),
         (r"/tmp/(LIVE|MERGED)-[0-9]+", "/tmp/$1"),
         (r"ctl-edit-\w+", "ctl-edit-NAME"),
         (r"(?m)^(.*\s)[0-9]+[smh][0-9]*s?( ago)?$", "${1}AGE$2"),

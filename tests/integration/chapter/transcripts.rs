@@ -19,16 +19,14 @@ fn is_update() -> bool {
     std::env::var_os("UPDATE_TRANSCRIPTS").is_some()
 }
 
-/// Returns a directory with a copy of `examples/chapter` at the same relative path.
-fn dir_with_manifests() -> Scratch {
-    let (scratch, _) = Scratch::new().unwrap();
-    let dir = scratch.path().join("examples/chapter");
+/// Copies `examples/chapter` to the same relative path in a directory.
+fn copy_manifests(to: &Path) {
+    let dir = to.join("examples/chapter");
     std::fs::create_dir_all(&dir).unwrap();
     for entry in std::fs::read_dir(root().join("examples/chapter")).unwrap() {
         let path = entry.unwrap().path();
         std::fs::copy(&path, dir.join(path.file_name().unwrap())).unwrap();
     }
-    scratch
 }
 
 fn shell(lab: &Lab, dir: &Path) -> Shell {
@@ -43,8 +41,8 @@ fn assert_same(name: &str, expected: &str, printed: &str, full_output: &str) {
 #[tokio::test]
 async fn tour_output_matches_docs() {
     let lab = Lab::start().await.unwrap();
-    let scratch = dir_with_manifests();
-    let shell = Ctl::in_dir(scratch.path()).unwrap().squall_shell(&lab.cluster.kubeconfig());
+    copy_manifests(lab.cluster.dir().parent().unwrap());
+    let shell = lab.ctl().unwrap().squall_shell(&lab.cluster.kubeconfig());
     let curl = shell.run("command -v curl").await.unwrap();
     if !require("curl", curl.code == 0) {
         return;
@@ -72,7 +70,8 @@ fn korean_tour_matches_english_tour() {
 
 async fn check_transcript(name: &str) {
     let lab = Lab::start().await.unwrap();
-    let scratch = dir_with_manifests();
+    let (scratch, _) = Scratch::new().unwrap();
+    copy_manifests(scratch.path());
     let file = root().join("tests/data/ctl").join(name);
     let expected = std::fs::read_to_string(&file).unwrap();
     let printed = Transcript::parse(&expected).run(&shell(&lab, scratch.path())).await.unwrap();

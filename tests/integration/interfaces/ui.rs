@@ -13,7 +13,7 @@ use tokio::net::TcpStream;
 use tokio::process::{Child, ChildStdout};
 
 /// The number of steps that have a button in the UI's guided lesson.
-const STEPS: usize = 11;
+const STEPS: usize = 14;
 
 /// A running `ctl ui` process.
 pub struct UiServer {
@@ -91,9 +91,10 @@ async fn chapter_lesson_can_be_completed_in_the_browser() {
                 browser.click("[data-phase=Astray] [value=again]").await.unwrap();
                 wait_for_step(&browser, step).await.unwrap();
             }
-            5 => browser.wait_for_text("1 of 3: only a client can finish this update").await.unwrap(),
-            6 => browser.wait_for_text("Every request fails").await.unwrap(),
-            9 => browser.wait_until(&exists(".managers .dead")).await.unwrap(),
+            6 => browser.wait_until(&exists(".cut[data-thing='link/client/apiservers']")).await.unwrap(),
+            8 => browser.wait_for_text("1 of 3: only a client can finish this update").await.unwrap(),
+            9 => browser.wait_for_text("Every request fails").await.unwrap(),
+            12 => browser.wait_until(&exists(".managers .dead")).await.unwrap(),
             _ => {}
         }
         browser.click("#lesson [value=do]").await.unwrap();
@@ -121,7 +122,7 @@ async fn chapter_lesson_can_be_completed_in_the_browser() {
 #[tokio::test]
 async fn faults_are_injected_and_healed_by_clicking() {
     let (_dir, ctl) = Scratch::new().unwrap();
-    ctl.succeed("cluster up --detach --links").await.unwrap();
+    ctl.succeed("cluster up --detach").await.unwrap();
     ctl.succeed("create deployment kubia --image=luksa/kubia:v1 --replicas=3").await.unwrap();
     ctl.succeed("expose deployment kubia --port=8080").await.unwrap();
     let Some((_server, browser)) = open_ui(&ctl).await.unwrap() else { return };

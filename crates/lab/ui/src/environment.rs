@@ -21,8 +21,6 @@ pub type Explanations = Arc<BTreeMap<String, (u64, Explanation)>>;
 pub struct Environment {
     /// Every member, which is one process of the cluster.
     pub members: Vec<MemberReport>,
-    /// Whether the traffic between members goes through proxies, so that faults can cut it.
-    pub has_links: bool,
     /// Every active fault.
     pub faults: Vec<InjectedFault>,
     /// The Forbidden errors for the kinds that the user may not read. This applies only to clusters that Squall does
@@ -107,7 +105,7 @@ impl Environment {
     pub async fn poll(dir: &Path, client: &Client) -> anyhow::Result<Self> {
         let cluster = Cluster::open(dir, Lifetime::Detached)?;
         let (members, faults) = tokio::join!(cluster.member_reports(client), active_faults(&cluster));
-        Ok(Self { members, faults, has_links: cluster.options().links, ..Self::default() })
+        Ok(Self { members, faults, ..Self::default() })
     }
 
     /// Returns the running leader among the members of a role. An apiserver must also have a quorum.

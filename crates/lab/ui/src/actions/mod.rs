@@ -99,7 +99,7 @@ impl<'a> ActionRunner<'a> {
             Action::Inject(fault, name) => {
                 let victims = self.inject(&fault, name).await?;
                 if kills_controller_manager(&fault, &victims) {
-                    let is_fault = |step_action| matches!(step_action, StepAction::Fault(_));
+                    let is_fault = |step_action| step_action == lesson::KILL_LEADER;
                     self.lesson.iter_mut().for_each(|lesson| lesson.record_manual_action(is_fault));
                 }
                 Ok(format!("{fault}: {}", victims.join(", ")))
@@ -126,8 +126,7 @@ impl<'a> ActionRunner<'a> {
     /// Injects a fault, and returns the names of the processes or nodes that it affects.
     async fn inject(&self, fault: &Fault, name: Option<String>) -> anyhow::Result<Vec<String>> {
         ensure!(!fault.needs_polling(), "this fault must be run as a command: fault {} --help", fault.name());
-        // Write the kubeconfig that routes a client through the link proxies. A fault can cut off a client only if the
-        // client uses this kubeconfig.
+        // A link proxy knows a client only by the addresses in this kubeconfig.
         self.cluster.lock().await.client_kubeconfig(0)?;
         let commands = squall_lab::faults::Commands::default();
         let ctx = FaultContext { cluster: &self.cluster, client: &self.client, commands: &commands, slot: 0 };

@@ -1,9 +1,10 @@
 //! The lesson on rolling updates, based on chapter 9 of "Kubernetes in Action".
 //!
-//! It kills a client-driven update halfway, and then kills the controller-manager during a Deployment rollout. Both
-//! updates pause after their first pod until the user continues.
+//! It kills a client-driven update halfway, and cuts the client's network before it can resume. It then kills the
+//! controller-manager during a Deployment rollout. Both updates pause after their first pod until the user continues.
 
-use squall_cluster::{ProcessState, Role};
+use squall_cluster::{End, ProcessState, Role};
+use squall_server::faults::Passage;
 
 use super::{SAMPLE, Step, StepAction, last_command};
 use crate::environment::Environment;
@@ -13,6 +14,10 @@ use crate::view::{ClusterView, Deployment, Pod, PodState, tag};
 pub const CLEAN_UP: &str = "delete rc/kubia-v1 rc/kubia-v2 service/kubia deployment/kubia --ignore-not-found";
 /// The client-driven update.
 pub const UPDATE: &str = "rolling-update kubia-v1 kubia-v2 --image=luksa/kubia:v2 --update-period=24h";
+/// The attempt to resume the update. It starts with [`UPDATE`], so the lesson cleans up both together.
+const RESUME: &str = "rolling-update kubia-v1 kubia-v2 --image=luksa/kubia:v2 --update-period=24h --request-timeout=2s";
+/// The fault that the user can also inject by clicking a controller-manager.
+pub const KILL_LEADER: StepAction = StepAction::Fault(r#"{"kill":"controller-leader"}"#);
 const SERVICE: &str = "default/kubia";
 /// The `minReadySeconds` that keeps a rollout waiting. It is ten days, so it lasts one day when cluster time runs ten
 /// times faster.
@@ -79,7 +84,37 @@ pub const STEPS: &[Step] = &[
         button: Some((["Kill the client", "클라이언트 강제 종료"], StepAction::Kill(UPDATE))),
     },
     Step {
-        holds: |view, env| is_under_load(view, env) && ready_pods(view) == [3, 1] && !is_updating(env),
+        holds: |view, env| is_half_done(view, env) && !is_client_cut_off(env) && !has_resume_failed(env),
+        title: ["Lose the network", "네트워크 끊기"],
+        text: [
+            "The client is dead, and the update has stopped. The same command can resume it, but needs the network for \
+             every step. Cut the link between the client and the apiservers.",
+            "클라이언트가 죽자 업데이트도 멈췄습니다. 같은 명령으로 이어 갈 수 있지만 단계마다 네트워크가 필요합니다. \
+             클라이언트와 apiserver 사이의 연결을 끊어 보세요.",
+        ],
+        button: Some((["Cut the network", "네트워크 끊기"], StepAction::Fault(r#"{"cut":{"from":"client"}}"#))),
+    },
+    Step {
+        holds: |view, env| is_half_done(view, env) && is_client_cut_off(env) && !has_resume_failed(env),
+        title: ["Try to resume", "이어서 진행해 보기"],
+        text: [
+            "The client's link is crossed out. The cluster is healthy, and still serves its users. Run the update again.",
+            "클라이언트의 연결선에 ✕가 표시되었습니다. 클러스터는 정상이고 사용자 요청도 계속 처리합니다. 업데이트를 다시 \
+             실행해 보세요.",
+        ],
+        button: Some((["Resume the update", "업데이트 재개"], StepAction::Run(RESUME))),
+    },
+    Step {
+        holds: |view, env| is_half_done(view, env) && is_client_cut_off(env) && has_resume_failed(env),
+        title: ["No network, no update", "네트워크 없이는 진행되지 않습니다"],
+        text: [
+            "The command reached no apiserver, and gave up. Restore the network, and see whether the update continues.",
+            "명령이 어느 apiserver에도 닿지 못하고 끝났습니다. 네트워크를 복구하고 업데이트가 이어지는지 보세요.",
+        ],
+        button: Some((["Restore the network", "네트워크 복구"], StepAction::Heal)),
+    },
+    Step {
+        holds: |view, env| is_half_done(view, env) && !is_client_cut_off(env) && has_resume_failed(env),
         title: ["The update is stuck", "아무도 마무리하지 않습니다"],
         text: [
             "Two versions are serving, and nothing in the cluster will finish the update. This is why rolling-update \
@@ -126,7 +161,7 @@ pub const STEPS: &[Step] = &[
             "이번에도 버전 2 파드 하나가 응답합니다. 다만 업데이트를 맡은 것은 별표가 붙은 컨트롤러 매니저입니다. 이 프로세스를 \
              강제 종료하고 다른 쪽을 지켜보세요.",
         ],
-        button: Some((["Kill the leader", "리더 강제 종료"], StepAction::Fault(r#"{"kill":"controller-leader"}"#))),
+        button: Some((["Kill the leader", "리더 강제 종료"], KILL_LEADER)),
     },
     Step {
         holds: |view, env| is_held(view, env) && killed(env) == Some(1),
@@ -166,9 +201,10 @@ pub const STEPS: &[Step] = &[
         holds: |view, env| is_complete(view, "v1") && killed(env) == Some(0) && env.faults.is_empty(),
         title: ["Summary", "핵심 정리"],
         text: [
-            "A client-driven update stays half done if the client dies. A declared state is reached even if a process \
-             dies. Now click a node, a process or a link, and inject any fault you like.",
-            "클라이언트가 주도하는 업데이트는 클라이언트가 죽으면 중간에 멈춥니다. 선언한 상태는 어떤 프로세스가 죽어도 결국 반영됩니다. \
+            "A client-driven update stays half done if the client dies or loses its network. A declared state is \
+             reached even if a process dies. Now click a node, a process or a link, and inject any fault you like.",
+            "클라이언트가 주도하는 업데이트는 클라이언트가 죽거나 네트워크가 끊기면 중간에 멈춥니다. \
+             선언한 상태는 어떤 프로세스가 죽어도 결국 반영됩니다. \
              이제 노드, 프로세스, 연결선을 눌러 마음껏 장애를 내 보세요.",
         ],
         button: None,
@@ -199,6 +235,20 @@ fn is_empty(view: &ClusterView) -> bool {
 /// Returns whether requests are being sent to the lesson's Service.
 fn is_under_load(view: &ClusterView, env: &Environment) -> bool {
     view.service(SERVICE).is_some() && env.load.as_ref().is_some_and(|load| load.service == SERVICE)
+}
+
+fn is_half_done(view: &ClusterView, env: &Environment) -> bool {
+    is_under_load(view, env) && ready_pods(view) == [3, 1] && !is_updating(env)
+}
+
+fn is_client_cut_off(env: &Environment) -> bool {
+    let mut cuts =
+        env.faults.iter().filter_map(|fault| fault.link.as_ref()).filter(|link| link.passage() != Passage::Open);
+    cuts.any(|link| matches!(link.from.parse(), Ok(End::Client(_))))
+}
+
+fn has_resume_failed(env: &Environment) -> bool {
+    last_command(env, RESUME).is_some_and(|command| command.code.is_some_and(|code| code != 0))
 }
 
 fn is_updating(env: &Environment) -> bool {

@@ -10,7 +10,7 @@ use crate::environment::{Command, Course, Environment, Phase};
 use crate::language::Text;
 use crate::view::ClusterView;
 
-pub use chapter::{CLEAN_UP, UPDATE, conflicting_workload, files};
+pub use chapter::{CLEAN_UP, KILL_LEADER, UPDATE, conflicting_workload, files};
 pub use manifests::{SAMPLE, test_args};
 
 impl Course {

@@ -115,9 +115,6 @@ fn member_card(name: &str, ctx: &RenderContext<'_>) -> Option<Card> {
 
 /// Renders the active faults of a member (a cluster process) or of a node, and buttons to inject more.
 fn faults(name: &str, role: Role, state: ProcessState, ctx: &RenderContext<'_>) -> Markup {
-    let is_possible = |(fault_name, _, roles): &&(&str, Text, &[Role])| {
-        roles.contains(&role) && (ctx.env.has_links || !matches!(*fault_name, "cut" | "slow"))
-    };
     let is_own = |end: &String| end.parse().is_ok_and(|end| display_name(end) == name);
     let mut own: Vec<_> = ctx
         .env
@@ -139,7 +136,7 @@ fn faults(name: &str, role: Role, state: ProcessState, ctx: &RenderContext<'_>) 
             ProcessState::Paused => (ctx.button("main", "heal", name, ctx.text(["Resume it", "재개"]))),
             ProcessState::Running => form method="post" action="do" {
                 input type="hidden" name="of" value=(name);
-                @for (fault_name, text, _) in FAULTS.iter().filter(is_possible) {
+                @for (fault_name, text, _) in FAULTS.iter().filter(|(_, _, roles)| roles.contains(&role)) {
                     button.harm[*fault_name == "kill"] name="inject" value=(fault_name) { (ctx.text(*text)) }
                 }
             },
@@ -153,17 +150,16 @@ fn link_card(ends: [&str; 2], ctx: &RenderContext<'_>) -> Card {
     let about = html! {
         @for fault in &own { p { (render_fault(fault, ctx)) } }
         @if own.is_empty() { p { (ctx.text(["The link is healthy.", "정상적으로 연결되어 있습니다."])) } }
-        @if !ctx.env.has_links {
-            p.soft { (ctx.text(["To cut links, create the cluster with ", "연결을 끊으려면 클러스터를 이렇게 만드세요: "])) code { "squall cluster up --links" } }
-        }
     };
     own.dedup_by_key(|fault| base_name(&fault.name).to_owned());
     let cut = json!({"cut": {"from": from, "to": to}});
+    let reset = json!({"cut": {"from": from, "to": to, "reset": true}});
     let slow = json!({"slow": {"from": from, "to": to, "delay": "100ms"}});
     let actions = html! {
         @for fault in &own { (ctx.button("main", "heal", base_name(&fault.name), ctx.text(["Restore it", "연결 복구"]))) }
-        @if own.is_empty() && ctx.env.has_links {
+        @if own.is_empty() {
             (ctx.button("harm", "fault", &cut.to_string(), ctx.text(["Cut it", "연결 끊기"])))
+            (ctx.button("", "fault", &reset.to_string(), ctx.text(["Reset its connections", "연결 리셋"])))
             (ctx.button("", "fault", &slow.to_string(), ctx.text(["Delay it by 100 ms", "100ms 지연"])))
         }
     };

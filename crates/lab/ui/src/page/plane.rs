@@ -1,14 +1,16 @@
 //! Renders the control plane and the active faults. The apiservers are drawn in the middle, between the
-//! controller-managers.
+//! controller-managers and below the client.
 
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 use squall_cluster::{MemberReport, ProcessState, Role};
 use squall_lab::faults::manual::{InjectedFault, base_name};
+use squall_server::faults::Passage;
 
 use super::RenderContext;
 use super::region::Region;
+use super::wires::{CLIENT, STORE, faults_on};
 use crate::environment::display_name;
 use crate::language::{Text, localize};
 use crate::view::PodState;
@@ -86,6 +88,11 @@ pub fn region(ctx: &RenderContext<'_>) -> Region {
         @if ctx.env.members.is_empty() {
             p.soft { (ctx.text(["Process states are recorded only while the UI is running.", "프로세스 상태는 이 페이지를 연 뒤부터만 기록됩니다."])) }
         } @else {
+            @let is_cut = faults_on([CLIENT, STORE], ctx).any(|(_, link)| link.passage() != Passage::Open);
+            button id=(CLIENT) data-thing={ "link/" (CLIENT) "/" (STORE) } {
+                b { (ctx.text(["Client", "클라이언트"])) } " "
+                @if is_cut { strong.bad { (ctx.text(["link cut", "연결 끊김"])) } } @else { span.soft { "ctl, kubectl" } }
+            }
             (managers(0))
             div id="apiservers" { @for report in ctx.env.of_role(Role::Apiserver) { (member(report, ctx)) } }
             (managers(1))

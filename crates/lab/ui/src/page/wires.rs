@@ -2,7 +2,7 @@
 //! its ends; the browser computes its position.
 
 use maud::{Markup, html};
-use squall_cluster::Role;
+use squall_cluster::{End, Role};
 use squall_lab::faults::manual::InjectedFault;
 use squall_server::faults::{LinkFault, Passage};
 
@@ -17,6 +17,8 @@ use crate::view::{ClusterView, Pod, PodState, Service};
 
 /// The name that stands for all apiservers when it is the end of a line.
 pub const STORE: &str = "apiservers";
+/// The name of the user's own commands as the end of a line.
+pub const CLIENT: &str = "client";
 /// The maximum number of Services that are drawn.
 const MAX_SERVICES: usize = 5;
 const MAX_NODE_LINES: usize = 6;
@@ -82,6 +84,7 @@ pub fn region(ctx: &RenderContext<'_>) -> Region {
                     (link([one, other], [one, other], distance, ctx))
                 }
             }
+            @if !servers.is_empty() { (link([CLIENT, STORE], [CLIENT, STORE], 0, ctx)) }
             @for manager in &names(Role::ControllerManager) { (link([manager, STORE], [manager, STORE], 0, ctx)) }
             @if nodes.len() <= MAX_NODE_LINES && !servers.is_empty() {
                 @for (key, node) in nodes { (link([&node.name, STORE], [key, STORE], 0, ctx)) }
@@ -94,14 +97,15 @@ pub fn region(ctx: &RenderContext<'_>) -> Region {
     Region::single("wires", &content)
 }
 
-/// Returns the faults on the line between two ends. Each end is a cluster process, a node, or [`STORE`].
+/// Returns the faults on the line between two ends. Each end is a cluster process, a node, [`CLIENT`] or [`STORE`].
 pub fn faults_on<'a>(
     [one, other]: [&'a str; 2],
     ctx: &'a RenderContext<'_>,
 ) -> impl Iterator<Item = (&'a InjectedFault, &'a LinkFault)> {
-    let is = |end: &str, name: &str| {
-        end.is_empty()
-            || end.parse().is_ok_and(|end| display_name(end) == name || (name == STORE && end.role == Role::Apiserver))
+    let is = |end: &str, name: &str| match end.parse() {
+        Ok(End::Client(_)) => name == CLIENT,
+        Ok(End::Member(member)) => display_name(member) == name || (name == STORE && member.role == Role::Apiserver),
+        Err(_) => end.is_empty(),
     };
     let links = ctx.env.faults.iter().filter_map(|fault| Some((fault, fault.link.as_ref()?)));
     links.filter(move |(_, link)| {
