@@ -13,9 +13,17 @@ use crate::raft::{self, DataDirectory};
 use crate::restore::{self, ExtractArgs, SummaryArgs, TearArgs};
 use crate::server::serve;
 
-/// A Raft-replicated, Kubernetes-shaped apiserver over gRPC and REST.
+const EXAMPLE: &str = r#""ctl cluster up" starts all processes of a cluster. To start this one by hand, run
+"ctl cluster certificates . --apiservers 1" in an empty directory, and then:
+
+  apiserver serve --name apiserver-0 --id 1 --listen 127.63.48.1:6443 --data-dir data-0 \
+    --founder 1=https://127.63.48.1:6443 --service-cidr 127.63.0.0/20 \
+    --service-account-key pki/sa.key \
+    --ca pki/ca.crt --cert pki/apiserver-0.crt --key pki/apiserver-0.key"#;
+
+/// Stores a cluster's objects, replicates them with Raft, and serves them over gRPC and REST.
 #[derive(Debug, Parser)]
-#[command(name = "apiserver", version)]
+#[command(name = "apiserver", version, after_help = EXAMPLE, arg_required_else_help = true)]
 struct Arguments {
     #[command(subcommand)]
     command: Command,

@@ -8,9 +8,15 @@ use squall_server::flags::{ControllerManagerFlags, ProcessFlags};
 
 use crate::manager::run;
 
-/// The controllers of a Squall cluster.
+const EXAMPLE: &str = r#""ctl cluster up" starts all processes of a cluster. To start this one by hand, run
+"ctl cluster certificates . --apiservers 1" in an empty directory, and then:
+
+  controller-manager --name controller-manager-0 --apiserver https://127.63.48.1:6443 \
+    --ca pki/ca.crt --cert pki/controller-manager-0.crt --key pki/controller-manager-0.key"#;
+
+/// Runs the scheduler and the controllers, such as those of Deployments and ReplicationControllers.
 #[derive(Debug, Parser)]
-#[command(name = "controller-manager", version)]
+#[command(name = "controller-manager", version, after_help = EXAMPLE, arg_required_else_help = true)]
 struct Arguments {
     #[command(flatten)]
     manager: ControllerManagerFlags,

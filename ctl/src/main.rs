@@ -9,5 +9,8 @@ use mimalloc::MiMalloc;
 static ALLOCATOR: MiMalloc = MiMalloc;
 
 fn main() -> ExitCode {
+    if std::env::args_os().next().is_some_and(|name| name == "link-proxy") {
+        return squall_cluster::link_proxy::main();
+    }
     squall_ctl::main()
 }

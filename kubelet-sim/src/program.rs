@@ -17,9 +17,17 @@ use crate::catalog::Catalog;
 use crate::multi_node::run_multi_node;
 use crate::runtime::{SandboxFeature, check_sandbox, run_runtime};
 
-/// A simulated node.
+const EXAMPLE: &str = r#""ctl cluster up" starts all processes of a cluster. To start this one by hand, run
+"ctl cluster certificates . --apiservers 1" in an empty directory, and then:
+
+  kubelet-sim runtime --socket node-0.sock &
+  kubelet-sim agent --node node-0 --pod-cidr 127.63.64.0/24 --runtime node-0.sock \
+    --apiserver https://127.63.48.1:6443 \
+    --ca pki/ca.crt --cert pki/kubelet-0.crt --key pki/kubelet-0.key"#;
+
+/// A simulated node, which runs pods and probes them.
 #[derive(Debug, Parser)]
-#[command(name = "kubelet-sim", version)]
+#[command(name = "kubelet-sim", version, after_help = EXAMPLE, arg_required_else_help = true)]
 struct Arguments {
     #[command(subcommand)]
     role: Role,

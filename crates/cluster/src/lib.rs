@@ -37,6 +37,7 @@
 
 mod addresses;
 mod backend;
+mod by_hand;
 mod certificates;
 mod clients;
 mod cluster;
@@ -71,6 +72,8 @@ mod signals;
 mod snapshots;
 mod usage;
 
+#[doc(hidden)]
+pub use by_hand::write_certificates;
 pub use clients::{Account, ClientCommand, ClientProcess, Guest};
 pub use cluster::{Cluster, Failed};
 pub use command::LOSSES;

@@ -62,6 +62,10 @@ impl Programs {
     /// Fails if a pipe cannot be created.
     pub fn command(&self, program: &str) -> anyhow::Result<Command> {
         let mut command = match self {
+            // `ctl` contains the link proxy, so that the four main binaries are enough for every scenario.
+            Self::Folder(dir) if program == "link-proxy" && !dir.join(program).is_file() => {
+                return Self::One(dir.join("ctl")).command(program);
+            }
             Self::Folder(dir) => Command::new(dir.join(program)),
             Self::One(file) => {
                 let mut command = Command::new(file);

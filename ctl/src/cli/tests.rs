@@ -51,6 +51,8 @@ fn help_mentions_only_invoked_binary_name() {
 
 fn check(command: &mut Command) {
     let help = command.render_long_help().to_string();
+    // The list of components names `ctl` in every binary.
+    let help = help.split_once("\nComponents ").map_or(help.as_str(), |(before, _)| before);
     let is_word_char = |c: char| c.is_alphanumeric() || "-_/.:=".contains(c);
     let mentioned: BTreeSet<&str> =
         help.split(|c| !is_word_char(c)).filter(|word| BINARY_NAMES.contains(word)).collect();

@@ -61,7 +61,10 @@ fn servers_are_subcommands_and_messages_use_the_invoked_name() {
         assert!(succeeded && help.contains(&format!("Usage: {server}")), "{help}");
     }
     let (succeeded, help) = run(&["--help"]);
-    assert!(succeeded && help.contains("squall demo") && !help.contains("apiserver serve"), "{help}");
+    assert!(
+        succeeded && help.contains("squall demo") && help.contains("kubelet-sim") && !help.contains("apiserver serve"),
+        "{help}"
+    );
     let (succeeded, text) = run(&["get", "pods"]);
     assert!(!succeeded && text.contains("\"squall cluster up\"") && !text.contains("ctl"), "{text}");
     assert!(

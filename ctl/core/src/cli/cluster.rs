@@ -49,6 +49,12 @@ pub enum ClusterCommand {
     Remove(RemoveArgs),
     /// Show the log of a member
     Logs(LogsArgs),
+    /// Write the certificates and the kubeconfig for a cluster that you start by hand
+    #[command(after_help = examples_below(
+        "Nothing is started. The help of apiserver, controller-manager and kubelet-sim shows how to run them.",
+        &["cluster certificates my-cluster", "cluster certificates my-cluster --apiservers 1"],
+    ))]
+    Certificates(CertificatesArgs),
     /// Generate the certificates, flags and routes for a multi-host cluster
     #[command(after_help = examples_below(
         "Example hosts.yaml:\n  hosts:\n  - {name: alpha, address: 192.0.2.1}\n  \
@@ -67,6 +73,18 @@ pub enum ClusterCommand {
     Leave(LeaveArgs),
     /// Stop all members, keeping their data unless --delete is given
     Down(DownArgs),
+}
+
+#[derive(Debug, Args)]
+pub struct CertificatesArgs {
+    /// Directory to write to
+    pub dir: PathBuf,
+    /// Number of apiservers
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=9))]
+    pub apiservers: u8,
+    /// Number of nodes
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(..=192))]
+    pub nodes: u8,
 }
 
 #[derive(Debug, Clone, Args)]

@@ -12,18 +12,26 @@ use super::Cli;
 use super::tools::{has_tools, not_in_this_build};
 
 /// Examples for the main jobs, without the binary name.
-const GETTING_STARTED: [(&str, &str); 3] = [
+const GETTING_STARTED: [(&str, &str); 4] = [
+    ("demo", "kill leaders and cut off clients during updates"),
+    ("cluster up", "start a cluster to break by hand"),
     ("test .", "test what users will see when you deploy"),
     ("why deployment/web", "explain what is stuck, on any cluster"),
-    ("demo", "watch a rollout survive a control plane crash"),
 ];
 
 /// Squall's own commands, grouped by purpose.
-const GROUPS: [(&str, &[&str]); 4] = [
-    ("Main commands", &["test", "why", "demo"]),
-    ("Test a controller", &["explore", "envtest"]),
-    ("Run a local cluster", &["cluster", "ui", "watch", "history", "snapshot", "image", "doctor"]),
-    ("Break and measure a cluster", &["chaos", "fault", "soak", "bench"]),
+const GROUPS: [(&str, &[&str]); 3] = [
+    ("Run a cluster and break it", &["demo", "cluster", "fault", "chaos", "ui", "watch", "history"]),
+    ("Test manifests, rollouts and controllers", &["test", "why", "explore", "envtest"]),
+    ("More tools", &["grpc", "snapshot", "image", "doctor", "soak", "bench"]),
+];
+
+/// The programs of a cluster.
+const COMPONENTS: [(&str, &str); 4] = [
+    ("apiserver", "The Raft-replicated store and its gRPC and REST API"),
+    ("controller-manager", "The controllers and the scheduler"),
+    ("kubelet-sim", "A simulated node, which runs and probes pods"),
+    ("ctl", "The client, with all the commands above"),
 ];
 
 /// The commands that kubectl has too. They are listed without descriptions.
@@ -122,6 +130,11 @@ fn template(command: &Command) -> String {
     writeln!(text, "{header}Work with objects, as in kubectl:{header:#}").unwrap_or_default();
     for (heading, names) in KUBECTL_GROUPS {
         writeln!(text, "  {heading:width$}  {literal}{}{literal:#}", names.join(", ")).unwrap_or_default();
+    }
+    let how = if own_name() == "ctl" { String::new() } else { format!(", or \"{} NAME\"", own_name()) };
+    writeln!(text, "\n{header}Components{header:#} (separate binaries{how}):").unwrap_or_default();
+    for (name, about) in COMPONENTS {
+        writeln!(text, "  {literal}{name:18}{literal:#}  {about}").unwrap_or_default();
     }
     if !has_tools() {
         writeln!(text, "\n{}", not_in_this_build("test, explore, envtest and bench.")).unwrap_or_default();

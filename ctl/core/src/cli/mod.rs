@@ -42,8 +42,8 @@ pub use chaos::{
     Shard,
 };
 pub use cluster::{
-    AddArgs, ClusterCommand, DirArgs, DownArgs, JoinArgs, LeaveArgs, LogsArgs, MemberArgs, MemberRole, PlanArgs,
-    RemoveArgs, StatusArgs, TopologyArgs, UpArgs,
+    AddArgs, CertificatesArgs, ClusterCommand, DirArgs, DownArgs, JoinArgs, LeaveArgs, LogsArgs, MemberArgs,
+    MemberRole, PlanArgs, RemoveArgs, StatusArgs, TopologyArgs, UpArgs,
 };
 pub use create::{
     CreateArgs, CreateBudgetArgs, CreateCommand, CreateCronJobArgs, CreateDeploymentArgs, CreateIngressArgs,
@@ -80,7 +80,7 @@ pub use write::{
     ManifestArgs, MetadataArgs, PatchArgs, PatchType, ReplaceArgs, RunArgs, ScaleArgs, Subresource,
 };
 
-/// Test what your users will see when you deploy to Kubernetes, before you deploy.
+/// A Raft-replicated, Kubernetes-compatible cluster of gRPC processes that you break on purpose.
 #[derive(Debug, Parser)]
 #[command(name = own_name(), bin_name = own_name(), version)]
 pub struct Cli {
@@ -122,10 +122,11 @@ pub struct Global {
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Kill the control plane's leaders in a rollout, and check every write
+    /// Kill the leaders and cut off the client during updates, and compare
     #[command(after_help = examples_below(
         "Starts a temporary cluster and updates an example Deployment from v1 to v2 under HTTP load. During the \
-         rollout, the apiserver leader and the controller-manager leader are killed and restarted. Exits with 0 if \
+         rollout, the apiserver leader and the controller-manager leader are killed and restarted. Then the \
+         client's network is cut during a rolling-update and during a Deployment's rollout. Exits with 0 if \
          every check passes.",
         &["demo", "demo -o json > result.json"],
     ))]

@@ -20,7 +20,8 @@ use squall_cluster::{
 use squall_platform::time::Instant;
 
 use crate::cli::{
-    AddArgs, ClusterCommand, DirArgs, DownArgs, LogsArgs, MemberArgs, MemberRole, RemoveArgs, TopologyArgs, UpArgs,
+    AddArgs, CertificatesArgs, ClusterCommand, DirArgs, DownArgs, LogsArgs, MemberArgs, MemberRole, RemoveArgs,
+    TopologyArgs, UpArgs,
 };
 use crate::context::{cluster_dir, other_kubeconfig};
 use crate::failure::Failure;
@@ -51,6 +52,7 @@ pub async fn run(command: ClusterCommand) -> Result<(), Failure> {
         ClusterCommand::Add(args) => add(&args).await,
         ClusterCommand::Remove(args) => remove(&args).await,
         ClusterCommand::Logs(args) => logs(&args),
+        ClusterCommand::Certificates(args) => certificates(&args),
         ClusterCommand::Plan(args) => hosts::plan(&args),
         ClusterCommand::Join(args) => hosts::join(&args).await,
         ClusterCommand::Leave(args) => hosts::leave(&args).await,
@@ -249,6 +251,13 @@ fn matches_flags(actual: &Options, requested: &TopologyArgs, expected: &Options)
         && (!requested.no_journal || !actual.journal)
         && (!requested.write_log || actual.journal)
         && (requested.without.is_empty() || actual.without == expected.without)
+}
+
+fn certificates(args: &CertificatesArgs) -> Result<(), Failure> {
+    let members = squall_cluster::write_certificates(&args.dir, args.apiservers.into(), args.nodes.into())?;
+    line(&format!("wrote {0}/kubeconfig, and certificates in {0}/pki for:", args.dir.display()));
+    members.iter().for_each(|member| line(&format!("  {member}")));
+    Ok(())
 }
 
 async fn metrics(args: &LogsArgs) -> Result<(), Failure> {
