@@ -1,19 +1,28 @@
-//! Runs the README's commands exactly as printed, in order and in one directory, both as root and as an unprivileged
-//! user.
+//! Runs the commands of the README and of some guides exactly as printed, in order and in one directory.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, chown};
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
 
 use squall_tests::page::Page;
 use squall_tests::transcript::masked;
-use squall_tests::{Scratch, require};
+use squall_tests::{Scratch, holds, require, wait_for};
 use tokio::process::Command;
 
 /// The UID of the user `nobody`, which exists on every machine.
 const NOBODY_UID: u32 = 65_534;
+
+/// The programs that keep running, each in a terminal of its own.
+const SERVERS: [&str; 3] = ["apiserver", "controller-manager", "kubelet-sim"];
+/// The files of the repository that the pages use.
+const EXAMPLES: [&str; 2] = ["examples/chapter/kubia-rc-and-service-v1.yaml", "examples/grpc/create_and_watch.py"];
+
+fn in_repository(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().join(path)
+}
 
 /// Returns whether the printed lines match the expected lines, where `...` matches any number of lines.
 fn lines_match(expected: &[&str], printed: &[&str]) -> bool {
@@ -26,56 +35,87 @@ fn lines_match(expected: &[&str], printed: &[&str]) -> bool {
     }
 }
 
-async fn check_readme(user: Option<u32>) {
+async fn check_page(page: &str, user: Option<u32>) {
     let (scratch, ctl) = Scratch::new().unwrap();
     let home = scratch.path().join("home");
     let bin_dir = scratch.path().join("programs");
     fs::create_dir(&home).unwrap();
     fs::create_dir(&bin_dir).unwrap();
-    // Mimic an installation: a single binary that all users can access.
-    let built = ctl.binary().with_file_name("squall");
-    fs::hard_link(&built, bin_dir.join("squall"))
-        .or_else(|_| fs::copy(&built, bin_dir.join("squall")).map(drop))
-        .unwrap();
+    // Mimic an installation that all users can access.
+    let built = SERVERS.into_iter().chain(["ctl"]).map(|name| ctl.binary().with_file_name(name));
+    for program in built.chain(in_repository("target/tools/grpcurl").canonicalize()) {
+        let installed = bin_dir.join(program.file_name().unwrap());
+        fs::hard_link(&program, &installed).or_else(|_| fs::copy(&program, &installed).map(drop)).unwrap();
+    }
+    for example in EXAMPLES {
+        fs::create_dir_all(home.join(example).parent().unwrap()).unwrap();
+        fs::copy(in_repository(example), home.join(example)).unwrap();
+    }
     if let Some(user) = user {
         fs::set_permissions(scratch.path(), fs::Permissions::from_mode(0o755)).unwrap();
         chown(&home, Some(user), Some(user)).unwrap();
     }
     let path = format!("{}:{}", bin_dir.display(), std::env::var("PATH").unwrap());
-    let readme = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().join("README.md");
-    let page = Page::parse(&fs::read_to_string(readme).unwrap());
-    assert!(page.commands().len() > 8, "too few commands found in the README");
-    for (command, expected) in page.commands().into_iter().zip(page.outputs()) {
+    let page = Page::parse(&fs::read_to_string(in_repository(page)).unwrap().replace("\\\n", ""));
+    assert!(page.commands().len() > 8, "too few commands found in the page");
+    let shell = |script: String| {
         let mut shell = Command::new("bash");
-        shell
-            .args(["-c", &format!("{{ {command}\n}} 2>&1")])
-            .current_dir(&home)
-            .env("PATH", &path)
-            .env_remove("KUBECONFIG");
+        shell.args(["-c", &script]).current_dir(&home).env("PATH", &path).env_remove("KUBECONFIG").kill_on_drop(true);
+        shell.env("PYTHONPATH", in_repository("target/python-grpc"));
         if let Some(user) = user {
             shell.uid(user).gid(user).env("HOME", &home);
         }
-        let output = shell.kill_on_drop(true).output().await.unwrap();
-        let expected = masked(expected).unwrap();
-        let printed = masked(&String::from_utf8_lossy(&output.stdout)).unwrap();
-        let expected: Vec<_> = expected.lines().collect();
-        let printed: Vec<_> = printed.lines().collect();
-        assert!(
-            output.status.success() && lines_match(&expected, &printed),
-            "{command} printed {printed:#?}, not {expected:#?}"
-        );
+        shell
+    };
+    let mut definitions = String::new();
+    let mut servers = Vec::new();
+    let mut are_servers_starting = false;
+    for (command, expected) in page.commands().into_iter().zip(page.outputs()) {
+        let run = || check_output(shell(format!("{definitions}{{ {command}\n}} 2>&1")), expected);
+        match command.split(' ').next().unwrap() {
+            word if word == "export" || word.ends_with("()") => definitions += &format!("{command}\n"),
+            word if SERVERS.contains(&word) => {
+                servers.push(shell(format!("exec {command}")).stderr(Stdio::null()).spawn().unwrap());
+                are_servers_starting = true;
+            }
+            "grpcurl" if !require("grpcurl", bin_dir.join("grpcurl").exists()) => {}
+            _ if std::mem::take(&mut are_servers_starting) => wait_for(command, run).await.unwrap(),
+            _ => assert_eq!(run().await, Ok(()), "{command}"),
+        }
     }
+    assert!(servers.iter_mut().all(|server| server.try_wait().unwrap().is_none()), "a server has exited");
+}
+
+async fn check_output(mut command: Command, expected: &str) -> Result<(), String> {
+    let output = command.output().await.unwrap();
+    let expected = masked(expected).unwrap();
+    let printed = masked(&String::from_utf8_lossy(&output.stdout)).unwrap();
+    let must_succeed = !expected.contains("Unable to connect");
+    let matches = lines_match(&Vec::from_iter(expected.lines()), &Vec::from_iter(printed.lines()));
+    holds(matches && output.status.success() == must_succeed, format!("{}: {printed}", output.status))
 }
 
 #[tokio::test]
 async fn readme_output_matches() {
-    check_readme(None).await;
+    check_page("README.md", None).await;
 }
 
 #[tokio::test]
 async fn readme_output_matches_for_unprivileged_user() {
     if require("root, to switch to another user", rustix::process::geteuid().is_root()) {
-        check_readme(Some(NOBODY_UID)).await;
+        check_page("README.md", Some(NOBODY_UID)).await;
+    }
+}
+
+#[tokio::test]
+async fn cluster_starts_by_hand_from_separate_binaries() {
+    check_page("docs/guides/components.md", None).await;
+}
+
+#[tokio::test]
+async fn grpcurl_and_python_create_and_watch_a_deployment() {
+    if require("grpcurl and grpcio-tools", in_repository("target/python-grpc").exists()) {
+        check_page("docs/guides/grpc.md", None).await;
     }
 }
 
