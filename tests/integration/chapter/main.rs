@@ -2,9 +2,9 @@
 //! to them.
 
 mod bad_version;
+mod commands;
 mod network;
 mod node_loss;
 mod outages;
 mod rolling_update;
 mod rollout;
-mod transcripts;
