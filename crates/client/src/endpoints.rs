@@ -205,7 +205,8 @@ mod tests {
 
     #[tokio::test]
     async fn replace_ignores_empty_list() {
-        let endpoints = Endpoints::new(&list("a b c"), over_tls(ClientTlsConfig::new(), None), None).unwrap();
+        let endpoints =
+            Endpoints::new(&list("a b c"), over_tls(ClientTlsConfig::new(), Route::External), None).unwrap();
         endpoints.current.store(2, Ordering::Relaxed);
         endpoints.replace(&list("b")).unwrap();
         assert_eq!((endpoints.addresses(), endpoints.current().0), (list("b"), 0));
@@ -214,6 +215,6 @@ mod tests {
         endpoints.replace(&list("b d")).unwrap();
         endpoints.fail_over(endpoints.current().0);
         assert_eq!(endpoints.in_order().into_iter().map(|(address, _)| address).collect::<Vec<_>>(), list("d b"));
-        assert!(Endpoints::new(&[], over_tls(ClientTlsConfig::new(), None), None).is_err());
+        assert!(Endpoints::new(&[], over_tls(ClientTlsConfig::new(), Route::External), None).is_err());
     }
 }

@@ -64,12 +64,12 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::demo::SCENARIO;
+    use crate::demo::LEADERS_KILLED;
     use crate::scenario::{Scenario, Step};
 
     #[test]
     fn demo_steps_start_every_phase() {
-        let scenario = Scenario::read(SCENARIO, "demo.yaml", Path::new(".")).unwrap();
+        let scenario = Scenario::read(LEADERS_KILLED, "demo.yaml", Path::new(".")).unwrap();
         let kinds = scenario.arms[0].steps.iter().filter_map(|step| match step {
             Step::Ctl(step) => Some(NoteKind::CommandStarted { args: step.args.clone() }),
             Step::Fault(step) => Some(NoteKind::FaultInjected { name: step.name.clone() }),

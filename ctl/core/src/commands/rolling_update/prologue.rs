@@ -242,6 +242,7 @@ mod tests {
             deployment_label_key: "deployment".to_owned(),
             filename: Vec::new(),
             rollback: false,
+            retry: false,
             dry_run: false,
             update_period: Default::default(),
             poll_interval: Default::default(),
