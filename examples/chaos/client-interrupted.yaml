@@ -62,9 +62,10 @@ arms:
   - ctl: create -f ../careful/deployment.yaml
   - await: {rolledOut: {deployment: kubia}}
   - load: {service: kubia}
-  # Each new pod must stay ready for a moment, so that the fault finds the rollout under way even on a busy machine.
-  - ctl: patch deployment kubia -p '{"spec":{"minReadySeconds":10}}'
-  - ctl: set image deployment kubia nodejs=luksa/kubia:v2
+  # The new pods take a moment to become ready, so that the fault finds the rollout under way even on a busy machine.
+  - ctl: >-
+      patch deployment kubia -p '{"spec": {"template": {"spec": {"containers":
+      [{"name": "nodejs", "image": "luksa/kubia:v2", "readinessProbe": {"initialDelaySeconds": 10}}]}}}}'
   - ctl: rollout status deployment kubia
     as: watcher
   - fault: {kill: command watcher}
@@ -81,9 +82,10 @@ arms:
   - ctl: create -f ../careful/deployment.yaml
   - await: {rolledOut: {deployment: kubia}}
   - load: {service: kubia}
-  # Each new pod must stay ready for a moment, so that the fault finds the rollout under way even on a busy machine.
-  - ctl: patch deployment kubia -p '{"spec":{"minReadySeconds":10}}'
-  - ctl: set image deployment kubia nodejs=luksa/kubia:v2
+  # The new pods take a moment to become ready, so that the fault finds the rollout under way even on a busy machine.
+  - ctl: >-
+      patch deployment kubia -p '{"spec": {"template": {"spec": {"containers":
+      [{"name": "nodejs", "image": "luksa/kubia:v2", "readinessProbe": {"initialDelaySeconds": 10}}]}}}}'
   - ctl: rollout status deployment kubia
     as: watcher
   - fault: {cut: {from: client}}
