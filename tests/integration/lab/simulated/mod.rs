@@ -14,6 +14,7 @@ mod edits;
 mod exhaustive;
 mod gitops;
 mod lean;
+mod mutants;
 mod old_versions;
 mod placement;
 mod renaming;
