@@ -90,6 +90,21 @@ fn crate_dependencies_match_architecture_doc() {
     }
 }
 
+#[test]
+fn groups_of_crates_depend_only_on_lower_groups() {
+    let layers = ["foundation", "api", "client", "cluster", "kubernetes", "data-plane", "why", "lab", "manifests"];
+    let layer = |directory: &str| {
+        let group = directory.strip_prefix("crates/")?.split('/').next()?;
+        Some(layers.iter().position(|layer| *layer == group).unwrap_or_else(|| panic!("{group} is in no layer")))
+    };
+    let table = crate_table();
+    for (name, uses) in table.iter().filter(|(name, _)| layer(name).is_some()) {
+        for used in table.keys().filter(|other| uses.contains(package(other))) {
+            assert!(layer(used) <= layer(name), "{name} must not depend on {used}");
+        }
+    }
+}
+
 /// The crates that do arithmetic on untrusted input.
 const CHECKED_ARITHMETIC_CRATES: [&str; 16] = [
     "apiserver",
@@ -100,7 +115,7 @@ const CHECKED_ARITHMETIC_CRATES: [&str; 16] = [
     "crates/data-plane/edge",
     "crates/data-plane/image",
     "crates/foundation/journal",
-    "crates/foundation/kubeconfig",
+    "crates/kubernetes/kubeconfig",
     "crates/foundation/names",
     "crates/why/remote",
     "crates/data-plane/sandbox",
@@ -144,7 +159,7 @@ fn no_import_cycles_between_directories() {
 #[test]
 fn no_import_cycles_between_the_files_of_squall_test() {
     for name in ["manifest-files", "manifest-model", "manifest-test"] {
-        let cycles = Graph::read(&root().join("crates/test").join(name).join("src")).cycles_between_files();
+        let cycles = Graph::read(&root().join("crates/manifests").join(name).join("src")).cycles_between_files();
         assert!(cycles.is_empty(), "{name}:\n{}", cycles.join("\n"));
     }
 }
@@ -172,7 +187,7 @@ const JSON_CODE: [&str; 14] = [
 
 #[test]
 fn json_appears_only_where_objects_are_read_patched_or_written() {
-    let crates = root().join("crates/test");
+    let crates = root().join("crates/manifests");
     let is_test = |path: &Path| {
         ["tests.rs", "properties.rs", "schemas.rs"].iter().any(|end| path.to_string_lossy().ends_with(end))
     };
@@ -259,7 +274,7 @@ fn each_fault_and_each_invariant_is_in_its_list() {
 
 #[test]
 fn each_rule_is_registered_and_named_only_inside_rules() {
-    let dir = root().join("crates/test/manifest-test/src/rules");
+    let dir = root().join("crates/manifests/manifest-test/src/rules");
     let pages = files_with_extension(&dir, "md");
     let modules: BTreeSet<&str> = pages.iter().filter_map(|page| page.parent()?.file_name()?.to_str()).collect();
     let registry = fs::read_to_string(dir.join("mod.rs")).unwrap();
@@ -277,7 +292,7 @@ fn each_rule_is_registered_and_named_only_inside_rules() {
     let forbidden: Vec<String> = ids.map(|id| format!("{id:?}")).chain(comparisons.map(str::to_owned)).collect();
     let is_outside = |path: &PathBuf| !path.starts_with(&dir) && !path.to_string_lossy().ends_with("tests.rs");
     for path in
-        ["crates/test/manifest-test", "ctl"].iter().flat_map(|name| sources(&root().join(name))).filter(is_outside)
+        ["crates/manifests/manifest-test", "ctl"].iter().flat_map(|name| sources(&root().join(name))).filter(is_outside)
     {
         let code = production_code(&path);
         let found = forbidden.iter().find(|text| code.contains("rule") && code.contains(*text));
