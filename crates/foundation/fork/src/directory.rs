@@ -47,11 +47,14 @@ struct OpenFile {
 type Paths = HashMap<(u64, u64), PathBuf>;
 
 impl Snapshot {
-    /// Reads everything below `directory` into memory. No thread may open or close a file meanwhile.
+    /// Reads everything below `directory` into memory.
     ///
     /// # Errors
     /// If an entry cannot be read, or is neither a file, a directory nor a symbolic link.
-    pub fn take(directory: &Path) -> io::Result<Self> {
+    ///
+    /// # Safety
+    /// No other thread may open or close a file during the call.
+    pub unsafe fn take(directory: &Path) -> io::Result<Self> {
         let (mut entries, mut paths) = (Vec::new(), Paths::new());
         let mut pending = vec![PathBuf::new()];
         while let Some(parent) = pending.pop() {
@@ -69,7 +72,8 @@ impl Snapshot {
                 entries.push(Entry { path, mode: metadata.mode(), content });
             }
         }
-        Ok(Self { entries, open_files: open_files(&paths)? })
+        // SAFETY: the caller guarantees the same condition.
+        Ok(Self { entries, open_files: unsafe { open_files(&paths) }? })
     }
 
     /// Writes the entries into `directory`, and makes each descriptor refer to the new file at its former offset. An
@@ -77,7 +81,10 @@ impl Snapshot {
     ///
     /// # Errors
     /// If an entry cannot be created or opened.
-    pub fn restore(&self, directory: &Path) -> io::Result<()> {
+    ///
+    /// # Safety
+    /// Each file of the snapshot that was open during [`Self::take`] must still be open.
+    pub unsafe fn restore(&self, directory: &Path) -> io::Result<()> {
         for Entry { path, mode, content } in &self.entries {
             let path = directory.join(path);
             let created = match content {
@@ -93,19 +100,22 @@ impl Snapshot {
         for OpenFile { descriptor, path, flags, offset } in &self.open_files {
             let file = rustix::fs::open(directory.join(path), *flags, Mode::empty())?;
             rustix::fs::seek(&file, SeekFrom::Start(*offset))?;
-            crate::redirect(file, *descriptor)?;
+            // SAFETY: the descriptor still refers to the original of this file.
+            unsafe { crate::redirect(file, *descriptor) }?;
         }
         Ok(())
     }
 }
 
 /// Returns the descriptors of this process that refer to one of `paths`.
-fn open_files(paths: &Paths) -> io::Result<Vec<OpenFile>> {
+///
+/// # Safety
+/// See [`Snapshot::take`].
+unsafe fn open_files(paths: &Paths) -> io::Result<Vec<OpenFile>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(DESCRIPTORS)? {
         let entry = entry?;
         let Some(descriptor) = entry.file_name().to_str().and_then(|name| name.parse().ok()) else { continue };
-        #[expect(unsafe_code, reason = "the descriptor belongs to another value")]
         // SAFETY: the descriptor is open, and no thread closes a file during `Snapshot::take`.
         let file = unsafe { BorrowedFd::borrow_raw(descriptor) };
         // Ask the descriptor itself, because on macOS its entry in `/dev/fd` belongs to another device.
@@ -136,7 +146,8 @@ mod tests {
         fs::write(old.path().join("kept"), "old").unwrap();
         fs::write(new.path().join("kept"), "new").unwrap();
 
-        Snapshot::take(old.path()).unwrap().restore(new.path()).unwrap();
+        // SAFETY: no other test runs in this process, and both files stay open.
+        unsafe { Snapshot::take(old.path()).unwrap().restore(new.path()).unwrap() };
         appended.write_all(b"two").unwrap();
         overwritten.write_all(b"X").unwrap();
 

@@ -3,6 +3,8 @@
 //! - `process` copies the process whenever its parent asks for it.
 //! - `directory` gives a copy its own files.
 
+#![expect(unsafe_code, reason = "no safe function forks, or uses a descriptor that another value owns")]
+
 mod directory;
 mod process;
 
@@ -13,8 +15,10 @@ use std::io;
 use std::os::fd::{AsFd, AsRawFd, RawFd};
 
 /// Makes the descriptor `target` refer to the same open file as `source`.
-#[expect(unsafe_code, reason = "no safe function replaces a descriptor that another value owns")]
-fn redirect(source: impl AsFd, target: RawFd) -> io::Result<()> {
+///
+/// # Safety
+/// The owner of `target` must expect the replacement.
+unsafe fn redirect(source: impl AsFd, target: RawFd) -> io::Result<()> {
     // SAFETY: `dup2` touches no memory, and replaces `target` atomically. Its owner thus keeps an open descriptor.
     match unsafe { libc::dup2(source.as_fd().as_raw_fd(), target) } {
         -1 => Err(io::Error::last_os_error()),

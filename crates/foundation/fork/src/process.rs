@@ -51,17 +51,22 @@ pub fn request_copy(original: impl AsFd) -> io::Result<UnixStream> {
 
 /// Creates a copy of this process for each [`request_copy`], and returns in each of them.
 ///
-/// No other thread may hold a lock meanwhile, because nothing would release that lock in a copy.
+/// # Safety
+/// During the call, no other thread may hold a lock, allocate memory, or use the standard input or output. A copy has
+/// only the calling thread, so nothing there would finish such an operation.
 ///
 /// # Errors
 /// If the standard input is not a socket, or no process can be created. In the latter case, the standard output
 /// is the socket of the failed request, so that the caller can report the error.
-pub fn serve_copies() -> io::Result<Role> {
+pub unsafe fn serve_copies() -> io::Result<Role> {
     while let Some(connection) = receive_request()? {
-        let forked = fork();
+        // SAFETY: the caller guarantees the same condition.
+        let forked = unsafe { fork() };
         if !matches!(forked, Ok(Role::Original)) {
-            crate::redirect(&connection, libc::STDIN_FILENO)?;
-            crate::redirect(&connection, libc::STDOUT_FILENO)?;
+            for stream in [libc::STDIN_FILENO, libc::STDOUT_FILENO] {
+                // SAFETY: only the caller uses these streams, and it expects the replacement.
+                unsafe { crate::redirect(&connection, stream) }?;
+            }
             return forked;
         }
         reap_copies(WaitOptions::NOHANG)?;
@@ -89,8 +94,9 @@ fn receive_request() -> io::Result<Option<OwnedFd>> {
     socket.map(Some).ok_or_else(|| io::Error::other("the request for a copy has no socket; too many files may be open"))
 }
 
-#[expect(unsafe_code, reason = "the standard library cannot fork without executing a program")]
-fn fork() -> io::Result<Role> {
+/// # Safety
+/// See [`serve_copies`].
+unsafe fn fork() -> io::Result<Role> {
     // SAFETY: the copy has the memory of the original, and only this thread. What the other threads own is leaked. The
     // caller of `serve_copies` makes sure that they hold no lock, so they leave no shared state half changed.
     match unsafe { libc::fork() } {

@@ -227,19 +227,25 @@ async fn run_in_stages(first: Scenario, options: RunOptions) -> anyhow::Result<R
 
 /// Pauses the simulation. Returns in each copy that the parent asks for, with what that copy must run. The original
 /// exits when the parent needs no more copies.
+#[expect(unsafe_code, reason = "only this module knows the threads of the simulator")]
 fn continue_in_copy() -> anyhow::Result<Continuation> {
-    let files = Snapshot::take(Path::new(RUN_DIRECTORY)).context("reading the files of a checkpoint")?;
     while !IS_WATCHED.swap(false, Ordering::Acquire) {
         thread::yield_now();
     }
+    // SAFETY: the only other thread is now in `watch_clock`, which just sleeps and uses atomics. `watch_input` starts
+    // its thread only after the last copy.
+    let files = unsafe { Snapshot::take(Path::new(RUN_DIRECTORY)) }.context("reading the files of a checkpoint")?;
     IS_PAUSED.store(true, Ordering::Relaxed);
     send(&Report::Paused);
-    if squall_fork::serve_copies().context("copying the simulator")? == Role::Original {
+    // SAFETY: as above. While the simulation is paused, `watch_clock` does not return.
+    if unsafe { squall_fork::serve_copies() }.context("copying the simulator")? == Role::Original {
         std::process::exit(0);
     }
     IS_PAUSED.store(false, Ordering::Relaxed);
     let next: Continuation = decode(&read_frame()?).context("decoding the next stage")?;
-    files.restore(&next.dir).with_context(|| format!("writing the files of a checkpoint to {}", next.dir.display()))?;
+    // SAFETY: no simulated process has run since the snapshot, so its files are still open.
+    unsafe { files.restore(&next.dir) }
+        .with_context(|| format!("writing the files of a checkpoint to {}", next.dir.display()))?;
     enter(&next.dir)?;
     // The files take less time to leak than to free, which would copy their pages.
     std::mem::forget(files);
