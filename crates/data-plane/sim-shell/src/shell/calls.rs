@@ -155,7 +155,10 @@ impl Shell<'_> {
         let files = self.environment.files.seen_from(&self.dir);
         let mode = files.info(script.text, LastLink::Follow).map_or(0o111, |info| info.mode);
         let (code, problem) = match files.read(script.text) {
-            Ok(_) if is_direct && mode & 0o111 == 0 => (126, "Permission denied".to_owned()),
+            // A file with unknown content may be a copy of one of the image's programs, whose mode is unknown too.
+            Ok(text) if is_direct && mode & 0o111 == 0 && text.provenance == Provenance::Simulated => {
+                (126, "Permission denied".to_owned())
+            }
             Ok(text) if text.provenance == Provenance::Simulated => {
                 let errexit = script.errexit || parse_shebang(&text.text)? && is_direct;
                 // Yield, so a script that calls itself repeatedly cannot monopolize the CPU.

@@ -556,6 +556,7 @@ mod tests {
         for (text, written) in [
             ("chown -R 999 /data && echo done", "done"),
             ("cp a b || exit 1; echo done", "done"),
+            ("cp /usr/local/bin/app /tmp/app; /tmp/app && echo done", "done"),
             ("if ! cp a b; then exit 1; fi; echo done", "done"),
             ("[ -f /data/x ] || exit 1; echo done", "done"),
             ("until [ -f /shared/ready ]; do sleep 1; done; echo done", "done"),
