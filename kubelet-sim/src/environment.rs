@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 
 use squall_api::core::v1::{Container, EnvVarSource, Pod, ResourceFieldSelector};
 use squall_api::quantity::{self, Milli};
+use squall_objects::variables::expand_with;
 use squall_proto::resource::Quantity;
 
 /// The address of the cluster DNS server, as seen by a real program.
@@ -132,36 +133,6 @@ fn set(defined: &mut Vec<(String, String)>, name: String, value: String) {
 pub fn expand(text: &str, variables: &[(String, String)]) -> String {
     let mut value = |name: &str| variables.iter().find(|(defined, _)| defined == name).map(|(_, value)| value.clone());
     expand_with(text, &mut value)
-}
-
-/// Like [`expand`], but looks up the values with a function.
-pub fn expand_with(text: &str, value: &mut dyn FnMut(&str) -> Option<String>) -> String {
-    let mut expanded = String::with_capacity(text.len());
-    let mut rest = text;
-    // Remember when no `)` is left, so each further `$(` does not rescan the rest of the text.
-    let mut may_close = true;
-    while let Some((before, after)) = rest.split_once('$') {
-        expanded.push_str(before);
-        let inner = after.strip_prefix('(').filter(|_| may_close);
-        let name = inner.and_then(|inner| inner.split_once(')'));
-        may_close &= inner.is_none() || name.is_some();
-        rest = match (after.strip_prefix('$'), name) {
-            (Some(after), _) => {
-                expanded.push('$');
-                after
-            }
-            (None, Some((name, after))) => {
-                expanded.push_str(&value(name).unwrap_or_else(|| format!("$({name})")));
-                after
-            }
-            (None, None) => {
-                expanded.push('$');
-                after
-            }
-        };
-    }
-    expanded.push_str(rest);
-    expanded
 }
 
 fn source_value(

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use squall_api::core::v1::{Container, Pod, Volume, VolumeMount};
+use squall_objects::variables::expand_with;
 use squall_proto::squall::cri::v1 as cri;
 use squall_sim_shell::volumes::bundle::{Bundle, FilledBy, Mount, canonical_mount_path, normalize_path};
 use squall_sim_shell::volumes::paths;
 
 use super::payload::{Payload, VolumeInputs, sub_payload};
 use super::sources::{claim_of, mounted, mounted_images};
-use crate::environment::{expand_with, whole_units};
+use crate::environment::whole_units;
 
 /// A volume that is ready to be mounted.
 #[derive(Debug, Clone, PartialEq, Eq)]

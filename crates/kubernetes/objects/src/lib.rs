@@ -3,6 +3,7 @@
 //! - [`ObjectId`] identifies an object, and [`escape`] makes its name safe to print.
 //! - [`pod_references`] lists the objects that a pod names.
 //! - [`difference`] compares two versions of an object, and [`pointer`](mod@pointer) addresses their fields.
+//! - [`variables`] expands `$(NAME)`. The kubelet uses it too.
 //! - [`hosts`] decides which Service a host name means.
 //! - [`admission`] decides which requests a webhook or an admission policy matches. The apiserver uses it too.
 
@@ -13,6 +14,7 @@ pub mod hosts;
 mod identity;
 pub mod pointer;
 mod references;
+pub mod variables;
 
 pub use identity::ObjectId;
 pub use references::{PodReference, Usage, pod_references};

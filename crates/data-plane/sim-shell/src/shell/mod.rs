@@ -15,8 +15,9 @@ mod parser;
 mod redirects;
 mod runner;
 mod survey;
-mod syntax;
+pub mod syntax;
 
-pub use invocation::{is_shell, names_shell, unwrap_command};
+pub use invocation::{inline_script, is_shell, names_shell, parse_shebang, parse_timeout, script_file, unwrap_command};
+pub use parser::parse;
 pub use runner::{RunResult, Session, run};
 pub use survey::survey;

@@ -47,6 +47,7 @@ pub struct Pipeline {
 pub struct Command {
     /// The command.
     pub kind: CommandKind,
+    /// The redirections, in the order in which they apply.
     pub redirects: Vec<Redirect>,
 }
 
@@ -182,6 +183,7 @@ pub enum Piece {
 /// A variable in a word.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Variable {
+    /// The name, without the `$`.
     pub name: String,
     /// Whether the expansion is the length, as in `${#name}`.
     pub is_length: bool,
