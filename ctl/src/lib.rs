@@ -6,7 +6,6 @@
 mod cli;
 mod commands;
 mod envtest;
-mod profile;
 
 use std::process::ExitCode;
 
@@ -17,7 +16,6 @@ pub const EXTENSION: Extension = Extension {
     add_arguments: cli::add_arguments,
     run_tool: |name, global, matches| Box::pin(commands::run(name, global, matches)),
     connect: squall_remote::connect,
-    profiler: profile::infer,
 };
 
 /// Parses the command line and runs the command.

@@ -6,7 +6,6 @@ use std::time::Duration;
 use clap::ArgMatches;
 use futures_util::future::LocalBoxFuture;
 use squall_kubeconfig::{Connection, Target, Warnings};
-use squall_why::Profiler;
 
 use crate::cli::{Global, define_tools};
 use crate::failure::Failure;
@@ -25,8 +24,6 @@ pub struct Extension {
     pub run_tool: RunTool,
     /// The client for clusters other than Squall's.
     pub connect: Connect,
-    /// Tells `why` what `test` knows about a container.
-    pub profiler: Profiler,
 }
 
 impl Extension {

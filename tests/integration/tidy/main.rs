@@ -92,7 +92,8 @@ fn crate_dependencies_match_architecture_doc() {
 
 #[test]
 fn groups_of_crates_depend_only_on_lower_groups() {
-    let layers = ["foundation", "api", "client", "cluster", "kubernetes", "data-plane", "why", "lab", "manifests"];
+    let layers =
+        ["foundation", "api", "client", "cluster", "kubernetes", "data-plane", "workload", "why", "lab", "manifests"];
     let layer = |directory: &str| {
         let group = directory.strip_prefix("crates/")?.split('/').next()?;
         Some(layers.iter().position(|layer| *layer == group).unwrap_or_else(|| panic!("{group} is in no layer")))
@@ -165,9 +166,8 @@ fn no_import_cycles_between_the_files_of_squall_test() {
 }
 
 /// The code of `squall test` that reads, patches or writes objects and settings. `manifest-files` does nothing else.
-const JSON_CODE: [&str; 14] = [
+const JSON_CODE: [&str; 13] = [
     "manifest-model/src/reading",
-    "manifest-model/src/object.rs",
     "manifest-model/src/fixtures.rs",
     // The project file.
     "manifest-model/src/cluster/block.rs",

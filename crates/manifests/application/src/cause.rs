@@ -8,8 +8,7 @@ use squall_collections::CollectMap;
 use squall_manifest_files::target::{Document, Target};
 use squall_objects::ObjectId;
 use squall_objects::pointer::escape;
-
-use crate::failure::Site;
+use squall_workload::site::Site;
 
 /// The fields that identify an item of a list, best first.
 const ITEM_KEYS: [&str; 2] = ["name", "mountPath"];

@@ -2,6 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 use squall_objects::ObjectId;
+use squall_workload::fact::Premise;
+use squall_workload::signs::Sign;
+use squall_workload::site::Site;
 
 use crate::timeline::Timeline;
 
@@ -11,6 +14,8 @@ pub struct Failure {
     pub outcome: Outcome,
     /// The workload, Job, Service or route that fails.
     pub subject: ObjectId,
+    /// The container whose call or probe fails.
+    pub container: Option<String>,
     /// Distinguishes this failure from others of the same subject. The key is the same in each run.
     pub key: String,
     /// The field in which the failure appears. The cause may be in another field.
@@ -18,7 +23,7 @@ pub struct Failure {
     pub message: String,
     /// What the user can do.
     pub hint: String,
-    pub weight: Weight,
+    pub premise: Premise,
     /// Whether the subject does not become ready, or does not complete.
     pub is_stuck: bool,
     /// Whether the failure ends by itself.
@@ -50,21 +55,8 @@ pub enum Outcome {
     NeedsNothingNew,
     /// The pods lose no setting or access that they have in the old version.
     LosesNothing,
-    /// No probe kills a container that takes long to start.
-    StartsInTime,
-}
-
-/// How strong the evidence for a failure is.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Weight {
-    /// The failure follows from what the user has stated about the app, or from what Squall knows about its image.
-    Certain,
-    /// The failure counts as proven if the old version does not have it.
-    IfNew,
-    /// The failure is real only if this condition is true.
-    OnlyIf(String),
-    /// The failure is only information: a consequence of the application's design, such as a single replica.
-    Note,
+    /// A drain does not interrupt the callers of a workload. This is only information.
+    SurvivesDrain,
 }
 
 /// An event that affects the whole application. The variants are in the order in which they run.
@@ -85,25 +77,32 @@ pub enum Event {
     Rollback,
 }
 
-/// A field of an object in the manifests.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Site {
-    pub object: ObjectId,
-    /// The JSON pointer of the field.
-    pub pointer: String,
+/// A part of an application that is not tested.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Gap {
+    pub what: String,
+    pub reason: String,
+}
+
+impl Gap {
+    pub(crate) fn at_limit(things: &str, count: usize, limit: usize) -> Option<Self> {
+        (count >= limit)
+            .then(|| Self { what: format!("some {things}"), reason: format!("only the first {limit} are tested") })
+    }
 }
 
 impl Failure {
-    /// Creates a failure at `site`, with the weight [`Weight::IfNew`]. Its subject is the object of that site.
+    /// Creates a presumed failure at `site`. Its subject is the object of that site.
     pub(crate) fn new(outcome: Outcome, site: Site, key: impl Into<String>, message: String, hint: &str) -> Self {
         Self {
             outcome,
             subject: site.object.clone(),
+            container: None,
             key: key.into(),
             site,
             message,
             hint: hint.to_owned(),
-            weight: Weight::IfNew,
+            premise: Premise::presumed(),
             is_stuck: false,
             is_temporary: false,
             is_about_secret: false,
@@ -115,44 +114,27 @@ impl Failure {
         }
     }
 
+    /// Returns the failure that a sign predicts.
+    #[must_use]
+    pub fn of_sign(outcome: Outcome, Sign { site, key, message, hint, premise, is_about_secret }: Sign) -> Self {
+        Self { premise, is_about_secret, ..Self::new(outcome, site, key, message, hint) }
+    }
+
     /// Creates a failure for a new requirement: the new version needs `what`, but the manifests do not provide it.
     pub(crate) fn requirement(site: Site, what: &str) -> Self {
         let message = format!("{} needs {what}, which nothing in the manifests provides", site.object.name);
         let hint = "Make sure that it exists before you deploy. The test assumes that it does.";
         Self::new(Outcome::NeedsNothingNew, site, what, message, hint)
+            .resting_on(Premise::only_if("it does not exist yet"))
     }
 
-    pub(crate) fn weighing(self, weight: Weight) -> Self {
-        Self { weight, ..self }
+    pub(crate) fn resting_on(self, premise: Premise) -> Self {
+        Self { premise, ..self }
     }
 
     /// Returns whether `other` is the same failure, possibly from another run.
     #[must_use]
     pub fn is_same(&self, other: &Self) -> bool {
         (self.outcome, &self.subject, &self.key) == (other.outcome, &other.subject, &other.key)
-    }
-}
-
-impl Weight {
-    pub(crate) fn only_if(condition: &str) -> Self {
-        Self::OnlyIf(condition.to_owned())
-    }
-
-    /// Returns the weaker of two weights. A failure that needs two pieces of evidence is as certain as the weaker one.
-    pub(crate) fn and(self, other: &Self) -> Self {
-        match (&self, other) {
-            (Self::Certain, _) | (Self::IfNew, Self::OnlyIf(_)) | (_, Self::Note) => other.clone(),
-            (Self::IfNew | Self::OnlyIf(_) | Self::Note, _) => self,
-        }
-    }
-}
-
-impl Site {
-    pub(crate) fn new(object: &ObjectId, pointer: impl Into<String>) -> Self {
-        Self { object: object.clone(), pointer: pointer.into() }
-    }
-
-    pub(crate) fn join(&self, rest: &str) -> Self {
-        Self::new(&self.object, format!("{}{rest}", self.pointer))
     }
 }

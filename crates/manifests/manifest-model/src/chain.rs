@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use squall_api::core::v1::Container;
+use squall_workload::hooks::{MissingProgram, PreStop};
 
 use super::facts::{ContainerRole, Shutdown};
-use super::hooks::{MissingProgram, PreStop};
 use super::mesh::Mesh;
 use super::profile::known_shutdown::KnownShutdown;
 use super::spec::WorkloadSpec;

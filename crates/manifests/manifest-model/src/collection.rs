@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use squall_collections::Order;
 use squall_lab::scenario::WorkloadKind;
+use squall_workload::content::details::Details;
+use squall_workload::object::Object;
+use squall_workload::probes::probe_port;
 
 use super::custom::Custom;
 use super::facts::Facts;
 use super::manifests::{MAX_WORKLOADS, Manifests};
-use super::object::Object;
-use super::probes::probe_port;
 use super::reading::autoscalers::{self, Autoscaler, Autoscalers};
-use super::reading::content::Details;
 use super::reading::pod_template::Unusable;
 use super::reading::stand_in::{self, StandIn};
 use super::spec::{Strategy, WorkloadSpec};

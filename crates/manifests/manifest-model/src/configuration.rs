@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use squall_api::core::v1::PodSpec;
 use squall_objects::{PodReference, Usage, pod_references};
+use squall_workload::object::Object;
 
 use super::manifests::Manifests;
-use super::object::Object;
 
 /// Returns the ConfigMaps and Secrets, each with its kind, namespace and name.
 pub fn objects(manifests: &Manifests) -> impl Iterator<Item = ([&str; 3], &Object)> {

@@ -3,7 +3,8 @@
 //! A custom workload, such as an Argo Rollout, is tested as a built-in workload with the same pods: its *stand-in*.
 //! Squall's rules refer to each field by its path in a Deployment, so that path must be mapped to the user's object.
 
-use super::object::Object;
+use squall_workload::object::Object;
+
 use super::rollout::{Method, Rollout};
 
 /// What is known about a workload of a custom kind.

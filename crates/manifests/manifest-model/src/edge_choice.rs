@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use squall_edge::{Layer, Profile, ProfileName, Refusal, Settings, Targets};
+use squall_workload::knowledge::INFRASTRUCTURE;
 
 use super::edge::{Edge, PolicyBlock};
 use super::edge_policies::Policies;
@@ -15,7 +16,6 @@ use super::links::Service;
 use super::manifests::Manifests;
 use super::node_checks::{self, NodeChecks};
 use super::profile::app::App;
-use super::profile::knowledge::INFRASTRUCTURE;
 use super::profile::state;
 use super::profile::traffic::Entry;
 use super::reading::edge::EdgeObjects;

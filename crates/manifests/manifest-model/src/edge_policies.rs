@@ -6,14 +6,14 @@
 use squall_api::metav1::v1::LabelSelector;
 use squall_edge::{ProfileName, Targets};
 use squall_network_policy::{Direction, Labels, Peer, PodView, Policy, blocks_ingress};
+use squall_workload::content::network_policy::PolicyPeer;
+use squall_workload::knowledge::{INFRASTRUCTURE, ProxyKind, proxies};
+use squall_workload::object::Object;
 
 use super::edge::{BlockReason, Edge, PolicyBlock};
 use super::manifests::Manifests;
-use super::object::Object;
 use super::profile::app::App;
-use super::profile::knowledge::{INFRASTRUCTURE, ProxyKind, proxies};
 use super::profile::traffic::Entry;
-use super::reading::network_policy::PolicyPeer;
 
 /// The label that holds a namespace's name. The apiserver adds it to every namespace.
 pub const NAMESPACE_NAME_LABEL: &str = "kubernetes.io/metadata.name";

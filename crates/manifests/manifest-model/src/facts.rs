@@ -1,7 +1,6 @@
 //! Facts: what the user states about an app, in annotations of its pod template or in the project file (`squall.yaml`).
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -10,8 +9,10 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::Value;
 use squall_api::manifest;
+
 pub use squall_api::names::image::PROCESS_PREFIX as PROCESS_IMAGE;
 use squall_api::names::image::process_path_and_tag;
+pub use squall_workload::behavior::{ContainerRole, ReadyWhen, Shutdown};
 
 use super::durations::{duration_schema, parse_duration, read_duration};
 use super::requests::Traffic;
@@ -66,20 +67,6 @@ pub struct Facts {
     pub ready_when: Option<ReadyWhen>,
 }
 
-/// What a pod needs to become ready.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum ReadyWhen {
-    /// The pod is ready as soon as its app has started.
-    Started,
-    /// The pod is ready only when a majority of the workload's pods are running.
-    Quorum,
-    /// The pod is ready only while it is the leader among the workload's pods.
-    Leader,
-    /// The pod is ready only after a Job with the pod's image has migrated the database.
-    Migrated,
-}
-
 /// Facts about one container. They take precedence over the facts about its app.
 #[derive(Debug, Clone, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
@@ -98,77 +85,6 @@ pub struct ContainerFacts {
     pub starts_in: Option<Duration>,
     /// Whether the container's image has a shell and a `sleep` program.
     pub shell: Option<bool>,
-}
-
-/// The part that a container plays in serving a request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum ContainerRole {
-    /// Receives requests and passes them on to the app.
-    Proxy,
-    /// Handles the requests.
-    App,
-    /// Serves the app during a request. An example is a database proxy.
-    Backend,
-    /// Is not involved in requests. An example is a log shipper.
-    Bystander,
-}
-
-impl ContainerRole {
-    /// Returns the role as it is written in the `role` setting.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Proxy => "proxy",
-            Self::App => "app",
-            Self::Backend => "backend",
-            Self::Bystander => "bystander",
-        }
-    }
-}
-
-/// What a program does on its stop signal, which is usually SIGTERM.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum Shutdown {
-    /// Exits at once.
-    Immediate,
-    /// Closes its listener and its idle connections, finishes the open requests, and exits.
-    Finish,
-    /// Closes its listener, and serves the open connections until their clients close them.
-    Linger,
-    /// Serves as usual for a fixed time, and then finishes the open requests.
-    Delay,
-    /// Keeps accepting connections and asks each client to close, until no new requests arrive.
-    Drain,
-    /// Runs until it is killed.
-    Ignore,
-}
-
-impl Shutdown {
-    /// The behavior with which an unknown app is simulated. It is the most common one.
-    pub const ASSUMED: Self = Self::Finish;
-    /// The other plausible behaviors of an unknown app.
-    pub const ALTERNATIVES: [Self; 4] = [Self::Immediate, Self::Delay, Self::Drain, Self::Ignore];
-
-    /// Returns the behavior as it is written in the `onSigterm` setting.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Immediate => "immediate",
-            Self::Finish => "finish",
-            Self::Linger => "linger",
-            Self::Delay => "delay",
-            Self::Drain => "drain",
-            Self::Ignore => "ignore",
-        }
-    }
-}
-
-impl fmt::Display for Shutdown {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.pad(self.name())
-    }
 }
 
 /// A real program that runs instead of a simulated container. It has the same fields as `process` in an image catalog.

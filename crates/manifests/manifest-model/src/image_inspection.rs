@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use squall_api::core::v1::{Container, EnvVar};
 use squall_image::{Config, Image};
+use squall_workload::hooks::MissingProgram;
+use squall_workload::knowledge::DEFAULT_SIGNAL;
 
-use super::hooks::MissingProgram;
 use super::image::defects::{self, Defect, LaterCommands};
 use super::image::files::{Files, Lookup};
 use super::image::first_process::{self, FirstProcess};
 use super::manifests::Manifests;
-use super::profile::knowledge::DEFAULT_SIGNAL;
 use super::spec::WorkloadSpec;
 
 /// The real images to run or inspect, keyed by their names in the manifests.

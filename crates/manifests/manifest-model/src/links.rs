@@ -7,15 +7,15 @@ use squall_api::core::v1::ServiceSpec;
 use squall_api::labels::{Labels, Selector};
 use squall_api::limits::rounded_up;
 use squall_api::policy::v1::PodDisruptionBudgetSpec;
+use squall_workload::content::details::{Content, Details};
+use squall_workload::knowledge::INFRASTRUCTURE;
+use squall_workload::object::Object;
 
 use super::cluster::constraints::Pin;
 use super::cluster::placement::Placement;
 use super::cluster::volumes::Disk;
 use super::manifests::Manifests;
-use super::object::Object;
 use super::permissions::{self, Permissions};
-use super::profile::knowledge::INFRASTRUCTURE;
-use super::reading::content::{Content, Details};
 use super::rollout::ROLLOUT_HASH_LABEL;
 use super::spec::WorkloadSpec;
 

@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use squall_manifest_files::target::{Document, Location, Skipped, Target};
-
-use super::object::Object;
-use super::reading::content::{Content, Details};
-use super::reading::webhooks::Webhook;
+use squall_workload::content::details::{Content, Details};
+use squall_workload::content::webhooks::Webhook;
+use squall_workload::object::Object;
 
 /// The maximum number of workloads in one target.
 pub const MAX_WORKLOADS: usize = 500;

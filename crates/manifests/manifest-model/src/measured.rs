@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use squall_lab::runner::measurement::{ContainerTrace, Exit, Failure, OpenRequest};
 use squall_lab::scenario::Protocol;
+use squall_workload::fact::Evidence;
 
 use super::facts::Shutdown;
-use super::profile::fact::Evidence;
 use super::profile::known_shutdown::KnownShutdown;
 use super::spec::WorkloadSpec;
 

@@ -6,9 +6,9 @@ use std::time::Duration;
 use squall_api::duration;
 use squall_api::kinds::pod_spec::is_sidecar;
 use squall_api::metav1::v1::ObjectMeta;
+use squall_workload::hooks::PreStop;
 
 use super::facts::{ContainerRole, Shutdown};
-use super::hooks::PreStop;
 use super::profile::app::App;
 use super::profile::known_shutdown::KnownShutdown;
 use super::reading::mesh::IstioConfig;

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use squall_edge::{ProfileName, Settings, Targets};
 use squall_lab::scenario::WorkloadKind;
+use squall_workload::knowledge::INFRASTRUCTURE;
 
 use super::links::{LinkedWorkload, Service};
-use super::profile::knowledge::INFRASTRUCTURE;
 
 /// The prefix of the annotations for the load balancers of AWS.
 const AWS_PREFIX: &str = "service.beta.kubernetes.io/aws-load-balancer-";

@@ -4,10 +4,10 @@
 use std::collections::HashMap;
 
 use squall_api::rbac::v1::PolicyRule;
+use squall_workload::content::details::Details;
+use squall_workload::knowledge::NAMES;
 
 use super::manifests::Manifests;
-use super::profile::knowledge::NAMES;
-use super::reading::content::Details;
 
 /// What a service account may do with the Kubernetes API.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

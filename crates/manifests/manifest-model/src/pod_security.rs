@@ -9,7 +9,7 @@ use squall_manifest_files::target::{Input, Target};
 use super::context::Context;
 use super::links::LinkedWorkload;
 use super::manifests::Manifests;
-use super::reading::content::namespace_labels_of_application;
+use crate::reading::documents::namespace_labels_of_application;
 
 /// The key in [`Context::pod_security`] whose level applies to every namespace without its own entry.
 pub const ANY_NAMESPACE: &str = "*";

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use squall_cluster::ProcessImages;
+use squall_workload::content::pods::Pods;
 
 use super::facts::Program;
 use super::manifests::Manifests;
-use super::reading::pods::Pods;
 use super::spec::WorkloadSpec;
 
 /// The image to use instead of a program that may not run.

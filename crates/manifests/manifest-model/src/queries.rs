@@ -7,10 +7,10 @@ use squall_api::labels::{Labels, Selector};
 use squall_lab::scenario::WorkloadKind;
 use squall_manifest_files::target::Document;
 use squall_network_policy::PodView;
+use squall_workload::object::Object;
 
 use super::assembly::{Model, Upgrade};
 use super::links::{Budget, Service, pod_labels};
-use super::object::Object;
 use super::profile::service_selection::{self, IntrudingJob};
 use super::profile::settings;
 use super::profile::traffic::Entry;

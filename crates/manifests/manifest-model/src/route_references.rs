@@ -11,12 +11,12 @@ use squall_api::core::v1::ServicePort;
 use squall_edge::routes::{Backend, BackendPort, RouteKind, Rule};
 use squall_edge::{Refusal, Settings};
 use squall_manifest_files::target::Document;
+use squall_workload::content::details::Details;
+use squall_workload::content::routes::ReferenceGrant;
+use squall_workload::knowledge::NAMES;
 
 use super::links::{Links, Service};
 use super::manifests::Manifests;
-use super::profile::knowledge::NAMES;
-use super::reading::content::Details;
-use super::reading::routes::ReferenceGrant;
 
 /// The maximum number of unknown Service names to examine.
 const MAX_UNKNOWN_NAMES: usize = 100;

@@ -11,14 +11,14 @@ use squall_api::labels::Selector;
 use squall_api::limits::Limits;
 use squall_api::metav1::v1::LabelSelector;
 use squall_lab::scenario::WorkloadKind;
+use squall_workload::content::workload::{UpdateFields, WorkloadFields};
+use squall_workload::knowledge::NAMES;
+use squall_workload::object::Object;
+use squall_workload::probes::{probe_port, probes};
 
 use super::custom::{Custom, Dialect, Field};
 use super::facts::Facts;
-use super::object::Object;
-use super::probes::{probe_port, probes};
-use super::profile::knowledge::NAMES;
 use super::reading::autoscalers::Autoscaler;
-use super::reading::workload::{UpdateFields, WorkloadFields};
 use super::rollout::{ROLLOUT_HASH_LABEL, Rollout};
 
 /// The threshold for long requests. If the app usually takes this long to respond, all its requests count as long.

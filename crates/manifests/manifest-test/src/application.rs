@@ -3,12 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use squall_application::{Connection, Event, Failure, Neighbors, Plan, Surroundings};
+use squall_application::{Connection, Event, Failure, Gap, Neighbors, Plan, Surroundings, Versions};
 use squall_manifest_model::{Context, Model};
 use squall_objects::ObjectId;
 
 use crate::cause::Cause;
 use crate::check::Check;
+use crate::rule::Rule;
 
 /// The result of the checks `application` and `cold-start` for one target.
 #[derive(Debug, Default)]
@@ -20,13 +21,14 @@ pub struct ApplicationResult {
     pub connections: Vec<Connection>,
     /// Maps each workload to the names of its direct and indirect callers.
     pub callers: BTreeMap<ObjectId, Vec<String>>,
-    /// Why the application was not simulated. It is set only if the simulation could have found a problem.
-    pub untested: Option<String>,
+    /// What was not tested, although the test could have found a problem in it.
+    pub gaps: Vec<Gap>,
 }
 
 /// A failure, and whether the old version or the change under test causes it.
 #[derive(Debug)]
 pub struct TracedFailure {
+    pub rule: Rule,
     pub failure: Failure,
     pub origin: Origin,
     /// Whether the failure is evident from the manifests alone, without a simulation.
@@ -68,5 +70,6 @@ pub fn events(checks: &[Check]) -> Vec<Event> {
 #[must_use]
 pub fn describe(model: &Model, context: &Context) -> Vec<String> {
     let surroundings = Surroundings { context, neighbors: &Neighbors::default(), events: &[] };
-    Plan::new(model, old_version(model), surroundings).map_or_else(|limit| vec![limit], |plan| plan.describe())
+    Versions::read(model, old_version(model), surroundings)
+        .map_or_else(|limit| vec![limit], |it| Plan::new(&it, &[]).describe())
 }

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use squall_application::Site;
 use squall_application::cause::Part;
 use squall_manifest_files::boundary::Boundary;
 use squall_manifest_files::inline_yaml::to_inline_yaml;
 use squall_manifest_files::target::{Document, Location};
 use squall_manifest_model::Model;
 use squall_objects::pointer::field_path;
+use squall_workload::site::Site;
 
 /// The longest value that a description shows.
 const MAX_VALUE_LEN: usize = 80;

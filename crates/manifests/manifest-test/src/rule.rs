@@ -119,6 +119,8 @@ pub enum Property {
     Reports(squall_application::Outcome),
     /// If one of the named rules has a finding for the same object, this rule's finding is merged into that finding.
     ExplainedBy(&'static [&'static str]),
+    /// Earlier releases reported the problem under the named rule, which still ignores it in `squall.yaml`.
+    Formerly(&'static str),
     /// In version 1 of the baseline format, the rule's findings are listed as `never works`.
     NeverWorksInFormat1,
 }

@@ -8,7 +8,6 @@ use squall_api::{Kind, Object};
 use squall_client::{Client, Error, LogsRequest, Reason, ResourceRef};
 
 use crate::masking::{folded, masked};
-use crate::profile::Profiler;
 use crate::remedy::Target;
 use crate::snapshot::{Log, Query, Response, ServedKind, Snapshot, Unread};
 use crate::text::printable;
@@ -30,13 +29,11 @@ pub struct Clients<'a> {
     pub secret_names: Option<&'a Client>,
     /// Whether the logs of containers are read.
     pub reads_logs: bool,
-    /// Infers from a container's settings what its program does. If `None`, the settings are not examined.
-    pub profiler: Option<Profiler>,
 }
 
 impl<'a> From<&'a Client> for Clients<'a> {
     fn from(objects: &'a Client) -> Self {
-        Self { objects, secret_names: None, reads_logs: true, profiler: None }
+        Self { objects, secret_names: None, reads_logs: true }
     }
 }
 
@@ -44,7 +41,6 @@ impl Clients<'_> {
     /// Runs `analyze`, and fetches the objects that it looked up but the snapshot lacked. Repeats this until nothing is
     /// left to fetch. No query is sent twice.
     pub(crate) async fn run<T>(self, snapshot: &mut Snapshot, analyze: impl Fn(&Snapshot) -> T) -> Result<T, Error> {
-        snapshot.profiler = self.profiler;
         loop {
             let result = analyze(snapshot);
             let queries = std::mem::take(&mut *snapshot.unanswered());

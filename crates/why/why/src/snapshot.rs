@@ -15,7 +15,6 @@ use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, Object};
 use squall_collections::Order;
 
-use crate::profile::Profiler;
 use crate::remedy::Target;
 
 /// The responses to the reads of a diagnosis.
@@ -23,7 +22,6 @@ use crate::remedy::Target;
 pub struct Snapshot {
     /// The time that the ages of objects are measured against.
     pub(crate) now: Timestamp,
-    pub(crate) profiler: Option<Profiler>,
     /// The object that the user asked about.
     named: Option<Target>,
     responses: BTreeMap<Query, Response>,

@@ -11,16 +11,20 @@ use squall_edge::routes::BackendPort;
 use squall_manifest_model::{is_operational_port, items, text};
 use squall_objects::ObjectId;
 use squall_objects::hosts::Hosts;
+use squall_workload::fact::Premise;
+use squall_workload::program::Address;
+use squall_workload::release::App;
+use squall_workload::site::Site;
 
-use crate::failure::{Failure, Outcome, Site, Weight};
-use crate::plan::{Address, Entry, Service};
-use crate::profile::apps::{App, Release};
-use crate::profile::callbacks;
+use super::callbacks;
+use super::rendered::Rendered;
+use crate::failure::{Failure, Outcome};
+use crate::plan::{Entry, Service};
 
 /// The maximum number of different requests that the test's own client sends.
-const MAX_ENTRIES: usize = 1_000;
+pub const MAX_ENTRIES: usize = 1_000;
 
-pub fn services(release: &Release<'_>, old: Option<&Release<'_>>) -> BTreeMap<String, Service> {
+pub fn services(release: &Rendered<'_>, old: Option<&Rendered<'_>>) -> BTreeMap<String, Service> {
     let services = release.objects.iter().filter_map(|(id, object)| {
         let spec = object.content.service()?;
         let numbers = |is_tcp: bool| {
@@ -47,8 +51,8 @@ pub fn services(release: &Release<'_>, old: Option<&Release<'_>>) -> BTreeMap<St
 
 /// Computes [`Service::node_local`] from the manifests. The test cluster ignores the placement of pods, so it cannot
 /// show the effect of `internalTrafficPolicy: Local`.
-fn node_local(id: &ObjectId, release: &Release<'_>, old: Option<&Release<'_>>) -> Option<Weight> {
-    let lone_server = |release: &Release<'_>| {
+fn node_local(id: &ObjectId, release: &Rendered<'_>, old: Option<&Rendered<'_>>) -> Option<Premise> {
+    let lone_server = |release: &Rendered<'_>| {
         let spec = release.objects.get(id)?.content.service()?;
         let is_local = spec.internal_traffic_policy.as_deref() == Some("Local") && spec.cluster_ip != "None";
         let is_lone = is_local && selected(id, release).all(|app| !app.id.is("DaemonSet"));
@@ -62,8 +66,8 @@ fn node_local(id: &ObjectId, release: &Release<'_>, old: Option<&Release<'_>>) -
     };
     // If the old version already works with `Local` and without a DaemonSet, the cluster probably has only one node.
     Some(match old.and_then(lone_server).is_some() || release.apps.iter().any(is_placed_alike) {
-        true => Weight::only_if("the caller can run on a node without such a pod"),
-        false => Weight::IfNew,
+        true => Premise::only_if("the caller can run on a node without such a pod"),
+        false => Premise::presumed(),
     })
 }
 
@@ -74,8 +78,8 @@ fn placement(app: &App<'_>) -> (String, Labels) {
 
 /// Returns the requests to send. Adds a failure to `failures` for each Istio route to an undefined subset.
 pub fn list(
-    release: &Release<'_>,
-    old: Option<&Release<'_>>,
+    release: &Rendered<'_>,
+    old: Option<&Rendered<'_>>,
     hosts: &Hosts,
     failures: &mut Vec<Failure>,
 ) -> Vec<Entry> {
@@ -85,8 +89,9 @@ pub fn list(
         let is_meant =
             selected(id, release).next().is_some() || earlier.any(|it| release.apps.iter().any(|app| app.id == it.id));
         for (index, port) in spec.ports.iter().enumerate().filter(|(_, port)| is_meant && port.protocol == "TCP") {
-            let unwatched =
-                selected(id, release).find_map(|app| unwatched(app, port)).filter(|_| spec.cluster_ip != "None");
+            let unwatched = selected(id, release)
+                .find_map(|app| unwatched(app, port, release))
+                .filter(|_| spec.cluster_ip != "None");
             let site = Site::new(id, format!("/spec/ports/{index}"));
             entries.push(Entry { unwatched, ..entry(site, &id.name, port.port.try_into().ok()) });
         }
@@ -136,13 +141,14 @@ fn entry(site: Site, host: &str, port: Option<u16>) -> Entry {
     Entry { site, address: Address::new(host, port), subset: Labels::new(), unwatched: None }
 }
 
-fn selected<'a>(service: &'a ObjectId, release: &'a Release<'a>) -> impl Iterator<Item = &'a App<'a>> {
+fn selected<'a>(service: &'a ObjectId, release: &'a Rendered<'a>) -> impl Iterator<Item = &'a App<'a>> {
     release.apps.iter().filter(|app| app.id.namespace == service.namespace && app.services.contains_key(&*service.name))
 }
 
 /// Returns the container that serves a Service port, unless the `rollout` check already tests that container.
-fn unwatched(app: &App<'_>, port: &ServicePort) -> Option<(String, Site)> {
-    let workload = app.workload.filter(|workload| workload.entry.is_some() && !is_operational_port(&port.name))?;
+fn unwatched(app: &App<'_>, port: &ServicePort, release: &Rendered<'_>) -> Option<(String, Site)> {
+    let workload =
+        release.workload(app).filter(|workload| workload.entry.is_some() && !is_operational_port(&port.name))?;
     let owner = workload.owner_of_port(workload.resolve_port(&port.target_port)?)?;
     let member = app.members.iter().find(|member| member.container.name == owner.name && !member.is_init)?;
     let is_watched = workload.chain.path.iter().any(|hop| hop.name == owner.name) || is_operational_port(&owner.name);
@@ -161,7 +167,7 @@ fn istio_destinations<'a>(id: &'a ObjectId, json: &'a Value) -> impl Iterator<It
     })
 }
 
-fn istio_entry(site: Site, destination: &Value, release: &Release<'_>, hosts: &Hosts) -> Result<Entry, Box<Failure>> {
+fn istio_entry(site: Site, destination: &Value, release: &Rendered<'_>, hosts: &Hosts) -> Result<Entry, Box<Failure>> {
     let (host, subset) = (text(destination, "/host"), text(destination, "/subset"));
     let entry = entry(site.clone(), host, destination["port"]["number"].as_u64().and_then(|port| port.try_into().ok()));
     let Some(service) = hosts.find(host, &site.object.namespace).filter(|_| !subset.is_empty()) else {
@@ -172,14 +178,17 @@ fn istio_entry(site: Site, destination: &Value, release: &Release<'_>, hosts: &H
     let mut rules = rules
         .filter(|it| hosts.find(it.text("/spec/host"), it.namespace_or(&target.namespace)).as_ref() == Some(&service))
         .peekable();
-    let weight =
-        if rules.peek().is_some() { Weight::IfNew } else { Weight::only_if("no DestinationRule elsewhere defines it") };
+    let premise = if rules.peek().is_some() {
+        Premise::presumed()
+    } else {
+        Premise::only_if("no DestinationRule elsewhere defines it")
+    };
     let Some(found) = rules.flat_map(|rule| items(&rule.json, "/spec/subsets")).find(|it| it["name"] == subset) else {
         let message = format!("requests to {host} fail, because no DestinationRule defines the subset {subset}");
         let hint = "Define the subset in a DestinationRule, and deploy that before the route.";
         let failure =
             Failure::new(Outcome::RequestsSucceed, site.join("/subset"), format!("subset {subset}"), message, hint);
-        return Err(Failure { weight, unreachable: Some(host.to_owned()), ..failure }.into());
+        return Err(Failure { premise, unreachable: Some(host.to_owned()), ..failure }.into());
     };
     let labels = found["labels"].as_object().into_iter().flatten();
     Ok(Entry { subset: labels.map(|(key, value)| (key.clone(), text(value, "").to_owned())).collect_map(), ..entry })

@@ -7,20 +7,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
-use squall_objects::hosts::{Hosts, is_misspelling};
-
 use squall_manifest_files::target::Target;
 use squall_manifest_model::{Details, items, text};
+use squall_objects::hosts::{Hosts, is_misspelling};
 use squall_objects::{ObjectId, Usage, pod_references};
+use squall_workload::program::data::claim_templates;
+use squall_workload::release::App;
+use squall_workload::site::Site;
 
-use super::demands;
+use super::callbacks;
 use super::objects::{claim_spec, placeholders, provided, unlimited_role};
 use super::pods::inline_claim;
-use crate::failure::{Failure, Site};
+use super::rendered::Rendered;
+use crate::failure::Failure;
 use crate::plan::{Manifest, digest};
-use crate::profile::apps::{App, Release};
-use crate::profile::callbacks;
-use crate::profile::data::claim_templates;
 
 /// The roles that every cluster has.
 const DEFAULT_ROLES: [&str; 4] = ["admin", "cluster-admin", "edit", "view"];
@@ -66,7 +66,7 @@ impl Neighbors {
     }
 
     /// Returns whether another target has a network policy that may apply to the pods of `release`.
-    pub(super) fn have_policies_for(&self, release: &Release<'_>) -> bool {
+    pub(crate) fn have_policies_for(&self, release: &Rendered<'_>) -> bool {
         let namespaces = BTreeSet::from_iter(release.apps.iter().map(|app| &app.id.namespace));
         let may_apply = |id: &ObjectId| !id.is("NetworkPolicy") || namespaces.contains(&id.namespace);
         !release.policies.is_empty()
@@ -75,7 +75,7 @@ impl Neighbors {
 
     /// Returns the objects of the other targets. Skips any target that shares a workload with `release`. Such a target
     /// is an alternative to `release`, for example another overlay.
-    fn beside<'a>(&'a self, release: &'a Release<'_>) -> BTreeSet<&'a ObjectId> {
+    fn beside<'a>(&'a self, release: &'a Rendered<'_>) -> BTreeSet<&'a ObjectId> {
         let copies = release.apps.iter().filter_map(|app| self.0.get(&app.id)).flatten();
         let own: BTreeSet<&String> = copies.chain([&release.model.target.name]).collect();
         self.0.iter().filter(|(_, targets)| targets.iter().any(|name| !own.contains(name))).map(|(id, _)| id).collect()
@@ -83,7 +83,7 @@ impl Neighbors {
 }
 
 /// Collects the Services and namespaces that a host name in either version may refer to.
-pub fn hosts(new: &Release<'_>, old: Option<&Release<'_>>, neighbors: &Neighbors) -> Hosts {
+pub fn hosts(new: &Rendered<'_>, old: Option<&Rendered<'_>>, neighbors: &Neighbors) -> Hosts {
     let mut hosts = Hosts::default();
     let key = |id: &ObjectId| format!("{}.{}", id.name, id.namespace);
     for release in old.into_iter().chain([new]) {
@@ -116,15 +116,15 @@ pub fn hosts(new: &Release<'_>, old: Option<&Release<'_>>, neighbors: &Neighbors
 
 /// Returns the objects that the cluster is assumed to have, and the requirements that are new.
 pub fn provide(
-    release: &Release<'_>,
-    old: Option<&Release<'_>>,
+    release: &Rendered<'_>,
+    old: Option<&Rendered<'_>>,
     neighbors: &Neighbors,
 ) -> (Vec<Manifest>, Vec<Failure>) {
     let (now, before) = (references(release), old.map(references).unwrap_or_default());
     let relied_on: BTreeSet<_> = before.iter().flat_map(|it| [(&it.object, None), (&it.object, it.key)]).collect();
     let others = neighbors.beside(release);
     let mut keys: BTreeMap<&ObjectId, BTreeSet<&str>> = BTreeMap::new();
-    let mut requirements = old.map(|old| demands::new(release, old)).unwrap_or_default();
+    let mut requirements = Vec::new();
     for reference @ Reference { object, key, site } in &now {
         match (release.objects.get(object).map(|it| &it.content.details), old) {
             // A controller probably fills an empty ConfigMap or Secret. Provide the keys that the pods use.
@@ -166,7 +166,7 @@ pub fn provide(
 
 /// Returns a binding that gives all permissions to a ServiceAccount from outside the manifests, whose real roles are
 /// unknown. Returns `None` if the manifests already have a binding for the account.
-fn outside_binding(account: &ObjectId, release: &Release<'_>) -> Option<Manifest> {
+fn outside_binding(account: &ObjectId, release: &Rendered<'_>) -> Option<Manifest> {
     let mut subjects = release.objects.values().flat_map(|binding| items(&binding.json, "/subjects"));
     subjects.all(|subject| subject["name"] != *account.name).then(|| {
         let role = json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "cluster-admin"});
@@ -178,7 +178,7 @@ fn outside_binding(account: &ObjectId, release: &Release<'_>) -> Option<Manifest
     })
 }
 
-fn references<'a>(release: &Release<'a>) -> Vec<Reference<'a>> {
+fn references<'a>(release: &Rendered<'a>) -> Vec<Reference<'a>> {
     let mut all = Vec::new();
     for app in release.apps.iter().filter(|app| app.replicas > 0) {
         let templates: Vec<&str> = claim_templates(app).collect();
@@ -213,7 +213,7 @@ fn references<'a>(release: &Release<'a>) -> Vec<Reference<'a>> {
 }
 
 /// Returns whether a controller, an operator or a Job may create an object.
-fn is_generated(id: &ObjectId, release: &Release<'_>) -> bool {
+fn is_generated(id: &ObjectId, release: &Rendered<'_>) -> bool {
     let model = release.model;
     let by_operator = model.custom.iter().any(|index| match &model.content(*index).details {
         Details::SecretGenerator(names) => id.is("Secret") && names.contains(&id.name),
@@ -237,7 +237,7 @@ fn is_generated(id: &ObjectId, release: &Release<'_>) -> bool {
 /// - The object to which the same field referred in the old version.
 /// - An object with the same name in another namespace.
 /// - An object whose name differs only by a typo.
-fn is_wrong(reference: &Reference<'_>, [before, now]: [&[Reference<'_>]; 2], release: &Release<'_>) -> bool {
+fn is_wrong(reference: &Reference<'_>, [before, now]: [&[Reference<'_>]; 2], release: &Rendered<'_>) -> bool {
     let Reference { object, site, key } = reference;
     let has_key = |id: &ObjectId| {
         release.objects.get(id).is_some_and(|it| key.is_none_or(|key| it.content.data().contains_key(key)))

@@ -4,18 +4,22 @@
 //! - `objects` and `pods` adapt the manifests to the test cluster.
 //! - `environment` provides the objects that the manifests refer to but do not define. If only the new version needs
 //!   such an object, `environment` reports it.
-//! - `demands` reports new requirements for nodes, classes (such as a StorageClass), gateways and images.
+//! - `rendered` builds the workload model of each version, and `membership` finds its quorums.
 //! - `entries` lists the requests to Services and routes, and `permissions` lists what a ServiceAccount may do.
-//! - `autoscalers` checks that each metric can be computed.
+//! - `callbacks` finds the calls of the apiserver, and `cilium` translates the policies of Cilium.
 
-mod autoscalers;
-mod demands;
+pub mod callbacks;
+pub mod cilium;
 mod entries;
 mod environment;
+mod membership;
 mod objects;
 mod permissions;
 mod pods;
+mod rendered;
 mod versions;
 
 pub use environment::Neighbors;
-pub use versions::Surroundings;
+pub use objects::policy_premise;
+pub use rendered::Rendered;
+pub use versions::{MAX_ROUTE_RULES, Surroundings, Versions};

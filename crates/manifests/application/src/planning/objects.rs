@@ -5,11 +5,11 @@ use squall_collections::CollectMap;
 use squall_manifest_files::deploy_order::{Operation, Stage};
 use squall_manifest_model::{Model, Object, ROLLOUT_HASH_LABEL, items, text};
 use squall_objects::ObjectId;
+use squall_workload::fact::Premise;
 
-use crate::failure::Weight;
+use super::cilium;
+use super::rendered::Rendered;
 use crate::plan::{Manifest, PLACEHOLDER, Removal, STORAGE_CLASS, Step};
-use crate::profile::apps::Release;
-use crate::profile::cilium;
 
 /// The label that keeps simulated Services from selecting the pods of Jobs. Another check reports a Service that
 /// selects a Job.
@@ -17,10 +17,10 @@ pub const SERVER_LABEL: &str = "squall.test/server";
 /// The deploy step that runs before all others.
 const FIRST_STEP: Step = (0, i64::MIN);
 /// Scripts can read ConfigMap values of up to this many bytes.
-const MAX_VALUE_LEN: usize = 32 << 10;
+pub const MAX_VALUE_LEN: usize = 32 << 10;
 
 /// Returns the objects that can affect a container, adapted to the test cluster.
-pub fn adapt(release: &Release<'_>) -> Vec<Manifest> {
+pub fn adapt(release: &Rendered<'_>) -> Vec<Manifest> {
     let model = release.model;
     let generated =
         model.services.iter().map(|it| &it.object).filter(|it| model.document(it.document).kind() != "Service");
@@ -118,7 +118,7 @@ pub fn unlimited_role() -> Value {
 
 /// Returns how certain it is that the user's cluster blocks the same connections as the simulation does. The simulation
 /// lacks the user's IP addresses, the labels of namespaces outside the manifests, and most policies of network plugins.
-pub fn policy_weight(release: &Release<'_>) -> Weight {
+pub fn policy_premise(release: &Rendered<'_>) -> Premise {
     let model = release.model;
     let policies = model.objects_of("NetworkPolicy").map(|policy| &policy.json);
     let rules = policies.flat_map(|policy| items(policy, "/spec/ingress").chain(items(policy, "/spec/egress")));
@@ -131,8 +131,8 @@ pub fn policy_weight(release: &Release<'_>) -> Weight {
     };
     let has_plugin_policy = model.custom.iter().any(|index| model.document(*index).kind().ends_with("NetworkPolicy"));
     match has_plugin_policy || rules.flat_map(|rule| items(rule, "/from").chain(items(rule, "/to"))).any(is_unknown) {
-        true => Weight::only_if("no address range, namespace label or policy of your network plugin allows it"),
-        false => Weight::IfNew,
+        true => Premise::only_if("no address range, namespace label or policy of your network plugin allows it"),
+        false => Premise::presumed(),
     }
 }
 

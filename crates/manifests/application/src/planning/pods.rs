@@ -10,19 +10,21 @@ use squall_api::core::v1::{Probe, VolumeSource};
 use squall_manifest_model::{HOSTNAME_LABEL, Strategy};
 use squall_objects::ObjectId;
 use squall_objects::hosts::Hosts;
+use squall_workload::fact::Premise;
+use squall_workload::program;
+use squall_workload::program::{Handler, Lifetime, Program, data};
+use squall_workload::release::{App, ComponentKind, View};
 
+use super::membership::membership;
 use super::objects::{SERVER_LABEL, claim_spec, deployed, named, pick};
 use super::permissions;
-use crate::failure::Weight;
-use crate::plan::{COMPONENT_LABEL, Component, ComponentKind, Handler, Lifetime, NODES, Program, digest, image};
-use crate::profile::apps::{App, Release, View};
-use crate::profile::work::{self, MAX_MEMBERS};
-use crate::profile::{data, program};
+use super::rendered::Rendered;
+use crate::plan::{COMPONENT_LABEL, Component, MAX_MEMBERS, NODES, digest, image};
 
 /// The maximum number of replicas for a workload whose pods are interchangeable.
 const MAX_REPLICAS: usize = 2;
 /// The longest initial delay of a probe, in seconds. It also limits the grace period of a pod without a
-/// [`Task`](crate::plan::Task) (long work, such as a job from a queue).
+/// [`Task`](squall_workload::program::Task) (long work, such as a job from a queue).
 const MAX_DELAY_SECONDS: i32 = 60;
 /// The longest grace period of a pod with tasks, in seconds. It exceeds the longest task.
 const MAX_GRACE_SECONDS: i64 = 31 * 60;
@@ -35,10 +37,12 @@ const LOOP_TIME: Duration = Duration::from_secs(330);
 /// The name of the `emptyDir` that imitates the `VOLUME` instruction of an image.
 const IMAGE_VOLUME: &str = "squall-image-volume";
 
-pub fn component(app: &App<'_>, release: &Release<'_>, old: Option<&Release<'_>>, hosts: &Hosts) -> Component {
+pub fn component(app: &App<'_>, release: &Rendered<'_>, old: Option<&Rendered<'_>>, hosts: &Hosts) -> Component {
     let before = old.and_then(|old| Some((old, old.predecessor(app, release)?)));
-    let programs = Vec::from_iter(release.views(app, old).map(|(new, old)| program::infer(new, old, hosts)));
-    let membership = work::membership(app, before.map(|(_, old)| old));
+    let programs = Vec::from_iter(
+        release.views(app, old.map(|old| &old.release)).map(|(new, old)| program::infer(new, old, hosts)),
+    );
+    let membership = membership(app, before.map(|(_, old)| old));
     let (kind, pods) = match app.object.kind_name() {
         _ if app.kind != ComponentKind::Workload => ("Job", 1),
         "DaemonSet" => ("DaemonSet", NODES),
@@ -51,17 +55,20 @@ pub fn component(app: &App<'_>, release: &Release<'_>, old: Option<&Release<'_>>
     let calls = programs.iter().filter(|program| program.lifetime == Lifetime::Server).flat_map(|it| &it.calls);
     let callees = calls.flat_map(|call| release.behind(&call.address.host, &app.id.namespace, hosts));
     let permissions = before.into_iter().flat_map(|(old, app)| permissions::needed(app, old, release));
-    let doubt = if is_proven { Weight::Certain } else { Weight::only_if("the new image still uses the permission") };
+    let doubt =
+        if is_proven { Premise::certain() } else { Premise::only_if("the new image still uses the permission") };
+    let has_moved = |old: &&App<'_>| old.id.name == app.id.name && release.apps.iter().all(|it| it.id != old.id);
     let mut component = Component {
         manifest: deployed(release.model, app.object.document, app.id.clone(), Value::Null),
         kind: app.kind,
+        old_id: before.map(|(_, old)| old).or_else(|| old?.apps.iter().find(has_moved)).unwrap_or(app).id.clone(),
         label: digest(&app.id),
         revision: digest(&(&app.id, json!(app.template).to_string(), behavior)),
         pods,
         site: app.site.clone(),
         resolver: app.resolver(),
         account: release.token_account(app).map(str::to_owned),
-        permissions: permissions.map(|(permission, weight)| (permission, weight.and(&doubt))).collect(),
+        permissions: permissions.map(|(permission, premise)| (permission, premise.and(&doubt))).collect(),
         patience: patience(app, &programs),
         budget: membership.as_ref().and_then(|_| budget(app, release)),
         is_cleaned_up: !release.model.target.tool.leaves_in_place(release.model.document(app.object.document)),
@@ -69,7 +76,7 @@ pub fn component(app: &App<'_>, release: &Release<'_>, old: Option<&Release<'_>>
         programs,
         membership,
     };
-    let mut spec = controller_spec(app, kind, &component);
+    let mut spec = controller_spec(app, release, kind, &component);
     spec["template"] = template(app, release, &component);
     let name = if app.kind == ComponentKind::CronJob { format!("{}-1", app.id.name) } else { app.id.name.clone() };
     let fields = json!({"metadata": {"labels": app.object.content.metadata.labels}, "spec": spec});
@@ -87,10 +94,10 @@ pub fn inline_claim(source: &VolumeSource) -> Option<String> {
     (source.persistent_volume_claim.is_none() && data::is_lasting(source)).then(|| digest(&location))
 }
 
-fn controller_spec(app: &App<'_>, kind: &str, component: &Component) -> Value {
+fn controller_spec(app: &App<'_>, release: &Rendered<'_>, kind: &str, component: &Component) -> Value {
     let original = app.object.json.pointer("/spec/jobTemplate/spec").unwrap_or(&app.object.json["spec"]);
     if kind == "Job" {
-        let deadline = app.facts.longest_task.map_or("", |_| "activeDeadlineSeconds");
+        let deadline = app.traits.longest_task.map_or("", |_| "activeDeadlineSeconds");
         let policy = if original["backoffLimitPerIndex"].is_null() { "podFailurePolicy" } else { "" };
         return pick(original, &["backoffLimit", policy, deadline]);
     }
@@ -104,7 +111,7 @@ fn controller_spec(app: &App<'_>, kind: &str, component: &Component) -> Value {
         let claims = data::claim_templates(app).map(|name| json!({"metadata": {"name": name}, "spec": claim_spec()}));
         spec["volumeClaimTemplates"] = claims.collect();
     }
-    if let Some(workload) = app.workload.filter(|_| component.membership.is_some()) {
+    if let Some(workload) = release.workload(app).filter(|_| component.membership.is_some()) {
         // With `OnDelete` or a partition, a user or an operator replaces the pods, and is assumed to pause after each
         // one. `minReadySeconds` imitates that pause.
         let seconds =
@@ -114,7 +121,7 @@ fn controller_spec(app: &App<'_>, kind: &str, component: &Component) -> Value {
     spec
 }
 
-fn template(app: &App<'_>, release: &Release<'_>, component: &Component) -> Value {
+fn template(app: &App<'_>, release: &Rendered<'_>, component: &Component) -> Value {
     let mut labels = app.template.metadata.labels.clone();
     labels.retain(|key, _| !key.ends_with("controller-uid") && !key.ends_with("job-name"));
     labels.insert(COMPONENT_LABEL.to_owned(), component.label.clone());
@@ -133,7 +140,8 @@ fn template(app: &App<'_>, release: &Release<'_>, component: &Component) -> Valu
             "whenUnsatisfiable": "ScheduleAnyway", "labelSelector": selector}]);
     }
     let views = || app.members.iter().map(|member| View { release, app, member });
-    let of_images = views().find_map(data::hiding_volume).map(|_| json!({"name": IMAGE_VOLUME, "emptyDir": {}}));
+    let of_images =
+        views().flat_map(data::hiding_volumes).next().map(|_| json!({"name": IMAGE_VOLUME, "emptyDir": {}}));
     spec["volumes"] = pod.volumes.iter().map(|it| volume(&it.name, &it.volume_source)).chain(of_images).collect();
     for (field, is_init) in [("containers", false), ("initContainers", true)] {
         let own = views().zip(&component.programs).filter(|(view, _)| view.member.is_init == is_init);
@@ -163,7 +171,7 @@ fn container(view: View<'_>, program: &Program, component: &Component) -> Value 
     json["securityContext"] = pick(&json!(original.security_context), &["readOnlyRootFilesystem"]);
     let mounts = original.volume_mounts.iter();
     let mounts = mounts.map(|it| pick(&json!(it), &["name", "mountPath", "subPath", "subPathExpr", "readOnly"]));
-    let of_image = data::hiding_volume(view).map(|path| json!({"name": IMAGE_VOLUME, "mountPath": path}));
+    let of_image = data::hiding_volumes(view).map(|path| json!({"name": IMAGE_VOLUME, "mountPath": path}));
     json["volumeMounts"] = mounts.chain(of_image).collect();
     // Leave out the liveness probe. The simulation runs it directly, to avoid waiting for the kubelet's restarts.
     for (name, probe) in [("startupProbe", &original.startup_probe), ("readinessProbe", &original.readiness_probe)] {
@@ -195,10 +203,7 @@ fn patience(app: &App<'_>, programs: &[Program]) -> Duration {
     let probes =
         app.members.iter().flat_map(|it| it.container.startup_probe.iter().chain(&it.container.readiness_probe));
     let probing = Duration::from_secs(probes.flat_map(|probe| delays(probe)).sum::<i32>().unsigned_abs().into());
-    let has_counted_loop = app
-        .members
-        .iter()
-        .any(|it| ["seq ", "$((", "..", "timeout"].iter().any(|mark| it.command_line().contains(mark)));
+    let has_counted_loop = app.members.iter().any(|it| it.script.may_give_up);
     let working = programs.iter().flat_map(|it| &it.task).filter(|_| app.kind != ComponentKind::Workload);
     programs
         .iter()
@@ -209,6 +214,6 @@ fn patience(app: &App<'_>, programs: &[Program]) -> Duration {
 }
 
 /// Returns how many pods may be evicted at once, according to the workload's PodDisruptionBudget.
-fn budget(app: &App<'_>, release: &Release<'_>) -> Option<i32> {
-    Some(release.model.budgets[*app.workload?.budgets.first()?].allowed_evictions())
+fn budget(app: &App<'_>, release: &Rendered<'_>) -> Option<i32> {
+    Some(release.model.budgets[*release.workload(app)?.budgets.first()?].allowed_evictions())
 }

@@ -6,18 +6,23 @@ use squall_manifest_files::deploy_tool::Settings;
 use squall_manifest_model::{Context, Model};
 use squall_objects::ObjectId;
 use squall_objects::hosts::Hosts;
+use squall_workload::program::Program;
+use squall_workload::release::View;
+use squall_workload::signs::Sign;
 
 use super::environment::{self, Neighbors};
-use super::{autoscalers, entries, objects, pods};
-use crate::failure::{Event, Failure, Weight};
-use crate::plan::{Component, Entry, Plan, Program, Version};
-use crate::profile::apps::{Release, with_pods};
-use crate::profile::concerns;
+use super::permissions::MAX_PERMISSIONS;
+use super::rendered::{Rendered, with_pods};
+use super::{entries, objects, pods};
+use crate::failure::{Event, Failure, Gap, Outcome};
+use crate::plan::{Component, Entry, Plan, Version};
 
 /// The maximum number of workloads and Jobs that are simulated together.
 const MAX_COMPONENTS: usize = 100;
 /// The maximum number of containers in one pod.
 const MAX_CONTAINERS: usize = 32;
+/// The maximum number of rules of routes that are compared in one version.
+pub const MAX_ROUTE_RULES: usize = 500;
 
 /// What a plan depends on besides the manifests.
 #[derive(Clone, Copy)]
@@ -28,12 +33,20 @@ pub struct Surroundings<'a> {
     pub events: &'a [Event],
 }
 
-impl Plan {
-    /// Plans an upgrade from `old` to `new`, or an installation of `new` if there is no old version.
+/// The version under test, and the one that it replaces.
+pub struct Versions<'a> {
+    pub(crate) new: Rendered<'a>,
+    pub(crate) old: Option<Rendered<'a>>,
+    pub(crate) hosts: Hosts,
+    pub(crate) neighbors: &'a Neighbors,
+}
+
+impl<'a> Versions<'a> {
+    /// Builds the workload models of both versions.
     ///
     /// # Errors
     /// If a version is too large. The message names the limit.
-    pub fn new(new: &Model, old: Option<&Model>, surroundings: Surroundings<'_>) -> Result<Self, String> {
+    pub fn read(new: &'a Model, old: Option<&'a Model>, surroundings: Surroundings<'a>) -> Result<Self, String> {
         for model in old.into_iter().chain([new]) {
             if with_pods(model).count() > MAX_COMPONENTS {
                 return Err(format!("it has more than {MAX_COMPONENTS} workloads and Jobs, which is Squall's limit"));
@@ -42,16 +55,76 @@ impl Plan {
                 return Err(format!("a pod has more than {MAX_CONTAINERS} containers, which is Squall's limit"));
             }
         }
-        let Surroundings { context, neighbors, events } = surroundings;
-        let (new, old) = (Release::read(new, context), old.map(|old| Release::read(old, context)));
+        let Surroundings { context, neighbors, .. } = surroundings;
+        let (new, old) = (Rendered::read(new, context), old.map(|old| Rendered::read(old, context)));
         let hosts = environment::hosts(&new, old.as_ref(), neighbors);
-        Ok(Self {
-            old: old.as_ref().map(|old| version(old, None, &hosts, neighbors)),
-            new: version(&new, old.as_ref(), &hosts, neighbors),
-            hosts,
+        Ok(Self { new, old, hosts, neighbors })
+    }
+
+    /// Returns each container that runs in the new version, with its old version.
+    pub fn containers(&self) -> impl Iterator<Item = (View<'_>, Option<View<'_>>)> {
+        self.new.apps.iter().filter(|app| app.replicas > 0).flat_map(|app| self.new.views(app, self.old.as_deref()))
+    }
+
+    /// Looks for a sign in the main container of each app.
+    pub(crate) fn of_main_containers(
+        &self,
+        outcome: Outcome,
+        find: impl Fn(View<'_>, Option<View<'_>>) -> Option<Sign>,
+    ) -> Vec<Failure> {
+        let containers = self.containers().filter(|(new, _)| new.member.is_main);
+        containers.filter_map(|(new, old)| Some(Failure::of_sign(outcome, find(new, old)?))).collect()
+    }
+
+    /// Returns what `plan` leaves out because it exceeds a limit.
+    #[must_use]
+    pub fn gaps(&self, plan: &Plan) -> Vec<Gap> {
+        let mut gaps = Vec::new();
+        for (app, component) in self.new.apps.iter().zip(&plan.new.components).filter(|(_, it)| it.pods > 0) {
+            for (member, program) in app.members.iter().zip(&component.programs) {
+                let has_long_script = member.script.longest_file > objects::MAX_VALUE_LEN;
+                let script =
+                    has_long_script.then(|| format!("a script is longer than {} bytes", objects::MAX_VALUE_LEN));
+                let what = format!("some settings of container {} of {}", program.name, app.id);
+                gaps.extend(
+                    program
+                        .unread
+                        .iter()
+                        .cloned()
+                        .chain(script)
+                        .take(1)
+                        .map(|reason| Gap { what: what.clone(), reason }),
+                );
+            }
+            gaps.extend(Gap::at_limit(
+                &format!("permissions of {}", app.id),
+                component.permissions.len(),
+                MAX_PERMISSIONS,
+            ));
+        }
+        let model = self.new.model;
+        let rules = model.accepted().filter_map(|index| model.content(index).route()).map(|it| it.rules.len()).sum();
+        gaps.extend(Gap::at_limit("rules of routes", rules, MAX_ROUTE_RULES));
+        gaps.extend(Gap::at_limit(
+            "ports of Services and backends of routes",
+            plan.new.entries.len(),
+            entries::MAX_ENTRIES,
+        ));
+        gaps
+    }
+}
+
+impl Plan {
+    /// Plans an upgrade, or an installation if there is no old version. `events` follow the deploy.
+    #[must_use]
+    pub fn new(Versions { new, old, hosts, neighbors }: &Versions<'_>, events: &[Event]) -> Self {
+        Self {
+            old: old.as_ref().map(|old| version(old, None, hosts, neighbors)),
+            new: version(new, old.as_ref(), hosts, neighbors),
+            hosts: environment::hosts(new, old.as_ref(), neighbors),
             events: events.to_vec(),
             always_waits: new.model.target.tool.has(Settings::WAIT),
-        })
+        }
     }
 
     /// Returns whether the simulation could find a problem that testing each workload alone would miss.
@@ -95,28 +168,17 @@ impl Plan {
     }
 }
 
-fn version(release: &Release<'_>, old: Option<&Release<'_>>, hosts: &Hosts, neighbors: &Neighbors) -> Version {
+fn version(release: &Rendered<'_>, old: Option<&Rendered<'_>>, hosts: &Hosts, neighbors: &Neighbors) -> Version {
     let services = entries::services(release, old);
     let (mut objects, mut failures) = environment::provide(release, old, neighbors);
     objects.extend(objects::adapt(release));
-    failures.extend(autoscalers::check(release, old));
-    let views = release.apps.iter().filter(|app| app.replicas > 0).flat_map(|app| release.views(app, old));
-    failures.extend(views.flat_map(|(new, old)| concerns::find(new, old, hosts)));
-    failures.extend(old.into_iter().flat_map(|old| concerns::losses::of_objects(release, old)));
-    let policy_weight = objects::policy_weight(release);
-    let isolation_weight = match neighbors.have_policies_for(release) {
-        true => Weight::only_if("no policy of another target allows the connection"),
-        false => policy_weight.clone(),
-    };
-    failures.extend(concerns::isolation::find(release, old, &isolation_weight));
-    failures.extend(concerns::routing::find(release, old));
-    failures.extend(concerns::trust::find(release));
+
     Version {
         objects,
         components: release.apps.iter().map(|app| pods::component(app, release, old, hosts)).collect(),
         entries: entries::list(release, old, hosts, &mut failures),
         services,
-        policy_weight,
+        policy_premise: objects::policy_premise(release),
         failures,
     }
 }

@@ -14,11 +14,12 @@ use squall_api::kinds::is_pod_ready;
 use squall_client::{Cache, Client, DeleteRequest, Encoding, Reason, ResourceRef, WAIT_TIMEOUT, WriteOptions};
 use squall_cluster::{Lifetime, Options, TimingProfile, wait_until_ready};
 use squall_manifest_model::node_name;
+use squall_workload::release::ComponentKind;
 use tokio::time::{Instant, sleep};
 
 use super::process::CLIENT_IMAGE;
 use super::world::{World, reference};
-use crate::plan::{COMPONENT_LABEL, Component, ComponentKind, Membership, NODES, STORAGE_CLASS};
+use crate::plan::{COMPONENT_LABEL, Component, Membership, NODES, STORAGE_CLASS};
 
 /// The pod annotation that changes with each rollout.
 const ROLLOUT_ANNOTATION: &str = "squall.test/rollout";
@@ -176,14 +177,17 @@ impl Cluster {
         self.world.version().of_kind(kind).filter(|component| self.is_settled(component))
     }
 
-    /// Returns whether all workloads have settled.
+    /// Returns whether all workloads have settled, apart from the excluded ones.
     pub fn is_healthy(&self) -> bool {
-        self.world.version().of_kind(ComponentKind::Workload).all(|workload| self.is_settled(workload))
+        self.world
+            .version()
+            .of_kind(ComponentKind::Workload)
+            .all(|it| self.is_settled(it) || self.world.is_excluded(it.id()))
     }
 
     /// Waits until `components` have settled, or make no more progress. Returns those that have not settled.
     pub async fn settle(&self, components: impl IntoIterator<Item = &'static Component>) -> Vec<&'static Component> {
-        let mut open = Vec::from_iter(components);
+        let mut open = Vec::from_iter(components.into_iter().filter(|it| !self.world.is_excluded(it.id())));
         let patience = self.world.version().components.iter().map(|it| it.patience).max().unwrap_or_default();
         let (start, mut changed_at, mut last) = (Instant::now(), Instant::now(), Vec::new());
         while !open.is_empty() && changed_at.elapsed() < patience && start.elapsed() < MAX_WAIT {

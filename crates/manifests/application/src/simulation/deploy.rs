@@ -3,12 +3,14 @@
 
 use std::collections::BTreeSet;
 
+use squall_workload::fact::Premise;
+use squall_workload::release::ComponentKind;
 use tokio::time::sleep;
 
 use super::cluster::{Cluster, PROPAGATION_TIME};
 use super::storage::marker_prefix;
-use crate::failure::{Event, Failure, Weight};
-use crate::plan::{Component, ComponentKind, Manifest, Removal, Step, Version};
+use crate::failure::{Event, Failure};
+use crate::plan::{Component, Manifest, Removal, Step, Version};
 
 /// The deploy step of ordinary objects, which have no hook or sync wave annotation.
 pub const MAIN_STEP: Step = (1, 0);
@@ -62,12 +64,14 @@ impl Cluster {
                 true => self.deadlock(component, failure),
                 false => failure,
             }));
+        world.exclude_if_learning(&failures);
         sleep(PROPAGATION_TIME).await;
         if self.is_healthy() {
             for job in to.of_kind(ComponentKind::CronJob) {
                 self.restart(job).await?;
             }
             failures.extend(self.unsettled(to.of_kind(ComponentKind::CronJob)).await?);
+            world.exclude_if_learning(&failures);
         }
         for job in to.of_kind(ComponentKind::Job).filter(|job| job.is_cleaned_up) {
             self.delete(&job.manifest.json).await?;
@@ -102,15 +106,15 @@ impl Cluster {
     fn deadlock(&self, component: &Component, failure: Failure) -> Failure {
         let is_awaited = self.world.plan.always_waits || component.manifest.upgrade != Some(MAIN_STEP);
         let condition = if is_awaited {
-            Weight::Certain
+            Premise::certain()
         } else {
-            Weight::only_if("Helm runs with `--wait`, as it does under Flux")
+            Premise::only_if("Helm runs with `--wait`, as it does under Flux")
         };
         let hint = "Move what it waits for to the same or an earlier hook or sync wave, or move this to a later one.";
         Failure {
             message: format!("{}; that comes in a later step, so the release hangs", failure.message),
             hint: if failure.key == "migration" { failure.hint } else { hint.to_owned() },
-            weight: failure.weight.and(&condition),
+            premise: failure.premise.and(&condition),
             depends_on: Vec::new(),
             ..failure
         }

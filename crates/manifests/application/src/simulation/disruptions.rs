@@ -8,12 +8,15 @@ use squall_api::core::v1::Pod;
 use squall_api::{Kind, duration};
 use squall_client::{DeleteRequest, ResourceRef};
 use squall_manifest_model::node_name;
+use squall_workload::fact::Premise;
+use squall_workload::release::ComponentKind;
+use squall_workload::site::Site;
 use tokio::time::{sleep, timeout};
 
 use super::cluster::{Cluster, POLL_INTERVAL};
 use super::deploy::MAIN_STEP;
-use crate::failure::{Failure, Outcome, Site, Weight};
-use crate::plan::{COMPONENT_LABEL, Component, ComponentKind, Entry, Membership, NODES};
+use crate::failure::{Failure, Outcome};
+use crate::plan::{COMPONENT_LABEL, Component, Entry, Membership, NODES};
 
 /// How long the drain of a node may take. Another check reports a PodDisruptionBudget that blocks a drain.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(150);
@@ -47,8 +50,8 @@ impl Cluster {
                 "Give this container a readiness probe and a `preStop` hook that sleeps, like the main container.";
             let failure =
                 Failure::new(Outcome::RequestsSucceed, site.clone(), format!("rollout {container}"), message, hint);
-            let weight = Weight::only_if("it stops accepting connections on its stop signal");
-            world.report(Failure { weight, is_temporary: true, ..failure });
+            let premise = Premise::only_if("it stops accepting connections on its stop signal");
+            world.report(Failure { premise, is_temporary: true, ..failure });
         }
         for workload in workloads {
             let killed = world.state.lock().killed_tasks.remove(workload.id());
@@ -68,7 +71,7 @@ impl Cluster {
             let message = format!("a rollout kills the tasks of {killed} of {} tested pods: {reason}", workload.pods);
             let site = workload.site.join("/terminationGracePeriodSeconds");
             world.report(
-                Failure::new(Outcome::WorkFinishes, site, "tasks", message, &hint).weighing(task.weight.clone()),
+                Failure::new(Outcome::WorkFinishes, site, "tasks", message, &hint).resting_on(task.premise.clone()),
             );
         }
         Ok(failures)
@@ -107,8 +110,8 @@ impl Cluster {
             let id = singles[index].id();
             let message = format!("for {} s, because the only pod of {} is replaced", time.as_secs().max(1), id.name);
             let failure =
-                Failure::new(Outcome::RequestsSucceed, Site::new(id, "/spec/replicas"), "only pod", message, "");
-            world.report(failure.weighing(Weight::Note));
+                Failure::new(Outcome::SurvivesDrain, Site::new(id, "/spec/replicas"), "only pod", message, "");
+            world.report(failure);
         }
         for job in self.settle(jobs).await.into_iter().filter(|_| failures.is_empty()) {
             let message = format!("a run of {} fails for good if its node is drained", job.id());
@@ -122,7 +125,7 @@ impl Cluster {
                 message,
                 hint,
             );
-            world.report(failure.weighing(Weight::only_if("the work cannot wait for the next run")));
+            world.report(failure.resting_on(Premise::only_if("the work cannot wait for the next run")));
         }
         Ok(failures)
     }

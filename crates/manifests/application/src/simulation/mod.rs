@@ -7,6 +7,8 @@
 //! - `network` opens a program's connections, `script` runs its commands, `kubectl` sends its requests to the
 //!   apiserver, and `storage` reads and writes its files.
 
+#![expect(clippy::result_large_err, reason = "an obstacle costs far less than the simulated call that meets it")]
+
 mod cluster;
 mod deploy;
 mod disruptions;

@@ -7,11 +7,14 @@ use squall_manifest_model::items;
 use squall_objects::hosts::{ServiceName, has_wrong_domain, is_local, is_misspelling};
 use squall_platform::net::TcpStream;
 use squall_sim_shell::network::{Connection, Lookup, PodNetwork};
+use squall_workload::fact::Premise;
+use squall_workload::program::{Address, Call};
+use squall_workload::release::Resolver;
+use squall_workload::site::Site;
 
 use super::world::{Container, Obstacle, World};
-use crate::failure::{Failure, Outcome, Site, Weight};
-use crate::plan::{Address, Call, Component, PLACEHOLDER, Resolver, Service};
-use crate::profile::work::MAX_MEMBERS;
+use crate::failure::{Failure, Outcome};
+use crate::plan::{Component, MAX_MEMBERS, PLACEHOLDER, Service};
 
 /// A connection that takes longer than this counts as blocked by a NetworkPolicy.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(100);
@@ -52,7 +55,7 @@ impl Container {
     pub async fn failure_of(&self, call: &Call) -> Option<Failure> {
         let (obstacle, id) = (self.call(call).await.err()?, self.component.id());
         let failure = obstacle.into_failure(Outcome::RequestsSucceed, call.site.clone(), &id.name);
-        Some(Failure { subject: id.clone(), ..failure })
+        Some(Failure { subject: id.clone(), container: Some(self.program.name.clone()), ..failure })
     }
 
     /// Calls an address from the container's configuration.
@@ -62,7 +65,7 @@ impl Container {
         caller.connect(&call.address).await.map(drop).map_err(|obstacle| Obstacle {
             key: format!("{} {}", call.setting, obstacle.key),
             text: obstacle.text.replacen(": ", &format!(" ({}): ", call.setting), 1),
-            weight: obstacle.weight.and(&call.weight),
+            premise: obstacle.premise.and(&call.premise),
             ..obstacle
         })
     }
@@ -103,12 +106,12 @@ impl<'a> Caller<'a> {
         if service.is_external {
             return Ok(Vec::new());
         }
-        if let Some((component, weight)) = self.component.zip(service.node_local.as_ref())
+        if let Some((component, premise)) = self.component.zip(service.node_local.as_ref())
             && !service.workloads.contains(component.id())
         {
             let reason = "the Service serves only the nodes that run one of its pods";
             let hint = "Remove `internalTrafficPolicy: Local`, or run the pods of the Service as a DaemonSet.";
-            return Err(Obstacle { weight: weight.clone(), ..fail(reason, hint) });
+            return Err(Obstacle { premise: premise.clone(), ..fail(reason, hint) });
         }
         let pods = self.network.destinations(&name.qualified(), port);
         if pods.is_empty() {
@@ -233,17 +236,21 @@ impl<'a> Caller<'a> {
         let blocked = self.blocked(address, "the connection");
         let is_link = !is_service && [80, 443].contains(&port);
         Err(Obstacle {
-            weight: if is_link { Weight::only_if("the app calls this address itself") } else { blocked.weight.clone() },
+            premise: if is_link {
+                Premise::only_if("the app calls this address itself")
+            } else {
+                blocked.premise.clone()
+            },
             ..blocked
         })
     }
 
     fn blocked(self, address: &Address, what: &str) -> Obstacle {
-        let weight = match self.is_shared {
-            true => Weight::only_if("this workload uses the address, which it shares with others"),
-            false => self.world.version().policy_weight.clone(),
+        let premise = match self.is_shared {
+            true => Premise::only_if("this workload uses the address, which it shares with others"),
+            false => self.world.version().policy_premise.clone(),
         };
-        Obstacle { weight, ..obstacle(address, &format!("a NetworkPolicy blocks {what}"), POLICY_HINT) }
+        Obstacle { premise, ..obstacle(address, &format!("a NetworkPolicy blocks {what}"), POLICY_HINT) }
     }
 
     fn without_pods(self, address: &Address, service: &Service) -> Obstacle {

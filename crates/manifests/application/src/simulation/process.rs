@@ -13,13 +13,16 @@ use squall_manifest_model::repository_name;
 use squall_platform::net::{TcpListener, TcpStream};
 use squall_sim_shell::hosted::{HostedProgram, Launch};
 use squall_sim_shell::network::Lookup;
+use squall_workload::knowledge::PROGRAMS;
+use squall_workload::program::{Handler, Lifetime};
+use squall_workload::release::ComponentKind;
+use squall_workload::site::Site;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::script;
 use super::world::{Container, Obstacle, World};
-use crate::failure::{Event, Failure, Outcome, Site};
-use crate::plan::{ComponentKind, Handler, Lifetime, Membership, image};
-use crate::profile::knowledge::KNOWLEDGE;
+use crate::failure::{Event, Failure, Outcome};
+use crate::plan::{Membership, image};
 
 /// The image of the client pod that sends the test's requests.
 pub const CLIENT_IMAGE: &str = "squall.test/client:1";
@@ -52,7 +55,7 @@ pub fn launch(world: &'static World, launch: Launch) -> Option<Arc<dyn HostedPro
     let program = component.programs.iter().find(|program| image(&component.revision, &program.name) == name)?;
     let entry_point = repository_name(&program.image);
     if command.is_empty()
-        && KNOWLEDGE.entry_points.contains(entry_point)
+        && PROGRAMS.entry_points.contains(entry_point)
         && !program.has_script
         && args.first().is_some_and(|it| it != entry_point)
     {
@@ -112,11 +115,11 @@ impl Process {
         container.retry(|| self.start()).await;
         match &program.lifetime {
             Lifetime::Server => container.serve().await,
-            Lifetime::Endless(weight) => {
+            Lifetime::Endless(premise) => {
                 let hint =
                     "Make it a sidecar: an init container with `restartPolicy: Always`, which ends with its pod.";
                 let obstacle =
-                    Obstacle { weight: weight.clone(), ..Obstacle::new("endless", "never exits".to_owned(), hint) };
+                    Obstacle { premise: premise.clone(), ..Obstacle::new("endless", "never exits".to_owned(), hint) };
                 container.retry(|| async { container.unless_tolerated(Err(obstacle.clone())) }).await;
             }
             Lifetime::Once if component.kind != ComponentKind::Workload && program.is_main => {
@@ -237,8 +240,8 @@ impl Container {
         if name != "readinessProbe" || !self.program.is_main {
             return Ok(());
         }
-        if let Some(weight) = &self.program.awaits_migration {
-            self.check_migration().map_err(|obstacle| Obstacle { weight: weight.clone(), ..obstacle })?;
+        if let Some(premise) = &self.program.awaits_migration {
+            self.check_migration().map_err(|obstacle| Obstacle { premise: premise.clone(), ..obstacle })?;
         }
         self.check_membership()
     }
@@ -251,15 +254,15 @@ impl Container {
         match membership {
             _ if position.is_none() => Err(fail("has not joined the other members".to_owned(), "")),
             _ if self.world.is_learning() => Ok(()),
-            Membership::Leader(weight) if position != Some(0) => {
+            Membership::Leader(premise) if position != Some(0) => {
                 let hint = "Let standby pods be ready too, or use a strategy that removes the old pods first.";
                 Err(Obstacle {
-                    weight: weight.clone(),
+                    premise: premise.clone(),
                     depends_on: vec![self.component.id().clone()],
                     ..fail("is ready only as the leader, which another pod is".to_owned(), hint)
                 })
             }
-            Membership::Quorum { members, gated_from: first @ Some(_), service, weight }
+            Membership::Quorum { members, gated_from: first @ Some(_), service, premise }
                 if self.world.event() >= *first =>
             {
                 let network = &self.environment.network;
@@ -273,7 +276,11 @@ impl Container {
                 let found = joined.iter().filter(is_found).count();
                 let hint = "Set `podManagementPolicy: Parallel`, and `publishNotReadyAddresses: true` in the headless Service.";
                 let text = format!("is ready only with a quorum, but finds {found} of {members} members");
-                if found > members / 2 { Ok(()) } else { Err(Obstacle { weight: weight.clone(), ..fail(text, hint) }) }
+                if found > members / 2 {
+                    Ok(())
+                } else {
+                    Err(Obstacle { premise: premise.clone(), ..fail(text, hint) })
+                }
             }
             Membership::Leader(_) | Membership::Quorum { .. } => Ok(()),
         }
@@ -294,7 +301,7 @@ impl Drop for Running {
             *world.state.lock().killed_tasks.entry(component.id()).or_default() += 1;
         }
         let current = world.version().components.iter().find(|it| it.id() == component.id()).unwrap_or(component);
-        let Some(Membership::Quorum { members, weight, .. }) = &current.membership else { return };
+        let Some(Membership::Quorum { members, premise, .. }) = &current.membership else { return };
         let left = world.members(component.id()).len();
         if program.is_main
             && left <= members / 2
@@ -304,7 +311,7 @@ impl Drop for Running {
             let hint = "Run at least three members with a readiness probe, and a PodDisruptionBudget that keeps most of \
                         them. Remove members from the cluster before you scale it down.";
             let site = Site::new(component.id(), "/spec/replicas");
-            world.report(Failure::new(Outcome::QuorumHolds, site, "quorum", message, hint).weighing(weight.clone()));
+            world.report(Failure::new(Outcome::QuorumHolds, site, "quorum", message, hint).resting_on(premise.clone()));
         }
     }
 }

@@ -16,7 +16,7 @@ use tokio::time::sleep;
 use super::cluster::{self, Cluster, PROPAGATION_TIME};
 use super::process;
 use super::world::World;
-use crate::failure::{Event, Failure, Outcome, Weight};
+use crate::failure::{Event, Failure, Outcome};
 use crate::plan::Plan;
 use crate::timeline::Lane;
 
@@ -26,9 +26,11 @@ pub const JOB_ARGUMENT: &str = "application";
 /// What the simulator prints, as JSON.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Response {
-    Finished(Vec<Failure>),
-    /// The old version fails in the simulation, so the new version cannot be compared with it. The text is the reason.
-    OldVersionFails(String),
+    Finished {
+        failures: Vec<Failure>,
+        /// The workloads and Jobs that get stuck in the old version, each with the reason.
+        excluded: Vec<(ObjectId, String)>,
+    },
     /// The cluster has failed.
     Error(String),
 }
@@ -88,9 +90,7 @@ async fn run_events(cluster: &Cluster) -> anyhow::Result<Response> {
     let (world, plan) = (cluster.world, cluster.world.plan);
     cluster.prepare().await?;
     if let Some(old) = &plan.old {
-        if let Some(failure) = cluster.deploy(old, None).await?.pop() {
-            return Ok(Response::OldVersionFails(failure.message));
-        }
+        cluster.deploy(old, None).await?;
         let postponed = std::mem::take(&mut world.state.lock().postponed);
         for (container, address) in postponed {
             // Record the connections that fail even in the old version, so that they are not reported later.
@@ -112,8 +112,8 @@ async fn run_events(cluster: &Cluster) -> anyhow::Result<Response> {
         let (stuck, recording) = cluster.record(perform(cluster, event)).await?;
         // Skip the remaining events if the change certainly breaks a workload. An uncertain failure does not stop the
         // run, because stopping could hide other failures.
-        let is_decided = plan.old.is_some()
-            && stuck.iter().any(|it| it.outcome == Outcome::PodsStart && !matches!(it.weight, Weight::OnlyIf(_)));
+        let is_decided =
+            plan.old.is_some() && stuck.iter().any(|it| it.outcome == Outcome::PodsStart && !it.premise.is_guessed());
         stuck.into_iter().for_each(|failure| world.report(Failure { is_stuck: true, ..failure }));
         sleep(PROPAGATION_TIME).await;
         cluster.verify().await?;
@@ -141,7 +141,8 @@ async fn run_events(cluster: &Cluster) -> anyhow::Result<Response> {
         let timeline = timelines.get(&failure.event).map(|all| all.select(is_involved)).unwrap_or_default();
         Failure { callers: plan.callers(&failure.subject), timeline, ..failure.clone() }
     });
-    Ok(Response::Finished(completed.collect()))
+    let excluded = std::mem::take(&mut world.state.lock().excluded).into_iter().collect();
+    Ok(Response::Finished { failures: completed.collect(), excluded })
 }
 
 /// Performs an event, and returns a failure for each workload or Job that gets stuck.

@@ -21,13 +21,15 @@ use squall_sim_shell::network::{Connection, Lookup, PodIdentity, PodNetwork};
 use squall_sim_shell::shell::{self, RunResult};
 use squall_sim_shell::streams::{Sink, Streams};
 use squall_sim_shell::value::{Provenance, Value};
+use squall_workload::fact::Premise;
+use squall_workload::knowledge::PROGRAMS;
+use squall_workload::program::{Address, Lifetime};
+use squall_workload::script::has_phrase;
 use tokio::time::{Instant, timeout};
 
 use super::kubectl;
 use super::world::{Container, Obstacle};
-use crate::failure::Weight;
-use crate::plan::{Address, Lifetime, PLACEHOLDER};
-use crate::profile::knowledge::KNOWLEDGE;
+use crate::plan::PLACEHOLDER;
 
 /// The message of the C library for `EROFS`.
 pub const READ_ONLY: &str = "Read-only file system";
@@ -75,13 +77,13 @@ pub async fn run(container: &Arc<Container>, argv: &[String], waiting: impl Fn(O
         return Ok(());
     }
     let text = format!("exits with code {}{}{message}", outcome.code, if message.is_empty() { "" } else { ": " });
-    let weight = if is_about_mounts || is_understood {
-        Weight::IfNew
+    let premise = if is_about_mounts || is_understood {
+        Premise::presumed()
     } else {
-        Weight::only_if("no program in the script prevents that")
+        Premise::only_if("no program in the script prevents that")
     };
     let obstacle = Obstacle::new("exit", text, "Correct the command, or provide what it needs.");
-    container.unless_tolerated(Err(Obstacle { weight, ..obstacle }))
+    container.unless_tolerated(Err(Obstacle { premise, ..obstacle }))
 }
 
 impl Script {
@@ -159,7 +161,7 @@ impl PredefinedCommands for Script {
 
     fn intercept<'a>(&'a self, argv: &'a [Value]) -> Option<BoxFuture<'a, bool>> {
         let words: Vec<&str> = argv.iter().map(|word| word.text.as_str()).collect();
-        if KNOWLEDGE.migration_checks.occurs_in(&words.join(" ")) && words.first() != Some(&"echo") {
+        if has_phrase(&words, &PROGRAMS.migration_checks) && !squall_sim_shell::tools::simulates(&words) {
             return Some(async { self.record(self.container.check_migration()) }.boxed());
         }
         let command = kubectl::Command::parse(&words, &self.pod().namespace)?;

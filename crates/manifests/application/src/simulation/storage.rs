@@ -3,15 +3,17 @@
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use squall_sim_shell::files::{FileError, LastLink};
+use squall_sim_shell::files::{FileError, FileKind, LastLink};
 use squall_sim_shell::shell::{self, RunResult};
 use squall_sim_shell::streams::{Sink, Streams};
 use squall_sim_shell::value::{Provenance, Value};
+use squall_workload::fact::{Fact, Premise};
+use squall_workload::program::{DataDirectory, Resource};
 
 use super::script::READ_ONLY;
 use super::world::{Container, Obstacle};
-use crate::failure::{Event, Failure, Outcome, Weight};
-use crate::plan::{DataDirectory, Resource, digest};
+use crate::failure::{Event, Failure, Outcome};
+use crate::plan::digest;
 
 #[derive(PartialEq, Eq)]
 enum Written {
@@ -27,17 +29,20 @@ impl Container {
     pub async fn check_needs(&self) -> Result<(), Obstacle> {
         for need in &self.program.needs {
             let is_met = match &need.resource {
-                Resource::Variable(name) => self.environment.variables.iter().any(|variable| variable.name == *name),
+                Resource::Variable(name) => self
+                    .environment
+                    .variables
+                    .iter()
+                    .any(|variable| variable.name == *name && !variable.value.is_empty()),
                 Resource::File(path) => self.has_file(path),
                 Resource::WritableDirectory(path) => self.write(path, ".squall").await != Written::ReadOnly,
-                Resource::Denied => false,
             };
             let hint = "Provide what the container needs, or change its configuration with it.";
             let obstacle =
-                Obstacle { weight: need.weight.clone(), ..Obstacle::new(&need.lack, need.lack.clone(), hint) };
+                Obstacle { premise: need.premise.clone(), ..Obstacle::new(&need.lack, need.lack.clone(), hint) };
             match self.unless_tolerated(if is_met { Ok(()) } else { Err(obstacle) }) {
                 // This need is uncertain. Report it and continue, because stopping could hide a later failure.
-                Err(obstacle @ Obstacle { weight: Weight::OnlyIf(_), .. }) => {
+                Err(obstacle) if obstacle.premise.is_guessed() => {
                     let subject = format!("container {}", self.program.name);
                     self.world.report(obstacle.into_failure(Outcome::PodsStart, self.program.site.clone(), &subject));
                 }
@@ -67,11 +72,12 @@ impl Container {
                     message,
                     hint,
                 );
-                self.world.report(failure.weighing(data.weight.clone()));
+                self.world.report(failure.resting_on(data.premise.clone()));
             }
-            (Some(Some(old)), Some(new)) if old != *new => {
+            (Some(Some(old)), Some(format @ Fact { value: new, .. })) if old != *new => {
                 let text = format!("has version {new}, and cannot read the data that version {old} wrote to {path}");
-                return Err(Obstacle::new("format", text, "Convert the data first, or keep the major version."));
+                let obstacle = Obstacle::new("format", text, "Convert the data first, or keep the major version.");
+                return Err(Obstacle { premise: Premise::presumed().and(format), ..obstacle });
             }
             _ => {}
         }
@@ -80,12 +86,16 @@ impl Container {
         }
         let written = self.write(path, &marker).await;
         if written != Written::ReadOnly {
-            self.world.state.lock().markers.extend((written == Written::Yes).then(|| (marker, data.format.clone())));
+            self.world
+                .state
+                .lock()
+                .markers
+                .extend((written == Written::Yes).then(|| (marker, data.format.as_ref().map(|it| it.value.clone()))));
             return Ok(());
         }
         let obstacle =
             Obstacle::new(path, format!("cannot write its data to {path}"), "Mount a writable volume there.");
-        self.unless_tolerated(Err(Obstacle { weight: data.weight.clone(), ..obstacle }))
+        self.unless_tolerated(Err(Obstacle { premise: data.premise.clone(), ..obstacle }))
     }
 
     /// Reports a pod that a drain has moved away from its data.
@@ -98,14 +108,15 @@ impl Container {
                 format!("{name} moves to another node, but its data in {path} stays behind on a `hostPath` volume");
             let hint = "Copy the data to a PersistentVolumeClaim, or keep the pod on its node with a `nodeSelector`.";
             let (site, key) = (self.component.site.join("/volumes"), format!("{} on node", data.key));
-            let weight = Weight::only_if("the cluster has several nodes, which do not share that directory");
-            self.world.report(Failure::new(Outcome::DataSurvives, site, key, message, hint).weighing(weight));
+            let premise = Premise::only_if("the cluster has several nodes, which do not share that directory");
+            self.world.report(Failure::new(Outcome::DataSurvives, site, key, message, hint).resting_on(premise));
         }
     }
 
     fn has_file(&self, path: &str) -> bool {
         match self.environment.files.seen_from("/").info(path, LastLink::Follow) {
-            Ok(info) => info.provenance == Provenance::Simulated,
+            // A kubelet creates a directory for a `subPath` that the volume lacks.
+            Ok(info) => info.provenance == Provenance::Simulated && info.kind != FileKind::Directory,
             Err(FileError::Os(_) | FileError::Unknown) => false,
         }
     }

@@ -7,11 +7,12 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use squall_api::kinds::{is_pod_active, is_pod_ready};
 use squall_objects::ObjectId;
+use squall_workload::fact::Premise;
+use squall_workload::release::ComponentKind;
 use tokio::time::{Instant, sleep};
 
 use super::cluster::{Cluster, PROPAGATION_TIME};
-use crate::failure::{Event, Failure, Weight};
-use crate::plan::ComponentKind;
+use crate::failure::{Event, Failure};
 use crate::timeline::{Lane, LaneState, Timeline};
 
 /// The minimum time between two samples. The interval grows as the event goes on.
@@ -34,7 +35,7 @@ impl Recording {
             hint: "Make the change in two releases: first allow both the old and the new connection, and remove the \
                    old one after all pods have been replaced."
                 .to_owned(),
-            weight: Weight::only_if("the app needs that connection during the upgrade"),
+            premise: Premise::only_if("the app needs that connection during the upgrade"),
             is_temporary: true,
             ..failure.clone()
         })
@@ -95,7 +96,7 @@ impl Cluster {
         let callers = Vec::from_iter(serving.filter(|it| seen.insert((&it.component.revision, &it.program.name))));
         let calls = callers.iter().flat_map(|it| it.program.calls.iter().map(|call| it.failure_of(call)));
         let failures = join_all(calls).await.into_iter().flatten();
-        let real = failures.filter(|it| !matches!(it.weight, Weight::OnlyIf(_)) && !world.tolerates_failure(it));
+        let real = failures.filter(|it| !it.premise.is_guessed() && !world.tolerates_failure(it));
         real.map(|it| ((it.subject.clone(), it.key.clone()), it)).collect()
     }
 

@@ -9,13 +9,14 @@ use anyhow::Context;
 use squall_api::Object;
 use squall_api::labels::Selector;
 use squall_objects::ObjectId;
+use squall_workload::release::ComponentKind;
 
 use super::cluster::Cluster;
 use super::kubectl;
 use super::network::Caller;
 use super::world::{Obstacle, reference};
 use crate::failure::{Failure, Outcome};
-use crate::plan::{Component, ComponentKind, Entry};
+use crate::plan::{Component, Entry};
 
 impl Cluster {
     /// Waits for `components` to settle, and returns a failure for each one that does not.
@@ -76,11 +77,9 @@ impl Cluster {
                 }
                 if let Err(obstacle) = container.probe("livenessProbe").await {
                     let subject = format!("the pods of {name} restart again and again: container {}", program.name);
-                    world.report(obstacle.into_failure(
-                        Outcome::PodsStart,
-                        program.site.join("/livenessProbe"),
-                        &subject,
-                    ));
+                    let failure =
+                        obstacle.into_failure(Outcome::PodsStart, program.site.join("/livenessProbe"), &subject);
+                    world.report(Failure { container: Some(program.name.clone()), ..failure });
                 }
             }
         }
@@ -122,7 +121,7 @@ impl Cluster {
     pub async fn verify_permissions(&self) -> anyhow::Result<()> {
         for component in self.world.version().components.iter().filter(|component| component.pods > 0) {
             let mut rules = BTreeMap::new();
-            for (permission, weight) in &component.permissions {
+            for (permission, premise) in &component.permissions {
                 if !rules.contains_key(&permission.namespace) {
                     rules.insert(
                         &permission.namespace,
@@ -133,7 +132,7 @@ impl Cluster {
                     let (site, name) = (component.site.join("/serviceAccountName"), &component.id().name);
                     let failure =
                         kubectl::forbidden(component, permission).into_failure(Outcome::RequestsSucceed, site, name);
-                    self.world.report(failure.weighing(weight.clone()));
+                    self.world.report(failure.resting_on(premise.clone()));
                     break;
                 }
             }

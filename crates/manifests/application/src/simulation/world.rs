@@ -14,10 +14,13 @@ use squall_objects::ObjectId;
 use squall_objects::hosts::is_local;
 use squall_sim_shell::environment::Environment;
 use squall_sim_shell::network::PodNetwork;
+use squall_workload::fact::Premise;
+use squall_workload::program::{Address, Program};
+use squall_workload::site::Site;
 use tokio::time::Instant;
 
-use crate::failure::{Event, Failure, Outcome, Site, Weight};
-use crate::plan::{Address, Component, Plan, Program, Version};
+use crate::failure::{Event, Failure, Outcome};
+use crate::plan::{Component, Plan, Version};
 
 /// How long a quorum member is assumed to need after its start before it can vote.
 const JOIN_TIME: Duration = Duration::from_secs(5);
@@ -36,7 +39,10 @@ pub struct State {
     pub event: Option<Event>,
     /// The keys of the [`Obstacle`]s that also occur in the old version. That version works in production, so these
     /// obstacles are flaws of the simulation.
-    pub tolerated: BTreeSet<String>,
+    tolerated: BTreeSet<Key>,
+    /// The workloads and Jobs that get stuck in the old version, each with the reason. Nothing waits for them, and
+    /// nothing is reported about them.
+    pub excluded: BTreeMap<ObjectId, String>,
     /// The Services that the old version uses but does not define.
     pub outside_services: BTreeSet<String>,
     /// The failed connections of the old version's scripts. They are retried once everything runs.
@@ -56,6 +62,14 @@ pub struct State {
     /// Whether Jobs are kept running, so that a drain interrupts them.
     pub holds_jobs: bool,
     pub failures: Vec<Failure>,
+}
+
+/// Identifies a problem in both versions. Objects and containers have their names from the old version.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Key {
+    object: ObjectId,
+    container: Option<&'static str>,
+    what: String,
 }
 
 /// A container that has started.
@@ -85,7 +99,7 @@ pub struct Obstacle {
     /// What happens, such as `never exits`. In a message, the text follows the container's name.
     pub text: String,
     pub hint: &'static str,
-    pub weight: Weight,
+    pub premise: Premise,
     /// The workloads and Jobs that the container needs, but that do not work.
     pub depends_on: Vec<ObjectId>,
     /// See [`Failure::unreachable`].
@@ -98,6 +112,7 @@ impl World {
             version: &plan.new,
             event: None,
             tolerated: BTreeSet::new(),
+            excluded: BTreeMap::new(),
             outside_services: BTreeSet::new(),
             postponed: Vec::new(),
             containers: Vec::new(),
@@ -127,16 +142,43 @@ impl World {
 
     /// Returns whether the old version also has the problem `key`. While that version is being installed, this method
     /// records the problem and returns true.
-    pub fn tolerates(&self, key: &str) -> bool {
+    fn tolerates(&self, key: &Key) -> bool {
         let mut state = self.state.lock();
         if state.event.is_none() {
-            state.tolerated.insert(key.to_owned());
+            state.tolerated.insert(key.clone());
         }
         state.tolerated.contains(key)
     }
 
     pub fn tolerates_failure(&self, failure: &Failure) -> bool {
-        self.tolerates(&format!("{} {}", failure.subject.name, failure.key))
+        let component = self.component(&failure.subject);
+        let mut programs = component.iter().flat_map(|it| &it.programs);
+        let container = programs.find(|it| Some(&it.name) == failure.container.as_ref()).map(|it| &*it.old_name);
+        let object = component.map_or(&failure.subject, |it| &it.old_id).clone();
+        self.is_excluded(&failure.subject)
+            || self.are_excluded(&failure.depends_on)
+            || self.tolerates(&Key { object, container, what: failure.key.clone() })
+    }
+
+    /// Excludes the subjects of `stuck`, if the old version is being installed.
+    pub fn exclude_if_learning(&self, stuck: &[Failure]) {
+        if self.is_learning() {
+            self.state.lock().excluded.extend(stuck.iter().map(|it| (it.subject.clone(), it.message.clone())));
+        }
+    }
+
+    /// Returns whether a workload or a Job gets stuck in the old version.
+    pub fn is_excluded(&self, id: &ObjectId) -> bool {
+        let old_id = self.component(id).map_or(id, |it| &it.old_id);
+        self.state.lock().excluded.contains_key(old_id)
+    }
+
+    fn are_excluded(&self, ids: &[ObjectId]) -> bool {
+        !ids.is_empty() && ids.iter().all(|id| self.is_excluded(id))
+    }
+
+    fn component(&self, id: &ObjectId) -> Option<&'static Component> {
+        self.version().components.iter().find(|it| it.id() == id)
     }
 
     /// Records a failure. Does nothing if the failure already occurred in the old version or in an earlier event.
@@ -175,14 +217,20 @@ impl Container {
         self.status.lock().serving_since.is_some()
     }
 
-    /// Turns a failure into a success in two cases:
+    /// Turns a failure into a success in these cases:
+    /// - The container needs a workload or a Job that is excluded.
     /// - The container has the same failure in the old version.
     /// - The container calls a background program that its own script has started.
     pub fn unless_tolerated(&self, result: Result<(), Obstacle>) -> Result<(), Obstacle> {
         let Err(obstacle) = result else { return Ok(()) };
         let is_own_daemon =
             self.program.starts_daemon && obstacle.unreachable.as_ref().is_some_and(|it| is_local(&it.host));
-        if is_own_daemon || self.world.tolerates(&format!("{} {}", self.program.name, obstacle.key)) {
+        let key = Key {
+            object: self.component.old_id.clone(),
+            container: Some(&self.program.old_name),
+            what: obstacle.key.clone(),
+        };
+        if is_own_daemon || self.world.are_excluded(&obstacle.depends_on) || self.world.tolerates(&key) {
             Ok(())
         } else {
             Err(obstacle)
@@ -206,14 +254,14 @@ impl Container {
 
 impl Obstacle {
     pub fn new(key: impl Into<String>, text: String, hint: &'static str) -> Self {
-        Self { key: key.into(), text, hint, weight: Weight::IfNew, depends_on: Vec::new(), unreachable: None }
+        Self { key: key.into(), text, hint, premise: Premise::presumed(), depends_on: Vec::new(), unreachable: None }
     }
 
     /// Converts the obstacle to a failure. The message is `subject` followed by the obstacle's text.
     pub fn into_failure(self, outcome: Outcome, site: Site, subject: &str) -> Failure {
         let failure = Failure::new(outcome, site, self.key, format!("{subject} {}", self.text), self.hint);
         Failure {
-            weight: self.weight,
+            premise: self.premise,
             depends_on: self.depends_on,
             unreachable: self.unreachable.map(|address| address.to_string()),
             ..failure

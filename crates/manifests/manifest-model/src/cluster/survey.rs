@@ -6,12 +6,12 @@ use squall_api::core::v1::{Node, Pod};
 use squall_api::kinds::is_pod_terminal;
 use squall_api::kinds::pod_spec::pod_requests;
 use squall_api::quantity::{self, Milli};
+use squall_workload::content::storage::StorageClass;
+use squall_workload::knowledge::INFRASTRUCTURE;
 
 use super::shape::{
     Amount, Amounts, ClusterShape, HOSTNAME_LABEL, NodeGroup, NodeTaint, StorageClassShape, VolumeKind, ZONE_LABEL,
 };
-use crate::profile::knowledge::INFRASTRUCTURE;
-use crate::reading::storage::StorageClass;
 
 /// The prefixes of the taints that describe a temporary state of a node.
 const TRANSIENT_TAINTS: [&str; 6] = [

@@ -6,11 +6,12 @@
 
 use std::collections::HashMap;
 
+use squall_workload::content::details::Details;
+use squall_workload::content::storage::{Claim, StorageClass, Volume, VolumeSource};
+use squall_workload::knowledge::INFRASTRUCTURE;
+use squall_workload::object::Object;
+
 use super::shape::{ClusterShape, VolumeKind};
-use crate::object::Object;
-use crate::profile::knowledge::INFRASTRUCTURE;
-use crate::reading::content::Details;
-use crate::reading::storage::{Claim, StorageClass, Volume, VolumeSource};
 
 /// A ReadWriteOnce or ReadWriteOncePod claim that the manifests define.
 #[derive(Debug, Clone, PartialEq)]

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use squall_api::core::v1::{Container, PodSpec};
+use squall_workload::knowledge::COMMANDS;
 
 use super::files::{Files, Lookup};
 use super::first_process::{FirstProcess, inline_script};
-use crate::profile::knowledge::COMMANDS;
 
 /// Shell builtins and keywords. They need no executable file.
 const BUILTINS: &str = ". : alias builtin case cd command declare echo eval exec exit export false for function hash \

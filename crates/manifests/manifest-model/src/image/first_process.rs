@@ -5,9 +5,10 @@
 
 use std::path::Path;
 
+use squall_workload::hooks::base_name;
+use squall_workload::knowledge::COMMANDS;
+
 use super::files::{Files, Lookup};
-use crate::hooks::base_name;
-use crate::profile::knowledge::COMMANDS;
 use crate::reading::package;
 
 /// The maximum number of programs that a command is followed through.

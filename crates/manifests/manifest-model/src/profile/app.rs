@@ -5,8 +5,8 @@ use std::ops::Deref;
 
 use squall_api::core::v1::Container;
 use squall_lab::scenario::{Protocol, WorkloadKind};
+use squall_workload::fact::Fact;
 
-use super::fact::Fact;
 use super::service_selection::Intrusions;
 use super::settings::Settings;
 use super::traffic::Entry;

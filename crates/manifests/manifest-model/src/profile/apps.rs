@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use squall_workload::fact::Fact;
+
 use super::app::App;
 use super::container_roles::likely_server;
-use super::fact::Fact;
 use super::service_selection::Intrusions;
 use super::settings;
 use super::traffic::{self, Entry};

@@ -7,13 +7,13 @@ use std::time::Duration;
 use squall_api::core::v1::Container;
 use squall_api::duration;
 use squall_objects::PodReference;
+use squall_workload::knowledge::COMMANDS;
+use squall_workload::known_images::is_database_proxy;
+use squall_workload::object::Object;
 
-use super::knowledge::COMMANDS;
-use super::known_images::is_database_proxy;
 use crate::configuration;
 use crate::facts::Shutdown;
 use crate::manifests::Manifests;
-use crate::object::Object;
 use crate::spec::WorkloadSpec;
 
 const LOOPBACK_HOSTS: [&str; 2] = ["localhost", "127.0.0.1"];

@@ -6,24 +6,24 @@ use squall_api::core::v1::{Container, LifecycleHandler};
 use squall_api::kinds::pod_spec::is_sidecar;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_objects::pod_references;
+use squall_workload::fact::{Evidence, Fact, Setting};
+use squall_workload::hooks::{MissingProgram, PreStop, base_name, malformed_sleep, standard_program};
+use squall_workload::knowledge::{COMMANDS, ProxyKind, proxies};
+use squall_workload::known_images::{self, Tools, is_database_proxy};
+use squall_workload::probes::{probe_port, probes};
 
 use super::app::App;
 use super::clues::Configurations;
 use super::container_roles::{self, Candidate, Hop};
-use super::fact::{Evidence, Fact, Setting};
-use super::knowledge::{COMMANDS, ProxyKind, proxies};
-use super::known_images::{self, Tools, is_database_proxy};
 use super::known_shutdown::{self, KnownShutdown};
 use super::role::{self, Role, Singleton};
 use super::state;
 use super::summary::ContainerProfile;
 use crate::chain::{Chain, Member, Position};
 use crate::facts::{ContainerRole, Program, Shutdown};
-use crate::hooks::{MissingProgram, PreStop, base_name, malformed_sleep, standard_program};
 use crate::links::Service;
 use crate::manifests::Manifests;
 use crate::mesh::{self, Mesh};
-use crate::probes::{probe_port, probes};
 
 /// Analyzes the containers of the workloads in one set of manifests.
 pub struct Analyzer<'a> {

@@ -7,17 +7,17 @@ use std::collections::BTreeSet;
 
 use squall_api::core::v1::Container;
 use squall_api::kinds::pod_spec::is_sidecar;
+use squall_workload::fact::Fact;
+use squall_workload::hooks::PreStop;
+use squall_workload::knowledge::{NAMES, ProxyKind, State, proxies};
+use squall_workload::known_images::{self, is_database_proxy, repository_name};
+use squall_workload::port_names::is_operational_port;
+use squall_workload::probes::{probe_port, probes};
 
 use super::clues::Clues;
-use super::fact::Fact;
-use super::knowledge::{NAMES, ProxyKind, proxies};
-use super::known_images::{self, is_database_proxy};
 use super::known_shutdown;
-use super::port_names::is_operational_port;
 use crate::facts::ContainerRole;
-use crate::hooks::{PreStop, repository_name};
 use crate::mesh::MeshKind;
-use crate::probes::{probe_port, probes};
 
 /// The maximum number of containers that a request passes through.
 const MAX_PATH_LEN: usize = 8;
@@ -210,7 +210,7 @@ fn may_be_app(candidate: &Candidate<'_>) -> bool {
 /// Whether a container may be the app, given that a proxy names it as its upstream.
 fn may_be_named_app(candidate: &Candidate<'_>) -> bool {
     let container = candidate.container;
-    let is_store = known_images::find(&container.image).is_some_and(|known| known.is_store);
+    let is_store = known_images::find(&container.image).is_some_and(|known| known.state == Some(State::Store));
     candidate.stated.is_none()
         && !is_store
         && !is_database_proxy(container)

@@ -4,13 +4,14 @@
 use std::time::Duration;
 
 use squall_api::core::v1::Container;
+use squall_workload::fact::Evidence;
+use squall_workload::hooks::base_name;
+use squall_workload::knowledge::{COMMANDS, DEFAULT_SIGNAL, Known, Shell};
+use squall_workload::known_images;
+use squall_workload::known_images::repository_name;
 
 use super::clues::Clues;
-use super::fact::Evidence;
-use super::knowledge::{COMMANDS, DEFAULT_SIGNAL, Known, Shell};
-use super::known_images;
 use crate::facts::Shutdown;
-use crate::hooks::{base_name, repository_name};
 use crate::image::first_process::{self, FirstProcess};
 use crate::image_inspection::Inspection;
 
@@ -80,7 +81,11 @@ impl KnownShutdown {
     #[must_use]
     pub fn is_certain(&self) -> bool {
         match self.evidence {
-            Evidence::Guessed | Evidence::KnownImage | Evidence::Declared | Evidence::OldVersion => false,
+            Evidence::Guessed
+            | Evidence::Presumed
+            | Evidence::KnownImage
+            | Evidence::Declared
+            | Evidence::OldVersion => false,
             Evidence::Stated => true,
             Evidence::Measured => self.behavior != Shutdown::Linger,
         }
@@ -253,7 +258,7 @@ fn inspected_launch<'a>(container: &'a Container, image: Option<&'a Inspection>)
 
 /// Returns how the `sh` of an image runs its last command.
 fn last_command_in(image: &str) -> LastCommand {
-    match known_images::find(image).map(|known| known.shell) {
+    match known_images::find(image).and_then(|known| known.shell) {
         _ if image.contains("alpine") => LastCommand::ReplacesShell,
         Some(Shell::BusyBox) => LastCommand::ReplacesShell,
         Some(Shell::Lean) => LastCommand::RunsAsChild,

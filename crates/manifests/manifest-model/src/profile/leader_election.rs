@@ -1,6 +1,6 @@
 //! Reads whether a flag, a variable or a configuration key enables leader election.
 
-use super::knowledge::COMMANDS;
+use squall_workload::knowledge::COMMANDS;
 
 /// Returns whether a command line or a configuration turns leader election on; `None` if it does not say. If several
 /// options turn it on or off, the last one wins. Options such as `--leader-election-namespace` are ignored.

@@ -2,7 +2,8 @@
 //! workload. This module lists these guesses. It also negates them ("this workload has users"), so that Squall can run
 //! the checks again in case a guess is wrong.
 
-use super::fact::Fact;
+use squall_workload::fact::Fact;
+
 use super::summary::Profile;
 use crate::facts::Facts;
 

@@ -1,9 +1,7 @@
 //! The only code that guesses what an app is and does. It builds a *profile* for each workload: a set of facts, such as
 //! whether the workload has users, each with its evidence.
 //!
-//! - `fact`, `summary`: the types of a fact and of a profile.
-//! - `knowledge`: data about images, names, ports and flags.
-//! - `known_images`, `port_names`: lookups in that data.
+//! - `summary`: the type of a profile.
 //! - `settings`, `leader_election`, `clues`: what the configuration of a workload or a container reveals.
 //! - `app`, `apps`: a workload with its users and its dependencies.
 //! - `traffic`: which port serves users.
@@ -21,14 +19,10 @@ pub(super) mod container_analysis;
 pub(super) mod container_roles;
 #[cfg(test)]
 mod container_tests;
-pub(super) mod fact;
-pub mod knowledge;
-pub(super) mod known_images;
 pub(super) mod known_shutdown;
 pub(super) mod leader_election;
 mod lenient_guesses;
 pub(super) mod old_version;
-pub(super) mod port_names;
 mod protocol;
 pub(super) mod role;
 pub(super) mod service_selection;

@@ -1,10 +1,11 @@
 //! Looks in the old version of a changed workload for evidence that supports the guesses about the new version. The old
 //! version is assumed to work in production.
 
+use squall_workload::fact::{Evidence, Fact};
+use squall_workload::known_images::repository_name;
+
 use super::app::App;
-use super::fact::{Evidence, Fact};
 use super::summary::Profile;
-use crate::hooks::repository_name;
 
 /// Returns a copy of `profile`, in which the guesses that the `old` version supports have [`Evidence::OldVersion`]. The
 /// old version is evidence only if both versions run the same program.

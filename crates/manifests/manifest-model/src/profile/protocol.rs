@@ -2,11 +2,11 @@
 
 use squall_api::intstr::IntOrString;
 use squall_lab::scenario::Protocol;
+use squall_workload::knowledge::PORTS;
+use squall_workload::probes::probes;
 
-use super::knowledge::PORTS;
 use super::traffic::Entry;
 use crate::assembly::Model;
-use crate::probes::probes;
 use crate::workload::Workload;
 
 /// What the manifests say about the protocol of a port.

@@ -3,11 +3,10 @@
 use std::fmt;
 
 use squall_lab::scenario::WorkloadKind;
+use squall_workload::fact::{Fact, Setting};
 
 use super::app::App;
-use super::fact::{Fact, Setting};
-use super::state;
-use super::users;
+use super::{state, users};
 
 /// What kind of program a workload is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

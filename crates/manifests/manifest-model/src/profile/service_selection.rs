@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 
 use squall_api::core::v1::ServicePort;
 use squall_api::labels::{Labels, Selector};
+use squall_workload::content::details::Details;
+use squall_workload::knowledge::NAMES;
+use squall_workload::known_images::repository_name;
+use squall_workload::object::Object;
+use squall_workload::port_names::is_operational_port;
 
-use super::knowledge::NAMES;
-use super::port_names::is_operational_port;
 use super::settings::Settings;
-use crate::hooks::repository_name;
 use crate::links::{LinkedWorkload, Links, Service};
 use crate::manifests::Manifests;
-use crate::object::Object;
-use crate::reading::content::Details;
 use crate::route_references::name_stem;
 
 /// The Helm hooks that run while the release is already serving users.

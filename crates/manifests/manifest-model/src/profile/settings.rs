@@ -5,14 +5,14 @@ use std::collections::{BTreeSet, HashMap};
 
 use squall_api::core::v1::Probe;
 use squall_lab::scenario::WorkloadKind;
+use squall_workload::knowledge::COMMANDS;
+use squall_workload::object::Object;
+use squall_workload::probes::probes;
 
-use super::knowledge::COMMANDS;
 use super::leader_election;
 use crate::configuration;
 use crate::links::{Links, Service};
 use crate::manifests::Manifests;
-use crate::object::Object;
-use crate::probes::probes;
 use crate::spec::WorkloadSpec;
 
 /// What can be inferred from the configuration of a workload.

@@ -1,12 +1,12 @@
 //! Decides whether a workload keeps data: as a data store, or inside its pod.
 
 use squall_lab::scenario::WorkloadKind;
+use squall_workload::fact::{Fact, Setting};
+use squall_workload::knowledge::{NAMES, PORTS, State};
+use squall_workload::known_images;
+use squall_workload::known_images::repository_name;
 
 use super::app::App;
-use super::fact::{Fact, Setting};
-use super::knowledge::{IMAGES, NAMES, PORTS};
-use super::known_images;
-use crate::hooks::repository_name;
 
 /// Returns whether a workload is a third-party data store.
 pub fn is_data_store(workload: &App) -> Fact<bool> {
@@ -28,8 +28,9 @@ pub fn data_store(workload: &App) -> Option<Fact<bool>> {
     }
     let container = workload.container();
     let image = repository_name(&container.image);
-    if known_images::is_data_store(&container.image) {
-        return Some(Fact::of_image(true, format!("the image {image} is a data store")));
+    let known = known_images::fact(&container.image, "is a data store", |known| known.state == Some(State::Store));
+    if known.is_some() {
+        return known;
     }
     if NAMES.data_tools.suffix_of(image).is_some() {
         return None;
@@ -61,8 +62,11 @@ pub fn data_store(workload: &App) -> Option<Fact<bool>> {
 pub fn local_state(workload: &App) -> Option<Fact<bool>> {
     let container = workload.container();
     let image = repository_name(&container.image);
-    if known_images::is_one_of(&container.image, &IMAGES.local_state) {
-        return Some(Fact::of_image(true, format!("the image {image} keeps state inside the pod by default")));
+    let known = known_images::fact(&container.image, "keeps state inside the pod by default", |known| {
+        known.state == Some(State::Local)
+    });
+    if known.is_some() {
+        return known;
     }
     let is_local = |name: &str| {
         let mut volumes = workload.pod().volumes.iter().filter(|volume| volume.name == name);
@@ -83,9 +87,7 @@ pub fn local_state(workload: &App) -> Option<Fact<bool>> {
 
 /// Returns why a second pod is harmless. Returns `None` unless every container runs a well-known stateless server.
 pub fn stateless(workload: &App) -> Option<Fact<bool>> {
-    let mut containers = workload.running_containers();
-    let image = repository_name(&workload.container().image);
-    containers
-        .all(|container| known_images::is_one_of(&container.image, &IMAGES.stateless))
-        .then(|| Fact::of_image(true, format!("the image {image} keeps no state")))
+    let fact = |image| known_images::fact(image, "keeps no state", |known| known.state == Some(State::None));
+    let all = [workload.container()].into_iter().chain(workload.running_containers()).map(|it| fact(&it.image));
+    all.collect::<Option<Vec<_>>>()?.into_iter().min_by_key(|fact| fact.evidence)
 }

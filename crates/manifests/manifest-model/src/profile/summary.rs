@@ -4,13 +4,12 @@ use std::fmt;
 use std::time::Duration;
 
 use squall_api::duration;
+use squall_workload::fact::Fact;
+use squall_workload::known_images::Tools;
 
 use super::app::App;
-use super::fact::Fact;
-use super::known_images::Tools;
 use super::role::{self, Role};
-use super::state;
-use super::users;
+use super::{state, users};
 use crate::facts::{ContainerRole, Shutdown};
 
 /// What is known or guessed about a workload. `Display` prints one fact per line.

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use expect_test::expect_file;
 use squall_api::manifest;
+use squall_workload::fact::Evidence;
 
-use super::fact::Evidence;
 use crate::fixtures::{GOOD, model, target};
 use crate::{Context, Model};
 

@@ -2,13 +2,12 @@
 //! users.
 
 use squall_api::core::v1::ServicePort;
+use squall_workload::fact::Fact;
+use squall_workload::knowledge::NAMES;
+use squall_workload::known_images;
+use squall_workload::port_names::is_operational_port;
 
-use super::fact::Fact;
-use super::knowledge::{IMAGES, NAMES};
-use super::known_images;
-use super::port_names::is_operational_port;
 use super::service_selection::Intrusions;
-use crate::hooks::repository_name;
 use crate::links::{LinkedWorkload, Service};
 use crate::route_references::Reference;
 use crate::routes::Routes;
@@ -106,12 +105,12 @@ pub fn entry(
 fn objection(workload: &LinkedWorkload, service: &Service, port: &ServicePort) -> Option<Fact<bool>> {
     let number = workload.resolve_port(&port.target_port);
     let container = number.and_then(|number| workload.owner_of_port(number)).unwrap_or(&workload.pod().containers[0]);
-    let (image, name) = (repository_name(&container.image), &service.object.name);
+    let name = &service.object.name;
     if service.is_headless() && service.spec.publish_not_ready_addresses {
         return Some(Fact::declared(false, format!("the Service {name} only lets its pods find each other")));
     }
-    if known_images::is_one_of(&container.image, &IMAGES.exporters) {
-        return Some(Fact::of_image(false, format!("the image {image} only exports metrics")));
+    if let Some(fact) = known_images::fact(&container.image, "only exports metrics", |known| known.is_exporter) {
+        return Some(fact.implies(false));
     }
     let declared = container.ports.iter().find(|own| Some(own.container_port) == number && port.name.is_empty());
     let mut names = [&*port.name].into_iter().chain(port.target_port.as_str()).chain(declared.map(|own| &*own.name));

@@ -1,14 +1,14 @@
 //! Decides whether a workload has users, and whether the app listens on the port for user traffic.
 
 use squall_api::core::v1::Container;
+use squall_workload::fact::{Evidence, Fact, Setting};
+use squall_workload::knowledge::NAMES;
+use squall_workload::known_images;
+use squall_workload::known_images::repository_name;
+use squall_workload::probes::{probe_port, probes};
 
 use super::app::App;
-use super::fact::{Evidence, Fact, Setting};
-use super::knowledge::NAMES;
-use super::known_images;
 use super::traffic::Entry;
-use crate::hooks::repository_name;
-use crate::probes::{probe_port, probes};
 
 /// Returns whether a Service of the workload carries user traffic.
 pub fn has_users(workload: &App) -> Fact<bool> {

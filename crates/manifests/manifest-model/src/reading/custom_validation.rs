@@ -8,8 +8,8 @@ use squall_api::field::Errors;
 use squall_api::kinds::Definition;
 use squall_api::{Kind, manifest};
 use squall_manifest_files::target::{Document, TargetKind};
+use squall_workload::content::json::text;
 
-use super::json::text;
 use super::validation::{self, Rejection};
 use crate::manifests::{Manifests, ProblemKind};
 

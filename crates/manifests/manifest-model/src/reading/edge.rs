@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 use squall_edge::{Refusal, Settings};
+use squall_workload::object::Object;
 
 use crate::manifests::Manifests;
-use crate::object::Object;
 
 /// The kinds of object that configure a route's controller or a load balancer.
 const RELATED_KINDS: [&str; 9] = [

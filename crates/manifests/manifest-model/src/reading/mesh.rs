@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use squall_api::{duration, manifest};
-
-use super::json::text;
+use squall_workload::content::json::text;
 
 /// The settings that decide when the proxy starts and stops.
 #[derive(Debug, Default)]

@@ -2,8 +2,7 @@
 
 use squall_manifest_files::pod_template::pod_templates;
 use squall_manifest_files::target::Document;
-
-use crate::profile::knowledge::{NAMES, Words};
+use squall_workload::knowledge::{NAMES, Words};
 
 /// Why an object has no pod template that can be tested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

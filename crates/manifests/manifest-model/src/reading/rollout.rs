@@ -5,8 +5,8 @@ use std::time::Duration;
 use serde_json::Value;
 use squall_api::duration;
 use squall_manifest_files::change::escape;
+use squall_workload::content::json::{field, items, string_map, text};
 
-use super::json::{field, items, string_map, text};
 use crate::rollout::{CanaryScale, CanaryStep, GATEWAY_PLUGIN, Gate, Method, Rollout, RolloutOptions};
 
 /// The strategy fields that name a Service.

@@ -4,8 +4,8 @@
 //! checks the references to other objects.
 
 use serde_json::Value;
+use squall_workload::content::json::items;
 
-use super::json::items;
 use super::rollout::{max_weight, pause_duration};
 
 /// The actions of a canary step.

@@ -7,15 +7,15 @@ use serde_json::{Value, json};
 use squall_api::intstr::IntOrString;
 use squall_api::limits::rounded_up;
 use squall_manifest_files::target::Document;
+use squall_workload::content::json::{items, text};
+use squall_workload::object::Object;
 
-use super::json::{items, text};
 use super::pod_template::{self, Unusable};
 use super::rollout;
 use super::rollout_validation::{self, Mistake};
 use super::validation::{self, Rejection};
 use crate::custom::{Custom, Dialect, Field};
 use crate::manifests::{MAX_WORKLOADS, Manifests};
-use crate::object::Object;
 
 /// The label by which a stand-in selects its pods if the custom object has no selector.
 const OWNER_LABEL: &str = "squall.test/owner";

@@ -11,12 +11,12 @@ use squall_api::{Kind, apply, manifest, meta};
 use squall_manifest_files::deploy_tool::{DeployTool, Program};
 use squall_manifest_files::quoted_input::without_quoted_input;
 use squall_manifest_files::target::{Document, Location, Target, TargetKind};
+use squall_workload::content::details::Content;
+use squall_workload::content::json::{items, text};
+use squall_workload::object::Object;
 
 use super::api_versions::{self, Unserved};
-use super::content::Content;
-use super::json::{items, text};
 use crate::manifests::{Manifests, Problem, ProblemKind};
-use crate::object::Object;
 
 /// The `metadata` fields that the apiserver sets. The output of `kubectl get` has them.
 const SERVER_FIELDS: [&str; 9] = [

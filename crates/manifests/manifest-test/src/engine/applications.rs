@@ -6,9 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 
-use squall_application::{Event, Failure, Outcome, Plan, Response, Surroundings, Weight, cause};
+use squall_application::{Event, Failure, Gap, Outcome, Plan, Response, Surroundings, Versions, cause};
 use squall_manifest_files::boundary::Boundary;
 use squall_manifest_model::{Model, ProblemKind};
+use squall_workload::fact::Evidence;
 
 use crate::application::{self, ApplicationResult, Origin, TracedFailure};
 use crate::cause::Cause;
@@ -30,52 +31,67 @@ pub async fn test(
     runner: &ApplicationRunner<'_>,
 ) -> anyhow::Result<ApplicationResult> {
     let events = application::events(&options.checks);
-    let untested = |reason: String| Ok(ApplicationResult { untested: Some(reason), ..ApplicationResult::default() });
-    // Skip a target with real containers, because its workloads already run together in every check. Also skip a
-    // release that a cluster would reject, because the rejection is already reported as an error.
+    let whole = |reason: &str| Gap { what: "the application as a whole".to_owned(), reason: reason.to_owned() };
+    // Skip a release that a cluster would reject, because the rejection is already reported as an error.
     let is_rejected = Transition::of(model).is_some_and(|it| !it.is_version_bump && !it.rejections.is_empty());
-    if events.is_empty() || model.has_real_containers() || is_rejected {
+    if events.is_empty() || is_rejected {
         return Ok(ApplicationResult::default());
     }
     let surroundings = Surroundings { context: &options.context, neighbors: &options.neighbors, events: &events };
     let old = application::old_version(model);
-    let plan = match Plan::new(model, old, surroundings) {
-        Ok(plan) => plan,
-        Err(limit) => return untested(limit),
-    };
     let mut result = ApplicationResult::default();
+    let versions = match Versions::read(model, old, surroundings) {
+        Ok(versions) => versions,
+        Err(limit) => return Ok(ApplicationResult { gaps: vec![whole(&limit)], ..result }),
+    };
+    let plan = Plan::new(&versions, &events);
+    result.gaps = versions.gaps(&plan);
     result.callers.extend(plan.components().map(|id| (id.clone(), plan.callers(id))));
-    let mut failures = plan.evident_failures().to_vec();
-    if plan.needs_run() || options.checks.iter().all(|check| check.is_of_application()) {
+    let mut found = rules::evident_failures(&versions, &plan);
+    // Real containers are better evidence than the table of images, or than a presumption.
+    found.retain(|(_, it)| {
+        !model.has_real_containers() || !matches!(it.premise.evidence, Evidence::Presumed | Evidence::KnownImage)
+    });
+    let evident = Vec::from_iter(found.iter().map(|(_, failure)| failure.clone()));
+    // Real containers already run together in every check.
+    if !model.has_real_containers()
+        && (plan.needs_run() || options.checks.iter().all(|check| check.is_of_application()))
+    {
         if rejections(model) > old.map_or(0, rejections) {
-            return untested("some of its objects are invalid".to_owned());
+            return Ok(ApplicationResult { gaps: vec![whole("some of its objects are invalid")], ..result });
         } else if !squall_lab::simulator::is_available() {
-            return untested("that needs the squall binary".to_owned());
+            return Ok(ApplicationResult { gaps: vec![whole("that needs the squall binary")], ..result });
         }
-        match runner.run(&plan).await? {
-            Response::Finished(found) => failures.extend(found),
-            Response::OldVersionFails(reason) => return untested(format!("in its old version, {reason}")),
+        let (failures, excluded) = match runner.run(&plan).await? {
+            Response::Finished { failures, excluded } => (failures, excluded),
             Response::Error(error) => anyhow::bail!(error),
-        }
-        result.components.extend(plan.components().cloned());
+        };
+        found.extend(failures.into_iter().filter_map(rules::with_rule));
+        result
+            .components
+            .extend(plan.components().filter(|id| excluded.iter().all(|(other, _)| other != *id)).cloned());
+        result.gaps.extend(excluded.into_iter().map(|(id, reason)| Gap {
+            what: format!("{id} as a part of the application"),
+            reason: format!("in its old version, {reason}"),
+        }));
     }
-    result.connections = plan.connections(&failures);
+    result.connections = plan.connections(&Vec::from_iter(found.iter().map(|(_, failure)| failure.clone())));
     let mut search = old.map(|old| Search {
         model,
         old,
         boundary: &options.boundary,
         surroundings,
         runner,
-        evident: plan.evident_failures(),
+        evident: &evident,
         trials: BTreeMap::new(),
     });
-    for failure in failures {
+    for (rule, failure) in found {
         let origin = match &mut search {
             Some(search) => search.trace(&failure).await?,
             None => Origin::Unknown,
         };
-        let is_evident = has(plan.evident_failures(), &failure);
-        result.failures.push(TracedFailure { failure, origin, is_evident });
+        let is_evident = has(&evident, &failure);
+        result.failures.push(TracedFailure { rule, failure, origin, is_evident });
     }
     Ok(result)
 }
@@ -128,7 +144,7 @@ struct Search<'a> {
 
 impl Search<'_> {
     async fn trace(&mut self, failure: &Failure) -> anyhow::Result<Origin> {
-        if failure.outcome == Outcome::NeedsNothingNew || failure.weight == Weight::Note {
+        if matches!(failure.outcome, Outcome::NeedsNothingNew | Outcome::SurvivesDrain) {
             return Ok(Origin::Change(Vec::new()));
         }
         if has(self.evident, failure) && self.shows(failure, &BTreeSet::new()).await? == Some(true) {
@@ -187,12 +203,12 @@ impl Search<'_> {
             let mut failures = Vec::new();
             // Skip a partial change that makes objects invalid. Some parts are valid only together with others.
             if rejections(&model) <= rejections(self.old)
-                && let Ok(plan) =
-                    Plan::new(&model, Some(self.old), Surroundings { events: &events, ..self.surroundings })
+                && let Ok(versions) = Versions::read(&model, Some(self.old), self.surroundings)
             {
+                let plan = Plan::new(&versions, &events);
                 if last.is_none() {
-                    failures = plan.evident_failures().to_vec();
-                } else if let Response::Finished(found) = self.runner.run(&plan).await? {
+                    failures.extend(rules::evident_failures(&versions, &plan).into_iter().map(|(_, it)| it));
+                } else if let Response::Finished { failures: found, .. } = self.runner.run(&plan).await? {
                     failures = found;
                 }
             }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use squall_application::Gap;
 use squall_manifest_files::target::{Document, Skipped};
 use squall_manifest_model::Workload;
 use squall_objects::escape::visible;
@@ -60,10 +61,9 @@ pub fn untested_objects(target: &TargetOutcome) -> Vec<Omission> {
     let model = &target.model;
     let reported: BTreeSet<&str> =
         target.findings.iter().filter(|finding| finding.is_fatal).map(|finding| &*finding.object).collect();
-    let reasons = target.application.untested.iter();
-    let mut omissions = Vec::from_iter(reasons.map(|reason| Omission {
-        sentence: format!("the application as a whole ({reason})"),
-        names: vec![format!("{} as a whole", model.target.name)],
+    let mut omissions = Vec::from_iter(target.application.gaps.iter().map(|Gap { what, reason }| Omission {
+        sentence: format!("{what} ({reason})"),
+        names: vec![format!("{what} in {}", model.target.name)],
         reason: reason.clone(),
     }));
     for service in &model.services {

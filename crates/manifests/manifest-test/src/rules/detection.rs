@@ -1,5 +1,6 @@
 //! Runs the detectors of a list of rules, and removes the findings that other findings supersede.
 
+use squall_application::{Failure, Versions};
 use squall_manifest_model::Model;
 
 use super::case::Case;
@@ -11,6 +12,7 @@ use super::upgrade_case::UpgradeCase;
 use crate::check::Check;
 use crate::finding::Finding;
 use crate::observation::Behavior;
+use crate::rule::Rule;
 use crate::upgrade::Transition;
 
 /// The detectors of each rule, in report order.
@@ -69,6 +71,23 @@ impl Detection {
         findings
     }
 
+    /// Returns the failures that the workload models show without a run. `rules` has the rule of each list of detectors.
+    pub fn of_versions(&self, rules: &[Rule], versions: &Versions<'_>) -> Vec<(Rule, Failure)> {
+        let mut found = Vec::new();
+        for (rule, detector) in rules.iter().zip(self.0).flat_map(|(rule, all)| all.iter().map(|it| (*rule, *it))) {
+            if let Detector::Application(detect) = detector {
+                found.extend(detect(versions).into_iter().map(|failure| (rule, failure)));
+            } else if let Detector::Sign(outcome, find) = detector {
+                found.extend(
+                    versions
+                        .containers()
+                        .filter_map(|(new, old)| Some((rule, Failure::of_sign(outcome, find(new, old)?)))),
+                );
+            }
+        }
+        found
+    }
+
     fn detectors(&self) -> impl Iterator<Item = Detector> {
         self.0.iter().copied().flatten().copied()
     }
@@ -80,7 +99,12 @@ impl Detection {
                 Detector::Workload(detect) => findings.extend(detect(case)),
                 Detector::Containers(detect) => findings.extend(detect(case)),
                 Detector::Unexplained(detect) => findings.extend(detect(case, &findings)),
-                Detector::Target(_) | Detector::Upgrade(_) | Detector::Rollback(_) | Detector::BothDirections(_) => {}
+                Detector::Target(_)
+                | Detector::Sign(..)
+                | Detector::Application(_)
+                | Detector::Upgrade(_)
+                | Detector::Rollback(_)
+                | Detector::BothDirections(_) => {}
             }
         }
         align_grace_periods(case, &mut findings);

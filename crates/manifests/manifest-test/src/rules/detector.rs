@@ -1,6 +1,8 @@
 //! The ways in which a rule can look for its problem.
 
+use squall_application::{Failure, Outcome, Versions};
 use squall_manifest_model::{Model, Workload};
+use squall_workload::signs::Finder;
 
 use super::case::Case;
 use super::upgrade_case::UpgradeCase;
@@ -11,6 +13,10 @@ use crate::finding::Finding;
 pub enum Detector {
     /// Looks at all objects of a *target*: a chart, an overlay or a group of manifests.
     Target(fn(&Model) -> Vec<Finding>),
+    /// Looks for a sign in each container of the workloads and Jobs. The outcome is the one that the sign endangers.
+    Sign(Outcome, Finder),
+    /// Looks at the workload models of both versions.
+    Application(fn(&Versions<'_>) -> Vec<Failure>),
     /// Looks at one workload and at what the checks showed.
     Workload(fn(&Case<'_>) -> Option<Finding>),
     /// Looks at one workload, and can report each of its containers.

@@ -1,7 +1,7 @@
 //! Limits the severity of a finding according to the strength of its evidence.
 
 use super::case::Case;
-use crate::finding::{Finding, Guess, Severity};
+use crate::finding::{Finding, Severity};
 use crate::rule::Property;
 
 /// Records the guesses and assumptions that a finding depends on. For example, if its rule has the property
@@ -31,14 +31,14 @@ pub fn add_declared(case: &Case<'_>, mut finding: Finding) -> Finding {
 
 /// Lowers an error to advice if it rests on a guess, or if its rule is in preview.
 pub fn decide_severity(mut finding: Finding) -> Finding {
-    if finding.severity != Severity::Error {
+    if finding.severity == Severity::Note {
         return finding;
     }
-    let conditions = finding.guesses.iter().map(|Guess { condition, setting }| match setting {
-        Some(setting) => format!("this holds only if {condition}; to confirm that, set `{setting}` in squall.yaml"),
-        None => format!("this holds only if {condition}"),
-    });
-    finding.details.extend(conditions);
+    // Some formats show only the message, so the conditions belong there.
+    let conditions = Vec::from_iter(finding.guesses.iter().map(|guess| &*guess.condition)).join(", and if ");
+    finding.message.extend((!conditions.is_empty()).then(|| format!("; this holds only if {conditions}")));
+    let settings = finding.guesses.iter().filter_map(|guess| guess.setting.as_ref());
+    finding.details.extend(settings.map(|setting| format!("to confirm that, set `{setting}` in squall.yaml")));
     let is_uncertain = !finding.guesses.is_empty() || finding.rule.is_preview;
     finding.advice_if(is_uncertain)
 }

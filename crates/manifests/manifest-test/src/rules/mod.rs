@@ -41,11 +41,15 @@ mod measurement_tests;
 #[cfg(test)]
 mod properties;
 #[cfg(test)]
+mod sign_tests;
+#[cfg(test)]
 mod tests;
 #[cfg(test)]
 mod upgrade_tests;
 
 use std::borrow::Cow;
+
+use squall_application::{Failure, Plan, Versions};
 
 pub use never_works::explains_failed_start;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -88,6 +92,29 @@ registry! {
     autoscaler_metric,
     new_requirement,
     dropped_setting,
+    unexpanded_variable,
+    missing_sub_path,
+    template_error,
+    service_link,
+    heap_limit,
+    file_owner,
+    missing_capability,
+    entry_point,
+    lost_and_found,
+    unmounted_claim,
+    initial_setting,
+    changing_host_name,
+    concurrent_migration,
+    bare_pod,
+    on_delete,
+    label_restart,
+    api_access,
+    closed_port,
+    detached_route,
+    shadowed_route,
+    webhook_certificate,
+    job_ttl,
+    immutable_job,
     lost_data,
     immutable_field,
     helm_ownership,
@@ -168,6 +195,21 @@ pub fn find_in_upgrade(
     let mut findings = DETECTION.of_both_directions(transition, behaviors, others);
     findings.retain(|finding| finding.checks.iter().any(|check| checks.contains(check)));
     findings
+}
+
+/// Returns the failures of an application that need no simulation, each with its rule.
+pub fn evident_failures(versions: &Versions<'_>, plan: &Plan) -> Vec<(Rule, Failure)> {
+    plan.evident_failures()
+        .iter()
+        .cloned()
+        .filter_map(with_rule)
+        .chain(DETECTION.of_versions(Rule::ALL, versions))
+        .collect()
+}
+
+/// Pairs a failure with the rule that reports its outcome.
+pub fn with_rule(failure: Failure) -> Option<(Rule, Failure)> {
+    Some((outcomes::rule_of(Rule::ALL, failure.outcome)?, failure))
 }
 
 /// Adds findings for `failures` to `findings`. The failures come from simulating all workloads together.

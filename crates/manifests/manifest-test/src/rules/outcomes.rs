@@ -5,12 +5,13 @@
 
 use std::collections::BTreeSet;
 
-use squall_application::{Event, Failure, Outcome, Weight};
+use squall_application::{Event, Failure, Outcome};
 use squall_collections::Order;
-
 use squall_manifest_model::Model;
 use squall_objects::ObjectId;
+use squall_workload::fact::Evidence;
 
+use super::evidence::decide_severity;
 use crate::application::{Origin, TracedFailure, check_of};
 use crate::cause::{Cause, locate};
 use crate::check::Check;
@@ -24,12 +25,9 @@ const MAX_LISTED: usize = 5;
 pub fn add(rules: &[Rule], model: &Model, failures: &[TracedFailure], findings: &mut Vec<Finding>) {
     let mut own = Vec::new();
     for traced in failures {
-        let Some(rule) = rules.iter().find(|rule| rule.has(Property::Reports(traced.failure.outcome))) else {
-            continue;
-        };
-        match traced.failure.weight {
-            Weight::Note => add_impact(*rule, model, &traced.failure, findings),
-            Weight::Certain | Weight::IfNew | Weight::OnlyIf(_) => own.push((traced, finding(*rule, model, traced))),
+        match traced.failure.outcome == Outcome::SurvivesDrain {
+            true => add_impact(traced.rule, model, &traced.failure, findings),
+            false => own.push((traced, finding(rules, model, traced))),
         }
     }
     own.order_by_key(|(traced, finding)| (finding.severity, traced.is_evident, traced.failure.outcome));
@@ -65,8 +63,25 @@ pub fn add(rules: &[Rule], model: &Model, failures: &[TracedFailure], findings: 
     findings.splice(0..0, added);
 }
 
-fn finding(rule: Rule, model: &Model, traced: &TracedFailure) -> Finding {
-    let TracedFailure { failure, origin, is_evident } = traced;
+/// Returns the rule that reports the failures of an outcome in a simulation.
+pub fn rule_of(rules: &[Rule], outcome: Outcome) -> Option<Rule> {
+    rules.iter().copied().find(|rule| rule.has(Property::Reports(outcome)))
+}
+
+/// Returns the names that a sign had when the rule of its outcome reported it.
+fn former_names(
+    rules: &[Rule],
+    TracedFailure { rule, failure, is_evident, .. }: &TracedFailure,
+) -> Vec<(Rule, String)> {
+    let is_job = failure.subject.is("Job") || failure.subject.is("CronJob");
+    let of_job = (*is_evident && is_job && failure.outcome == Outcome::PodsStart).then_some(Outcome::WorkFinishes);
+    let of_outcomes = [failure.outcome].into_iter().chain(of_job).filter_map(|outcome| rule_of(rules, outcome));
+    let declared = rules.iter().copied().filter(|other| rule.has(Property::Formerly(other.id())));
+    of_outcomes.chain(declared).filter(|other| other != rule).map(|other| (other, failure.key.clone())).collect()
+}
+
+fn finding(rules: &[Rule], model: &Model, traced: &TracedFailure) -> Finding {
+    let TracedFailure { rule, failure, origin, is_evident } = traced;
     // A new image often only triggers an existing flaw, so do not point the finding at the image.
     let (site, location) = match parts(traced).iter().find(|part| !part.site.pointer.ends_with("/image")) {
         Some(part) => (&part.site, part.location.clone()),
@@ -93,20 +108,24 @@ fn finding(rule: Rule, model: &Model, traced: &TracedFailure) -> Finding {
         timeline: failure.timeline.clone(),
         details: describe_cause(traced).chain(affected(failure)).collect(),
         status: if matches!(origin, Origin::OldVersion) { Status::Existing } else { Status::New },
-        ..Finding::new(rule, site.object.to_string(), location, format!("{when}{}", failure.message))
+        aliases: former_names(rules, traced),
+        ..Finding::new(*rule, site.object.to_string(), location, format!("{when}{}", failure.message))
     };
     let waits_for_own_pods = failure.is_stuck && failure.depends_on.contains(&failure.subject);
     if finding.status == Status::Existing && waits_for_own_pods && failure.event == Event::Deploy {
         finding.warn_of_old_blocker();
     }
-    if let Weight::OnlyIf(condition) = &failure.weight {
-        finding.details.push(format!("this holds only if {condition}"));
-        finding.severity = Severity::Advice;
+    let mut premise = failure.premise.clone();
+    if premise.evidence == Evidence::Presumed {
+        premise.evidence = if is_new { Evidence::OldVersion } else { Evidence::Guessed };
     }
-
-    let is_unproven = failure.weight == Weight::IfNew && (!is_new || failure.outcome == Outcome::NeedsNothingNew);
+    let basis = if premise.evidence == Evidence::KnownImage {
+        format!("{basis}, and what is known about {}", premise.reason)
+    } else {
+        basis
+    };
     let finding = finding.caused_by(&failure.key).with_basis(basis).with_decision(&failure.hint, Vec::new());
-    finding.advice_if(is_unproven)
+    decide_severity(finding.resting_on(&premise, &premise.reason))
 }
 
 /// Adds a note that lists the callers affected by a workload's outage. The note is left out if the workload has a
@@ -130,7 +149,7 @@ fn explains(model: &Model, other: &Finding, finding: &Finding, traced: &TracedFa
         |property: &Property| matches!(property, Property::ExplainedBy(ids) if ids.contains(&other.rule.id));
     let causes = parts(traced).iter().map(|part| &part.site.object);
     let mut objects = causes.chain([&failure.subject]).chain(&failure.depends_on);
-    finding.rule.properties.iter().any(is_listed)
+    finding.names().flat_map(|(rule, _)| rule.0.properties).any(is_listed)
         && (other.status != Status::Existing || finding.status == Status::Existing)
         && objects.any(|id| {
             other.object == id.to_string() || (other.workload.is_some() && other.workload == workload_index(model, id))

@@ -16,7 +16,6 @@ use super::graph::{self, MAX_FOLLOWED};
 use super::workload::{Controller, Workload};
 use super::{command, output, program, reference, service};
 use crate::diagnosis::Outlook;
-use crate::profile::Call;
 use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::snapshot::{Snapshot, typed};
@@ -99,7 +98,7 @@ fn awaited(workload: &Workload<'_>, pod: &Pod, own: &Finding) -> Option<Finding>
     let logged: Vec<Address> = lines.iter().flat_map(|line| addresses(line)).collect();
     let calls = program::profile(workload, pod, container).unwrap_or_default().calls;
     let mut configured: Vec<Address> =
-        calls.into_iter().map(|Call { host, port }| Address { host, port, is_certain: true }).collect();
+        calls.into_iter().map(|to| Address { host: to.host, port: to.port, is_certain: true }).collect();
     // An address in the container's settings may be unused. Ignore it if the log names hosts, but not this one.
     let names_host = logged.iter().any(|address| address.is_certain);
     configured.retain_mut(|address| {

@@ -1,16 +1,33 @@
-//! Asks the [`Profiler`](crate::Profiler) what the program in a container does, and why it may fail to start.
+//! Asks the [workload model](squall_workload) what the program in a container does, and why it may fail to start.
 
+use serde_json::json;
 use squall_api::Kind;
-use squall_api::core::v1::{Container, Pod, Service};
+use squall_api::core::v1::{Container, Pod, PodSpec, Service};
+use squall_api::labels::Selector;
 use squall_objects::hosts::Hosts;
+use squall_workload::fact::Premise;
+use squall_workload::object::Object;
+use squall_workload::program::{Address, Lifetime, Resource, infer};
+use squall_workload::release::{Release, Traits};
+use squall_workload::signs::OF_FAILED_START;
 
 use super::finding::Finding;
 use super::workload::{Workload, container};
-use crate::profile::{Profile, ProfileRequest};
 use crate::reason::Reason;
 use crate::remedy::Target;
 use crate::snapshot::{Snapshot, typed};
 use crate::symptom::container_statuses;
+
+/// What the program in a container does.
+#[derive(Default)]
+pub struct Profile {
+    /// The addresses in its variables, arguments and mounted files.
+    pub calls: Vec<Address>,
+    /// Whether the container is expected to exit, but its program runs forever.
+    is_endless: bool,
+    /// The problems that may keep the program from starting, as sentences.
+    concerns: Vec<String>,
+}
 
 /// Returns the failing container of `pod`. `own` is the pod's diagnosis so far.
 pub fn suspect<'a>(pod: &'a Pod, own: &Finding) -> Option<&'a Container> {
@@ -26,27 +43,44 @@ pub fn services(snapshot: &Snapshot, namespace: &str) -> (Vec<Service>, Hosts) {
     (services, Hosts { services: names, ..Hosts::default() })
 }
 
-/// Returns what the profiler infers about a container, or `None` if there is no profiler.
+/// Returns the profile of a container, or `None` while some of its objects have yet to be read.
 pub fn profile(workload: &Workload<'_>, pod: &Pod, container: &Container) -> Option<Profile> {
     let (snapshot, namespace) = (workload.snapshot, &pod.metadata.namespace);
-    let profiler = snapshot.profiler?;
+
     let previous = workload.previous().filter(|_| !workload.is_old(pod)).map(|old| old.template.spec);
     let references = previous.iter().chain([&pod.spec]).flat_map(squall_objects::pod_references);
     // Skip `kube-root-ca.crt`, which every pod mounts.
     let references = references.filter(|it| it.kind == Kind::ConfigMap && it.name != "kube-root-ca.crt");
     let names: std::collections::BTreeSet<&str> = references.map(|it| it.name).collect();
-    let config_maps = names.into_iter().filter_map(|name| snapshot.get(Kind::ConfigMap, namespace, name)).collect();
+    let config_maps = names.into_iter().filter_map(|name| snapshot.get(Kind::ConfigMap, namespace, name));
+    let mut others = Vec::from_iter(config_maps.map(|map| Object::live(Kind::ConfigMap, map.to_json())));
     let (services, hosts) = services(snapshot, namespace);
-    let request = ProfileRequest {
-        workload: &workload.meta().name,
-        pod,
-        container: &container.name,
-        previous,
-        config_maps,
-        services,
-        hosts,
-    };
-    snapshot.unanswered().is_empty().then(|| profiler(&request))?
+    if !snapshot.unanswered().is_empty() {
+        return None;
+    }
+    let selecting = services.iter().filter(|it| Selector::from_map(&it.spec.selector).matches(&pod.metadata.labels));
+    others.extend(selecting.map(|service| Object::live(Kind::Service, json!(service))));
+    let metadata = json!({"namespace": namespace, "name": workload.meta().name, "labels": pod.metadata.labels});
+    let with_spec = |spec: &PodSpec| Object::live(Kind::Pod, json!({"metadata": metadata, "spec": spec}));
+    let (new, old) = (with_spec(&pod.spec), previous.as_ref().map(with_spec));
+    let main_container = pod.spec.containers.iter().position(|it| it.name == container.name).unwrap_or(0);
+    let release = |pod| Release::of_pod(pod, Traits { main_container, ..Traits::default() }, &others);
+    let (new, old) = (release(&new), old.as_ref().map(release));
+    let (view, before) =
+        new.views(new.apps.first()?, old.as_ref()).find(|(it, _)| it.container().name == container.name)?;
+    let program = infer(view, before, &hosts);
+    let needs = program.needs.into_iter().filter(|need| !matches!(need.resource, Resource::WritableDirectory(_)));
+    let needs = needs.map(|need| qualified(format!("its container {} {}", container.name, need.lack), &need.premise));
+    let signs = OF_FAILED_START.iter().filter_map(|find| find(view, before));
+    Some(Profile {
+        calls: program.calls.into_iter().map(|call| call.address).collect(),
+        is_endless: matches!(program.lifetime, Lifetime::Endless(_)),
+        concerns: needs.chain(signs.map(|sign| qualified(sign.message, &sign.premise))).collect(),
+    })
+}
+
+fn qualified(message: String, premise: &Premise) -> String {
+    if premise.is_guessed() { format!("{message} (if {})", premise.reason) } else { message }
 }
 
 /// Checks a failing container with the rules of `squall test`. Adds the results to `own`, the pod's diagnosis so far.

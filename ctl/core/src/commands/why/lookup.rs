@@ -8,7 +8,6 @@ use squall_why::{Clients, Diagnosis};
 
 use crate::cli::WhyArgs;
 use crate::context::Context;
-use crate::extension::Extension;
 use crate::failure::Failure;
 use crate::selection::{self, Namespaces, Target};
 
@@ -16,8 +15,7 @@ use crate::selection::{self, Namespaces, Target};
 const ROLLOUTS: &str = "deployments,statefulsets,daemonsets";
 
 pub fn clients<'a>(context: &'a Context, args: &WhyArgs, secret_names: Option<&'a Client>) -> Clients<'a> {
-    let profiler = Extension::installed().map(|extension| extension.profiler);
-    Clients { objects: &context.client, secret_names, reads_logs: !args.no_logs, profiler }
+    Clients { objects: &context.client, secret_names, reads_logs: !args.no_logs }
 }
 
 pub async fn diagnose(context: &Context, args: &WhyArgs, object: &Object) -> Result<Diagnosis, Failure> {

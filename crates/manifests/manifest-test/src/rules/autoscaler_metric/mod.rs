@@ -1,6 +1,6 @@
 //! The rule `autoscaler-metric`.
 
-use squall_application::Outcome;
+use squall_application::{Outcome, signs};
 
 use crate::check::Check;
 use crate::rule::{Declaration, Proof, Property, Rule};
@@ -17,4 +17,4 @@ pub const RULE: Rule = Rule(&Declaration {
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] = &[];
+pub const DETECTORS: &[Detector] = &[Detector::Application(signs::autoscalers::find)];

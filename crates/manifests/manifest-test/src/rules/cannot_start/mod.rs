@@ -1,6 +1,7 @@
 //! The rule `cannot-start`.
 
 use squall_application::Outcome;
+use squall_workload::signs;
 
 use crate::check::Check;
 use crate::rule::{Declaration, Harm, Proof, Property, Rule};
@@ -29,4 +30,4 @@ pub const RULE: Rule = Rule(&Declaration {
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] = &[];
+pub const DETECTORS: &[Detector] = &[Detector::Sign(Outcome::PodsStart, signs::refused_by_kubelet)];

@@ -1,6 +1,6 @@
 //! The rule `dropped-setting`.
 
-use squall_application::Outcome;
+use squall_application::{Outcome, signs};
 
 use crate::check::Check;
 use crate::rule::{Declaration, Proof, Property, Rule};
@@ -17,4 +17,8 @@ pub const RULE: Rule = Rule(&Declaration {
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] = &[];
+pub const DETECTORS: &[Detector] = &[
+    Detector::Application(signs::losses::find),
+    Detector::Application(signs::isolation::lost_connections),
+    Detector::Application(signs::routing::diverted_requests),
+];

@@ -1,6 +1,6 @@
 //! The rule `failed-calls`.
 
-use squall_application::Outcome;
+use squall_application::{Outcome, signs};
 
 use crate::check::Check;
 use crate::rule::{Declaration, Harm, Proof, Property, Rule};
@@ -16,6 +16,7 @@ pub const RULE: Rule = Rule(&Declaration {
     properties: &[
         Property::Harms(Harm::LastingOutage),
         Property::Reports(Outcome::RequestsSucceed),
+        Property::Reports(Outcome::SurvivesDrain),
         Property::ExplainedBy(&[
             "blocked-upgrade",
             "network-policy",
@@ -31,4 +32,4 @@ pub const RULE: Rule = Rule(&Declaration {
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] = &[];
+pub const DETECTORS: &[Detector] = &[Detector::Application(signs::isolation::isolated_apps)];

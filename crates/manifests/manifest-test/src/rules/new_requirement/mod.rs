@@ -1,6 +1,6 @@
 //! The rule `new-requirement`.
 
-use squall_application::Outcome;
+use squall_application::{Outcome, signs};
 
 use crate::check::Check;
 use crate::rule::{Declaration, Harm, Proof, Property, Rule};
@@ -21,4 +21,4 @@ pub const RULE: Rule = Rule(&Declaration {
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] = &[];
+pub const DETECTORS: &[Detector] = &[Detector::Application(signs::demands::find)];

@@ -1,11 +1,10 @@
 //! The rule `startup`.
 
-use squall_application::Outcome;
 use squall_manifest_model::Member;
 
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::rule::{Declaration, Proof, Property, Rule};
+use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::Case;
 use crate::rules::container_edits;
 use crate::rules::detector::Detector;
@@ -16,9 +15,9 @@ pub const RULE: Rule = Rule(&Declaration {
     problem: "The liveness probe kills a version that starts slowly.",
     remedy: "Add a startup probe, which delays the liveness probe until the app has started.",
     page: include_str!("page.md"),
-    checks: &[Check::SlowStart, Check::Application],
+    checks: &[Check::SlowStart],
     proof: Proof::PatternAndRun,
-    properties: &[Property::Reports(Outcome::StartsInTime), Property::ExplainedBy(&["startup"])],
+
     example_of: &[Check::SlowStart],
     ..Declaration::STABLE
 });

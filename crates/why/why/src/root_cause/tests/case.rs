@@ -7,7 +7,7 @@ use squall_api::{Kind, Object, manifest};
 
 use crate::snapshot::{Query, Response, ServedKind, Snapshot};
 use crate::text::{items, string};
-use crate::{Call, Diagnosis, Log, Profile, ProfileRequest, Profiler, Target, Unread};
+use crate::{Diagnosis, Log, Target, Unread};
 
 const START: &str = "2026-01-01T00:00:00Z";
 
@@ -50,7 +50,6 @@ impl Case {
     pub fn diagnose(&self) -> (Diagnosis, Vec<Query>) {
         let now = squall_api::timing::shifted(START.parse().unwrap(), self.json["age"].as_i64().unwrap_or(700));
         let mut snapshot = Snapshot::of(&self.objects[0], now);
-        snapshot.profiler = self.json.get("profiled").map(|_| variables_as_calls as Profiler);
         let mut sent = Vec::new();
         loop {
             let diagnosis = crate::root_cause::diagnose_named(&snapshot, &self.objects[0]);
@@ -102,11 +101,6 @@ impl Case {
             }
         }
     }
-}
-
-fn variables_as_calls(request: &ProfileRequest<'_>) -> Option<Profile> {
-    let calls = request.pod.spec.containers.first()?.env.iter().map(|it| Call { host: it.value.clone(), port: None });
-    Some(Profile { calls: calls.collect(), ..Profile::default() })
 }
 
 /// Returns the workload, its two revisions and its pods.

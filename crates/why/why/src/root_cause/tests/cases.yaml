@@ -10,7 +10,6 @@
 # pod, oldPod, nodes, objects, events, log    further fields and objects
 # custom            an object to diagnose instead of the workload
 # forbidden         a resource that may not be read
-# profiled          whether the profile takes each variable for a host
 cases:
 - name: host port
   both: &port {container: {ports: [{containerPort: 80, hostPort: 80}]}}
@@ -339,7 +338,7 @@ cases:
   kind: Job
   new: {volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]}
   unscheduled: persistentvolumeclaim "data" not found
-- {name: log that names part of a host, profiled: true, new: {container: {env: [{name: DB_HOST, value: shop-mysql}]}}, container: *crashing, log: Waiting for MySQL}
+- {name: log that names part of a host, new: {container: {env: [{name: DB_HOST, value: shop-mysql}]}}, container: *crashing, log: Waiting for MySQL}
 - name: unready member without a majority
   kind: StatefulSet
   workload: {spec: {podManagementPolicy: Parallel}}

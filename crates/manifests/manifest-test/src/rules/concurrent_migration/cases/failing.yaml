@@ -1,0 +1,16 @@
+# Several pods run the same database migration at once.
+# expect: advice
+# flags: --only application
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers:
+      - name: web
+        image: shop/web:1
+      initContainers: [{name: schema, image: shop/web:1, command: [./manage.py, migrate]}]

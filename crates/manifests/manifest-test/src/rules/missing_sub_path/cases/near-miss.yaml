@@ -1,0 +1,21 @@
+# The failing case without its problem.
+# expect: none
+# flags: --only application
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers:
+      - name: web
+        image: shop/web:1
+        volumeMounts: [{name: config, mountPath: /etc/web.yaml, subPath: web.yaml}]
+      volumes: [{name: config, configMap: {name: web}}]
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: web}
+data: {web.yaml: 'theme: dark'}

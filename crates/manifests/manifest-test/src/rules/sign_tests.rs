@@ -1,0 +1,141 @@
+//! Tests the detection of each sign twice: with manifests that have the problem, and with
+//! similar manifests that do not.
+
+use squall_application::{Neighbors, Plan, Surroundings, Versions};
+use squall_manifest_files::deploy_tool::DeployTool;
+use squall_manifest_model::fixtures::target;
+use squall_manifest_model::{Context, Model};
+
+/// Builds manifests from a row of the form `CONTAINER | POD | OBJECT | …`.
+///
+/// - `CONTAINER` and `POD` are fields for the container and the pod spec of the Deployment `app`.
+/// - Each `OBJECT` names a template in the function `object`.
+/// - `<a~b>` stands for `a` if the argument `side` is 0, and for `b` if it is 1.
+/// - A row may start with fields of the Deployment's spec, followed by `=|`, as in `replicas: 3, =|`.
+fn model(row: &str, side: usize) -> Model {
+    let pieces = row.split(['<', '>']).map(|piece| piece.split('~').nth(side).unwrap_or(piece));
+    let row = String::from_iter(pieces).replace("MOUNT", "volumeMounts: [{name: data, mountPath: /data}]");
+    let row = row.replace("DISK", "volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]");
+    let (spec, row) = row.split_once("=|").unwrap_or(("strategy: {type: Recreate},", &row));
+    let mut parts = row.split('|').map(str::trim);
+    let [container, pod] = [parts.next(), parts.next()].map(Option::unwrap_or_default);
+    let image = if container.contains("image:") { "" } else { "image: 'shop/app:1'," };
+    let mut text = format!(
+        "{{apiVersion: apps/v1, kind: Deployment, metadata: {{name: app}}, spec: {{{spec} \
+         selector: {{matchLabels: {{a: b}}}}, \
+         template: {{metadata: {{labels: {{a: b}}}}, spec: {{containers: [{{name: app, {image} {container}}}], {pod}}}}}}}}}"
+    );
+    for part in parts.filter(|part| !part.is_empty()) {
+        let (kind, fields) = part.split_once(' ').unwrap_or((part, ""));
+        text.extend(["\n---\n", &object(kind).replace("FIELDS", fields)]);
+    }
+    let mut target = target(&text);
+    target.tool = DeployTool::ARGOCD;
+    let model = Model::new(target, &Context::default());
+    assert_eq!(model.problems, [], "{text}");
+    model
+}
+
+fn object(name: &str) -> &'static str {
+    match name {
+        "claim" => {
+            "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, \
+            spec: {accessModes: [FIELDS], resources: {requests: {storage: 1Gi}}}}"
+        }
+        "service" => {
+            "{apiVersion: v1, kind: Service, metadata: {FIELDS}, spec: {selector: {a: b}, ports: [{port: 80}]}}"
+        }
+        "role" => {
+            "{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: app}, \
+            rules: [{apiGroups: ['*'], resources: [FIELDS], verbs: [watch, update]}]}\n---\n\
+            {apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: app}, \
+            roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: app}, \
+            subjects: [{kind: ServiceAccount, name: app}]}"
+        }
+        "egress" => {
+            "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: all}, \
+            spec: {podSelector: {}, egress: [{FIELDS}]}}"
+        }
+        "ingress" => {
+            "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: in}, \
+            spec: {podSelector: {}, ingress: [{FIELDS}]}}"
+        }
+        "deny" => {
+            "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: deny}, \
+            spec: {podSelector: {}, FIELDS}}"
+        }
+        "cilium" => "{apiVersion: cilium.io/v2, kind: CiliumNetworkPolicy, metadata: {name: all}, spec: {FIELDS}}",
+        "route" => {
+            "{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: web}, \
+            spec: {hostnames: [a.test], FIELDS}}"
+        }
+        "gateway" => {
+            "{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {name: edge, namespace: edge}, \
+            spec: {listeners: [{name: http, port: 80, FIELDS}]}}"
+        }
+        "webhook" => {
+            "{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, \
+            metadata: {name: web, annotations: {FIELDS}}, webhooks: [{name: web.a.test, sideEffects: None, \
+            admissionReviewVersions: [v1], clientConfig: {service: {namespace: default, name: web}}}]}"
+        }
+        "certificate" => {
+            "{apiVersion: cert-manager.io/v1, kind: Certificate, metadata: {name: web}, spec: {dnsNames: [FIELDS]}}"
+        }
+        "cluster-role" => {
+            "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: app}, \
+            rules: [{apiGroups: ['*'], resources: [FIELDS], verbs: [patch]}]}"
+        }
+        "namespace" => "{apiVersion: v1, kind: Namespace, metadata: {name: default, labels: {FIELDS}}}",
+        "job" => {
+            "{apiVersion: batch/v1, kind: Job, metadata: {name: migrate}, spec: {template: {spec: {\
+            restartPolicy: Never, containers: [{name: job, image: 'shop/app:2', \
+            volumeMounts: [{name: data, mountPath: /data}]}], \
+            volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]}}, FIELDS}}"
+        }
+        "worker" => {
+            "{apiVersion: apps/v1, kind: Deployment, metadata: {name: worker}, spec: {selector: {matchLabels: {a: c}}, \
+            template: {metadata: {labels: {a: c}}, spec: {terminationGracePeriodSeconds: 600, \
+            containers: [{name: worker, image: 'shop/app:1', FIELDS}]}}}}"
+        }
+        "hook" => {
+            "{apiVersion: batch/v1, kind: Job, metadata: {name: hook, annotations: {helm.sh/hook: pre-upgrade}}, \
+            spec: {template: {spec: {restartPolicy: Never, containers: [{name: job, image: 'shop/job:1'}]}}, FIELDS}}"
+        }
+        _ => panic!("no object {name}"),
+    }
+}
+
+fn messages(new: &Model, old: Option<&Model>) -> String {
+    let surroundings = Surroundings { context: &Context::default(), neighbors: &Neighbors::default(), events: &[] };
+    let versions = Versions::read(new, old, surroundings).unwrap();
+    Vec::from_iter(super::evident_failures(&versions, &Plan::new(&versions, &[])).into_iter().map(|(_, it)| it.message))
+        .join("\n")
+}
+
+/// Returns the rows of a table. A row has two lines: a part of the expected message, and then the manifests.
+fn rows(table: &str) -> Vec<(&str, &str)> {
+    let lines = table.lines().filter(|line| !line.starts_with('#'));
+    lines.clone().step_by(2).zip(lines.skip(1).step_by(2)).collect()
+}
+
+#[test]
+fn sign_needs_the_second_side_of_its_row() {
+    let mut wrong = Vec::new();
+    for (expected, row) in rows(include_str!("signs_of_versions.txt")) {
+        let found = [0, 1].map(|side| messages(&model(row, side), None));
+        wrong.extend((!found[0].is_empty() || !found[1].contains(expected)).then_some((expected, found)));
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn sign_needs_the_change_of_its_row() {
+    let mut wrong = Vec::new();
+    for (expected, row) in rows(include_str!("signs_of_changes.txt")) {
+        let [old, new] = [0, 1].map(|side| model(row, side));
+        let found = [&new, &old].map(|old| messages(&new, Some(old)));
+        let is_right = if expected == "nothing" { found[1].is_empty() } else { found[1].contains(expected) };
+        wrong.extend((!found[0].is_empty() || !is_right).then_some((expected, found)));
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}

@@ -1,0 +1,54 @@
+//! A NetworkPolicy in two forms: parsed for evaluation, and as written in the manifest.
+
+use serde::Deserialize;
+use serde_json::Value;
+use squall_api::intstr::IntOrString;
+use squall_api::metav1::v1::LabelSelector;
+use squall_network_policy::Policy;
+
+use super::json::field;
+
+/// A NetworkPolicy.
+#[derive(Debug, Clone)]
+pub struct NetworkPolicy {
+    /// The parsed policy, which decides whether a connection is allowed.
+    pub policy: Policy,
+    /// `spec.ingress`.
+    pub ingress: Vec<IngressRule>,
+}
+
+/// A rule for incoming connections.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default)]
+pub struct IngressRule {
+    /// Who may connect.
+    pub from: Vec<PolicyPeer>,
+    /// The allowed ports.
+    pub ports: Vec<PolicyPort>,
+}
+
+/// The pods that a rule allows. An `ipBlock` peer has neither selector.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct PolicyPeer {
+    /// The namespaces of the pods.
+    pub namespace_selector: Option<LabelSelector>,
+    /// The labels of the pods.
+    pub pod_selector: Option<LabelSelector>,
+}
+
+/// A port, or a range of ports.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct PolicyPort {
+    /// The number or the name of the port.
+    pub port: Option<IntOrString>,
+    /// The end of the range.
+    pub end_port: Option<i32>,
+}
+
+impl NetworkPolicy {
+    pub fn read(json: &Value, namespace: &str) -> Self {
+        Self { policy: Policy::from_json(json, namespace), ingress: field(json, "/spec/ingress") }
+    }
+}
