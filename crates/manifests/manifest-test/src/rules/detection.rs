@@ -71,7 +71,7 @@ impl Detection {
         findings
     }
 
-    /// Returns the failures that the workload models show without a run. `rules` has the rule of each list of detectors.
+    /// Returns the failures that need no run. `rules` has the rule of each list of detectors.
     pub fn of_versions(&self, rules: &[Rule], versions: &Versions<'_>) -> Vec<(Rule, Failure)> {
         let mut found = Vec::new();
         for (rule, detector) in rules.iter().zip(self.0).flat_map(|(rule, all)| all.iter().map(|it| (*rule, *it))) {
