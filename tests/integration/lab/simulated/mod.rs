@@ -25,6 +25,7 @@ pub mod secrets;
 mod seeds;
 mod shapes;
 mod shards;
+mod shortcuts;
 #[cfg(target_os = "linux")]
 mod untrusted;
 mod upgrades;
