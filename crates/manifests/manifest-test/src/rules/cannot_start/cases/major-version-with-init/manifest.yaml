@@ -1,0 +1,20 @@
+# An unrelated init container does not convert the files for a new major version of PostgreSQL.
+# expect: error
+# flags: --only application --from old.yaml
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db}
+spec:
+  replicas: 1
+  volumeClaimTemplates:
+  - metadata: {name: data}
+    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+  selector: {matchLabels: {app: db}}
+  template:
+    metadata: {labels: {app: db}}
+    spec:
+      containers:
+      - name: db
+        image: postgres:17
+        volumeMounts: [{name: data, mountPath: /var/lib/postgresql/data}]
+      initContainers: [{name: greet, image: "busybox:1.36", command: [echo, hello]}]
