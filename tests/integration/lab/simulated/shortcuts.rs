@@ -63,7 +63,7 @@ async fn compare_case(case: &Case) -> anyhow::Result<usize> {
     let output = case.output(&format!("--backend simulation --export {}", dir.path().display())).await?;
     ensure!(output.code == 0, "exporting the scenarios: {output:?}");
     let ctl = Ctl::in_dir(dir.path())?.with_env("TMPDIR", &dir.path().to_string_lossy());
-    let commands = output.stdout.lines().filter_map(|line| line.strip_prefix("squall chaos run "));
+    let commands = output.stdout.lines().filter_map(|line| line.split(" chaos run ").nth(1));
     let scenarios: Vec<&str> = commands.filter_map(|arguments| arguments.split(' ').next()).collect();
     for scenario in &scenarios {
         compare_scenario(&ctl, Path::new(scenario)).await?;
