@@ -78,7 +78,9 @@ fn common_stalls_read_pods_and_events_only_with_selectors() {
         assert!(queries.len() <= 6, "{name}: {queries:?}");
         for query in queries {
             if let Query::List { kind, labels, fields, .. } = query {
-                assert!(!kind.info().is_namespaced() || !(labels + &fields).is_empty(), "{name}: {kind:?}");
+                // Any Service of the namespace may be a host in the settings of a failing container.
+                let may_be_whole = kind == squall_api::Kind::Service || !kind.info().is_namespaced();
+                assert!(may_be_whole || !(labels + &fields).is_empty(), "{name}: {kind:?}");
             }
         }
     }
