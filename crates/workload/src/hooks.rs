@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 use squall_api::core::v1::{Container, LifecycleHandler};
+use squall_sim_shell::shell::{names_shell, parse};
 
 use crate::knowledge::COMMANDS;
 use crate::known_images;
+use crate::script::{Command, Script, UNKNOWN};
 
 /// What the `preStop` hook of a container does.
 #[derive(Debug, Clone, PartialEq)]
@@ -66,18 +68,18 @@ impl PreStop {
             return Self::Sleep { time: Duration::from_secs(sleep.seconds.max(0).unsigned_abs()), argument: None };
         }
         let command = hook.exec.as_ref().map_or(&[][..], |exec| &exec.command);
-        let statements = statements(command);
-        let sleeps: Vec<Duration> = statements.iter().filter_map(|words| sleep_time(words)).collect();
-        match (statements.as_slice(), sleeps.as_slice()) {
-            ([words], [time]) => {
-                let number = words.last().copied().unwrap_or_default().to_owned();
-                Self::Sleep { time: *time, argument: Some((command.len() - 1, number)) }
+        let script = Script::read(command, &|_| None);
+        let waits = script.runs(&["wait"]);
+        let time = |it: &Command| sleep_time(&it.words).filter(|_| it.is_awaited || (waits && !it.is_conditional));
+        let sleeps = script.programs().filter_map(time).fold(Duration::ZERO, Duration::saturating_add);
+        let is_known = !script.is_partial && script.programs().all(|it| time(it).is_some() || returns_at_once(it));
+        let Some(text) = command.last().filter(|_| is_known) else { return Self::Opaque { sleeps } };
+        match Vec::from_iter(script.programs())[..] {
+            // A fix replaces the duration in the text, so its place must be unambiguous.
+            [only] if time(only).is_some() && text.matches(&only.words[1]).count() == 1 => {
+                Self::Sleep { time: sleeps, argument: Some((command.len() - 1, only.words[1].clone())) }
             }
-            _ => {
-                let is_known = |words: &Vec<&str>| sleep_time(words).is_some() || returns_at_once(words);
-                let sleeps = sleeps.into_iter().fold(Duration::ZERO, Duration::saturating_add);
-                if statements.iter().all(is_known) { Self::Brief { sleeps } } else { Self::Opaque { sleeps } }
-            }
+            _ => Self::Brief { sleeps },
         }
     }
 
@@ -103,12 +105,11 @@ pub fn standard_program(hook: &LifecycleHandler) -> Option<&str> {
 #[must_use]
 pub fn malformed_sleep(hook: &LifecycleHandler) -> Option<MalformedSleep> {
     let command = &hook.exec.as_ref()?.command;
-    let is_shell = |word: &str| COMMANDS.shells.contains(base_name(word));
     let is_sleep = |word: &str| base_name(word) == "sleep";
     let words: Vec<&str> =
         command.iter().flat_map(|item| item.split_whitespace()).map(|word| word.trim_matches(['"', '\''])).collect();
     let (first, sleep) = match words.as_slice() {
-        [shell, "-c", rest @ ..] if is_shell(shell) => (*shell, rest),
+        [shell, "-c", rest @ ..] if names_shell(shell) => (*shell, rest),
         all => (*all.first()?, all),
     };
     if !is_sleep(sleep.first()?) {
@@ -116,13 +117,13 @@ pub fn malformed_sleep(hook: &LifecycleHandler) -> Option<MalformedSleep> {
     }
     let items: Vec<&str> = command.iter().map(|item| item.trim()).collect();
     let (mistake, intended) = match items.as_slice() {
-        [program, ..] if program.contains(' ') && (is_shell(first) || is_sleep(first)) => {
+        [program, ..] if program.contains(' ') && (names_shell(first) || is_sleep(first)) => {
             ("has a whole command line as the name of its program", sleep_time(sleep))
         }
-        [shell, "-c", script, ..] if is_shell(shell) && !script.contains(char::is_whitespace) => {
+        [shell, "-c", script, ..] if names_shell(shell) && !script.contains(char::is_whitespace) => {
             ("runs `sleep` without a duration, because `-c` takes only one item as the script", sleep_time(sleep))
         }
-        [shell, "-c", script] if is_shell(shell) && fails_in_first_statement(script, &statements(command)) => {
+        [shell, "-c", _] if names_shell(shell) && fails_in_first_statement(command) => {
             ("passes its next command to `sleep` as arguments", None)
         }
         [program, operands @ ..]
@@ -136,15 +137,15 @@ pub fn malformed_sleep(hook: &LifecycleHandler) -> Option<MalformedSleep> {
 }
 
 /// Whether a script starts with an invalid `sleep` command, and no later command could wait instead.
-fn fails_in_first_statement(script: &str, statements: &[Vec<&str>]) -> bool {
-    let [first, rest @ ..] = statements else { return false };
-    let [_, time, operands @ ..] = first.as_slice() else { return false };
-    let is_plain = !first.iter().any(|word| word.contains(['$', '`', '|', '>', '<', '#', '\\']));
-    let may_go_on = script.trim_end_matches(';').contains([';', '\n', '|']);
-    is_plain
-        && is_duration(time)
-        && !operands.iter().copied().all(is_duration)
-        && (!may_go_on || rest.iter().all(|words| returns_at_once(words)))
+fn fails_in_first_statement(line: &[String]) -> bool {
+    let script = Script::read(line, &|_| None);
+    let Some(first) = script.statements().next().filter(|first| is_literal(first)) else { return false };
+    let [_, time, operands @ ..] = first.words.as_slice() else { return false };
+    let is_one_list = line.last().and_then(|text| parse(text)).is_some_and(|list| list.items.len() == 1);
+    let ends_script = is_one_list && first.is_awaited && !first.is_conditional;
+    is_duration(time)
+        && !operands.iter().all(|word| is_duration(word))
+        && (ends_script || script.statements().skip(1).all(returns_at_once))
 }
 
 fn is_duration(word: &str) -> bool {
@@ -160,9 +161,14 @@ pub fn exits_at_once(container: &Container) -> bool {
     if line.is_empty() {
         return is_base_image && !container.stdin && !container.tty;
     }
-    let is_plain = !line.iter().any(|word| word.contains(['$', '`', '|', '>', '<']));
-    let is_trivial = |words: &Vec<&str>| words.first().is_some_and(|first| COMMANDS.trivial.contains(base_name(first)));
-    (is_base_image || !container.command.is_empty()) && is_plain && statements(&line).iter().all(is_trivial)
+    let script = Script::read(&line, &|_| None);
+    let is_trivial = |it: &Command| match it.is_wrapper {
+        true => names_shell(it.name()),
+        false => {
+            COMMANDS.trivial.contains(it.name()) && is_literal(it) && !it.is_conditional && it.redirects.is_empty()
+        }
+    };
+    (is_base_image || !container.command.is_empty()) && !script.is_partial && script.commands.iter().all(is_trivial)
 }
 
 /// Returns the last part of a path.
@@ -170,26 +176,17 @@ pub fn base_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or_default()
 }
 
-/// Splits a command into simple statements, each a list of words. Quoting is ignored, so a statement may be split into
-/// too many parts. The extra parts only make the analysis more conservative.
-fn statements(command: &[String]) -> Vec<Vec<&str>> {
-    match command {
-        [shell, flags, script] if shell.ends_with("sh") && flags.starts_with('-') && flags.contains('c') => {
-            let words =
-                script.split([';', '&', '\n']).map(|statement| statement.split_whitespace().collect::<Vec<_>>());
-            words.filter(|words| !words.is_empty()).collect()
-        }
-        words => vec![words.iter().map(String::as_str).collect()],
-    }
+fn is_literal(command: &Command) -> bool {
+    !command.words.iter().any(|word| word.contains(UNKNOWN))
 }
 
-fn returns_at_once(words: &[&str]) -> bool {
-    let has_substitution = words.iter().any(|word| word.contains(['$', '`', '|']));
-    !has_substitution && words.first().is_some_and(|program| COMMANDS.brief.contains(base_name(program)))
+fn returns_at_once(command: &Command) -> bool {
+    is_literal(command) && !command.is_conditional && COMMANDS.brief.contains(command.name())
 }
 
-fn sleep_time(words: &[&str]) -> Option<Duration> {
+fn sleep_time(words: &[impl AsRef<str>]) -> Option<Duration> {
     let [program, argument] = words else { return None };
+    let (program, argument) = (program.as_ref(), argument.as_ref());
     let (number, unit) = argument.strip_suffix('m').map_or((argument.trim_end_matches('s'), 1.0), |rest| (rest, 60.0));
     let seconds: f64 = number.parse().ok().filter(|_| base_name(program) == "sleep")?;
     Duration::try_from_secs_f64(seconds * unit).ok()
@@ -222,6 +219,15 @@ mod tests {
             ("exec: {command: [sh, -c, sleep $DELAY]}", PreStop::Opaque { sleeps: Duration::ZERO }),
             ("exec: {command: [/usr/sbin/nginx, -s, quit]}", PreStop::Brief { sleeps: Duration::ZERO }),
             ("exec: {command: [sh, -c, sleep 9 && kill 1]}", PreStop::Brief { sleeps: seconds(9) }),
+            ("exec: {command: [sh, -c, 'echo \"a; sleep 9; b\"']}", PreStop::Brief { sleeps: Duration::ZERO }),
+            ("exec: {command: [sh, -c, 'sleep 9 # 9 is enough']}", PreStop::Brief { sleeps: seconds(9) }),
+            ("exec: {command: [sh, -c, 'sleep 9 &']}", PreStop::Opaque { sleeps: Duration::ZERO }),
+            ("exec: {command: [sh, -c, 'sleep 9 & wait']}", PreStop::Opaque { sleeps: seconds(9) }),
+            ("exec: {command: [sh, -c, 'if a; then b; sleep 9; fi']}", PreStop::Opaque { sleeps: Duration::ZERO }),
+            (
+                "exec: {command: [sh, -e, -c, 'exec sleep \"4\"']}",
+                PreStop::Sleep { time: seconds(4), argument: Some((3, "4".into())) },
+            ),
             ("exec: {command: [/wait-shutdown]}", PreStop::Opaque { sleeps: Duration::ZERO }),
             ("httpGet: {path: /drain, port: 80}", PreStop::Opaque { sleeps: Duration::ZERO }),
         ] {

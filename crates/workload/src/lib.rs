@@ -7,6 +7,7 @@
 //!
 //! - [`object`] and [`content`] give an object its types, and a [`site`] is one of its fields.
 //! - [`settings`] reads the variables, arguments and mounted files of a container, and [`script`] parses its command.
+//! - [`ending`] and [`hooks`] interpret scripts: what gets the stop signal, and how long a hook takes.
 //! - [`release`] gathers the workloads of one version, and pairs their containers with those of the old version.
 //! - [`program`] infers what a container does, and [`signs`] finds what may keep it from starting.
 //! - [`knowledge`] has the table of images and the lists of words, and [`known_images`] looks an image up.
@@ -14,6 +15,7 @@
 
 pub mod behavior;
 pub mod content;
+pub mod ending;
 pub mod fact;
 pub mod hooks;
 pub mod knowledge;

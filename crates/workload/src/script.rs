@@ -10,8 +10,13 @@ use crate::knowledge::Words;
 
 /// Stands for a part of a word that is known only when the script runs.
 pub const UNKNOWN: &str = "$";
+/// Stands for the target of a redirection such as `2>&1`.
+pub const STREAM: &str = "&";
 /// How many scripts and wrappers may be nested.
 const MAX_DEPTH: usize = 8;
+
+/// Returns the text of a file or the value of a variable.
+type Lookup<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// The commands of a command line, including those in its scripts.
 #[derive(Debug, Default)]
@@ -24,6 +29,8 @@ pub struct Script {
     pub is_partial: bool,
     /// Whether a command runs in the background.
     pub has_background: bool,
+    /// Whether there is an `if`, a `case` or a `||`.
+    pub has_branch: bool,
     /// Whether a loop or a wait may give up after some time.
     pub may_give_up: bool,
     /// The variables that a shell expands without a default.
@@ -36,18 +43,26 @@ pub struct Script {
 }
 
 /// A program with its arguments.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Command {
     pub words: Vec<String>,
     /// Whether the script runs it only under a condition, or tests its result.
     pub is_conditional: bool,
     /// Whether it only runs other commands.
     pub is_wrapper: bool,
+    /// Whether the script cannot end before the command does.
+    pub is_awaited: bool,
+    /// Whether a loop repeats it until it succeeds.
+    pub is_retried: bool,
+    /// The target of each redirection: a path, the text of a here-document, or [`STREAM`].
+    pub redirects: Vec<String>,
+    depth: usize,
 }
 
 struct Reader<'a> {
     script: Script,
-    read_file: &'a dyn Fn(&str) -> Option<String>,
+    read_file: Lookup<'a>,
+    variable: Lookup<'a>,
     visited: BTreeSet<String>,
     /// Whether an earlier command may have ended the script.
     may_have_exited: bool,
@@ -64,16 +79,26 @@ struct Place {
 
 impl Script {
     /// Reads a command line. `read_file` returns the text of a mounted file.
-    pub fn read(line: &[String], read_file: &dyn Fn(&str) -> Option<String>) -> Self {
+    pub fn read(line: &[String], read_file: Lookup<'_>) -> Self {
+        Self::read_with(line, read_file, &|_| None)
+    }
+
+    /// Like [`Self::read`], but `variable` returns the text that stands for a variable in the words.
+    pub fn read_with(line: &[String], read_file: Lookup<'_>, variable: Lookup<'_>) -> Self {
         let mut reader =
-            Reader { script: Self::default(), read_file, visited: BTreeSet::new(), may_have_exited: false };
-        reader.line(line, Place { depth: 0, is_conditional: false, is_awaited: true });
+            Reader { script: Self::default(), read_file, variable, visited: BTreeSet::new(), may_have_exited: false };
+        reader.line(line, &[], Place { depth: 0, is_conditional: false, is_awaited: true });
         reader.script
     }
 
     /// Returns the commands that are no wrappers.
     pub fn programs(&self) -> impl Iterator<Item = &Command> {
         self.commands.iter().filter(|command| !command.is_wrapper)
+    }
+
+    /// Returns the commands of the outermost script, without those in its substitutions and behind its wrappers.
+    pub fn statements(&self) -> impl DoubleEndedIterator<Item = &Command> {
+        self.commands.iter().filter(|command| command.depth == 1)
     }
 
     /// Whether one of the commands has one of these names.
@@ -116,6 +141,12 @@ impl Command {
                 .contains(&self.name())
     }
 
+    /// Whether it only prints its arguments.
+    #[must_use]
+    pub fn prints(&self) -> bool {
+        ["echo", "printf"].contains(&self.name()) && self.redirects.iter().all(|target| target == STREAM)
+    }
+
     fn is_endless(&self) -> bool {
         let mut arguments = self.words.iter().skip(1);
         let follows = |word: &String| match word.strip_prefix("--") {
@@ -149,7 +180,7 @@ pub fn has_phrase(command: &[impl AsRef<str>], phrases: &Words) -> bool {
 }
 
 impl Reader<'_> {
-    fn line(&mut self, words: &[String], place: Place) {
+    fn line(&mut self, words: &[String], redirects: &[String], place: Place) {
         if words.is_empty() || place.depth > MAX_DEPTH {
             self.script.is_partial |= !words.is_empty();
             return;
@@ -159,13 +190,17 @@ impl Reader<'_> {
             words: words.to_vec(),
             is_conditional: place.is_conditional,
             is_wrapper: true,
+            is_awaited: place.is_awaited,
+            is_retried: false,
+            redirects: redirects.to_vec(),
+            depth: place.depth,
         });
         let inner = Place { depth: place.depth + 1, ..place };
         if let Some((_, command)) = parse_timeout(words) {
             self.script.may_give_up = true;
-            self.line(command, Place { is_awaited: false, ..inner });
+            self.line(command, redirects, Place { is_awaited: false, ..inner });
         } else if let Some(command) = unwrap_command(words) {
-            self.line(command, inner);
+            self.line(command, redirects, inner);
         } else if let Some(text) = inline_script(words).map(|it| it.text.to_owned()).or_else(|| self.file(words)) {
             self.script.uses_shell = true;
             match parse(&text) {
@@ -194,6 +229,7 @@ impl Reader<'_> {
         for item in &list.items {
             self.script.has_background |= item.in_background;
             let has_alternative = item.then.iter().any(|(connector, _)| *connector == Connector::Or);
+            self.script.has_branch |= has_alternative;
             let place = Place { is_awaited: place.is_awaited && !item.in_background, ..place };
             self.pipeline(&item.first, Place { is_conditional: place.is_conditional || has_alternative, ..place });
             for (_, pipeline) in &item.then {
@@ -204,18 +240,18 @@ impl Reader<'_> {
 
     fn pipeline(&mut self, pipeline: &Pipeline, place: Place) {
         for (index, command) in pipeline.commands.iter().enumerate() {
-            for redirect in &command.redirects {
-                if let Target::File(word, _) | Target::Text(word) = &redirect.target {
-                    self.word(word, place);
-                }
-            }
+            let redirects = Vec::from_iter(command.redirects.iter().map(|redirect| match &redirect.target {
+                Target::File(word, _) | Target::Text(word) => self.word(word, place),
+                Target::Channel(_) => STREAM.to_owned(),
+            }));
             // The reader of a pipe can end its writer, as in `tail -f log | head -1`.
             let is_last = index + 1 == pipeline.commands.len();
-            self.command(&command.kind, Place { is_awaited: place.is_awaited && is_last, ..place });
+            self.command(&command.kind, &redirects, Place { is_awaited: place.is_awaited && is_last, ..place });
         }
     }
 
-    fn command(&mut self, kind: &CommandKind, place: Place) {
+    fn command(&mut self, kind: &CommandKind, redirects: &[String], place: Place) {
+        self.script.has_branch |= matches!(kind, CommandKind::If { .. } | CommandKind::Case { .. });
         let branch = place.in_branch();
         match kind {
             CommandKind::Simple(simple) => {
@@ -224,10 +260,10 @@ impl Reader<'_> {
                     self.script.assigned.insert(name.clone());
                 }
                 let words = Vec::from_iter(simple.words.iter().map(|word| self.word(word, place)));
-                if words.first().is_some_and(|name| name == "export") {
+                if words.first().is_some_and(|name| ["declare", "export", "local", "readonly"].contains(&&**name)) {
                     self.script.assigned.extend(words.iter().filter_map(|it| Some(it.split_once('=')?.0.to_owned())));
                 }
-                self.line(&words, place);
+                self.line(&words, redirects, place);
             }
             CommandKind::Group(list) | CommandKind::Subshell(list) => self.list(list, place),
             CommandKind::If { branches, otherwise } => {
@@ -237,9 +273,12 @@ impl Reader<'_> {
             CommandKind::Loop { until, condition, body } => {
                 let start = self.script.commands.len();
                 self.list(condition, branch);
+                let is_negated = condition.items.iter().any(|item| item.first.is_negated);
+                let is_retried = (*until == Until::Success) != is_negated;
+                self.script.commands[start..].iter_mut().for_each(|command| command.is_retried |= is_retried);
                 let constants: &[&str] = if *until == Until::Failure { &["true", ":", "sleep"] } else { &["false"] };
-                let is_constant = matches!(&self.script.commands[start..], [only] if constants.contains(&only.name()))
-                    && condition.items.iter().all(|item| !item.first.is_negated);
+                let is_constant =
+                    matches!(&self.script.commands[start..], [only] if constants.contains(&only.name())) && !is_negated;
                 self.list(body, branch);
                 let breaks = self.script.commands[start..].iter().any(|it| ["break", "exec"].contains(&it.name()));
                 self.script.reaches_endless_command |=
@@ -264,8 +303,8 @@ impl Reader<'_> {
     fn word(&mut self, word: &Word, place: Place) -> String {
         let parts = word.parts.iter().map(|part| {
             match &part.piece {
-                Piece::Text(text) => return text.as_str(),
-                Piece::Output(list) => self.list(list, place.in_branch()),
+                Piece::Text(text) => return text.clone(),
+                Piece::Output(list) => self.list(list, Place { depth: place.depth + 1, ..place.in_branch() }),
                 Piece::Arithmetic(_) => self.script.may_give_up = true,
                 Piece::Variable(variable) => {
                     let has_default = matches!(
@@ -273,9 +312,14 @@ impl Reader<'_> {
                         Some((Modifier::Default | Modifier::Assign | Modifier::Alternative, _))
                     );
                     self.script.variables.extend((!has_default).then(|| variable.name.clone()));
+                    let is_plain =
+                        !variable.is_length && matches!(variable.modifier, None | Some((Modifier::Default, _)));
+                    if let Some(value) = (self.variable)(&variable.name).filter(|_| is_plain) {
+                        return value;
+                    }
                 }
             }
-            UNKNOWN
+            UNKNOWN.to_owned()
         });
         parts.collect()
     }

@@ -12,10 +12,14 @@ use crate::object::Object;
 use crate::script::UNKNOWN;
 use crate::site::Site;
 
+/// The [`Reference::user`] of a reference in the command line.
+pub const ARGUMENT: &str = "an argument";
 /// The maximum number of settings and files to read for one container.
 const MAX_SETTINGS: usize = 1_000;
 /// A longer value counts as unknown.
 const MAX_VALUE_LEN: usize = 2_048;
+/// The limit for [`Setting::text`].
+const MAX_TEXT_LEN: usize = 65_536;
 
 /// The valid objects of built-in kinds in one version.
 pub type Objects<'a> = BTreeMap<ObjectId, &'a Object>;
@@ -26,6 +30,8 @@ pub struct Settings {
     pub all: Vec<Setting>,
     /// The mounted files, each with its ConfigMap or Secret.
     pub files: BTreeMap<String, ObjectId>,
+    /// The object and the key of each mounted file, in the order of the mounts.
+    pub mounted: Vec<(ObjectId, String)>,
     /// The directories whose complete contents are listed in `files`.
     pub directories: BTreeSet<String>,
     /// The ConfigMaps and Secrets whose entries are unknown. They may provide any variable or file.
@@ -64,6 +70,7 @@ pub struct Setting {
     pub site: Site,
     /// The ConfigMap or Secret that supplies all or part of the value.
     pub source: Option<ObjectId>,
+    long_value: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -78,28 +85,23 @@ impl Settings {
     /// Reads the container at `site`.
     pub fn read(container: &Container, pod: &PodSpec, site: &Site, objects: &Objects<'_>) -> Self {
         let mut settings = Self::default();
-        settings.read_variables(container, site, objects);
+        settings.read_variables(container, site, objects, &site.object.namespace);
         settings.read_arguments(container, site);
-        for mount in &container.volume_mounts {
-            let Some(volume) = pod.volumes.iter().find(|volume| volume.name == mount.name) else { continue };
-            let directory = mount.mount_path.trim_end_matches('/');
-            for (kind, name, items) in file_sources(&volume.volume_source) {
-                let id = ObjectId::built_in(kind, &site.object.namespace, name);
-                let Some(object) = settings.open(&id, objects) else { continue };
-                if mount.sub_path.is_empty() && volume.volume_source.projected.is_none() {
-                    settings.directories.insert(directory.to_owned());
-                }
-                let all = object.content.data().keys().filter(|_| items.is_empty()).map(|key| (key, key));
-                for (key, file) in all.chain(items.iter().map(|item| (&*item.key, &*item.path))).take(MAX_SETTINGS + 1)
-                {
-                    match mount.sub_path.as_str() {
-                        "" => settings.read_file(format!("{directory}/{file}"), &id, object, key),
-                        only if only == file => settings.read_file(directory.to_owned(), &id, object, key),
-                        _ => {}
-                    }
-                }
-            }
+        settings.find_files(container, pod, site, objects);
+        for (id, key) in settings.mounted.clone() {
+            settings.read_file(&id, objects[&id], &key);
         }
+        settings
+    }
+
+    /// Reads a container of `owner` for a caller that searches whole texts, so `all` has only the variables. The pod's
+    /// namespace counts as unknown, because it would look like the name of a host.
+    pub fn unsplit(container: &Container, pod: &PodSpec, owner: &ObjectId, objects: &Objects<'_>) -> Self {
+        let (mut settings, site) = (Self::default(), Site::new(owner, ""));
+        settings.read_variables(container, &site, objects, UNKNOWN);
+        let line = container.command.iter().chain(&container.args);
+        settings.line = line.map(|argument| settings.expand(argument, ARGUMENT).0).collect();
+        settings.find_files(container, pod, &site, objects);
         settings
     }
 
@@ -133,7 +135,7 @@ impl Settings {
         object
     }
 
-    fn read_variables(&mut self, container: &Container, site: &Site, objects: &Objects<'_>) {
+    fn read_variables(&mut self, container: &Container, site: &Site, objects: &Objects<'_>, namespace: &str) {
         let id = |kind, name: &str| ObjectId::built_in(kind, &site.object.namespace, name);
         for from in &container.env_from {
             let map = from.config_map_ref.iter().map(|map| id("ConfigMap", &map.local_object_reference.name));
@@ -155,7 +157,7 @@ impl Settings {
                     let entry = map.chain(secret).next().map(|(kind, object, key)| (id(kind, &object.name), key));
                     let value = entry.as_ref().and_then(|(id, key)| objects.get(id)?.content.data().get(key)?.text());
                     let is_namespace = from.field_ref.as_ref().is_some_and(|it| it.field_path == "metadata.namespace");
-                    let otherwise = if is_namespace { &site.object.namespace } else { UNKNOWN };
+                    let otherwise = if is_namespace { namespace } else { UNKNOWN };
                     (value.as_deref().unwrap_or(otherwise).to_owned(), entry.map(|(id, _)| id))
                 }
             };
@@ -167,7 +169,7 @@ impl Settings {
         let mut flag: Option<String> = None;
         for (field, list) in [("command", &container.command), ("args", &container.args)] {
             for (index, argument) in list.iter().enumerate() {
-                let (text, source) = self.expand(argument, "an argument");
+                let (text, source) = self.expand(argument, ARGUMENT);
                 self.line.push(text.clone());
                 for word in text.split_whitespace().take(MAX_SETTINGS + 1) {
                     let previous = flag.take().unwrap_or_default();
@@ -183,14 +185,41 @@ impl Settings {
         }
     }
 
-    /// Reads lines of the form `name: value`, `name = value` or `name value;`. These forms cover most file formats.
-    fn read_file(&mut self, path: String, id: &ObjectId, object: &Object, key: &str) {
-        if self.files.len() >= MAX_SETTINGS {
+    fn find_files(&mut self, container: &Container, pod: &PodSpec, site: &Site, objects: &Objects<'_>) {
+        for mount in &container.volume_mounts {
+            let Some(volume) = pod.volumes.iter().find(|volume| volume.name == mount.name) else { continue };
+            let directory = mount.mount_path.trim_end_matches('/');
+            for (kind, name, items) in file_sources(&volume.volume_source) {
+                let id = ObjectId::built_in(kind, &site.object.namespace, name);
+                let Some(object) = self.open(&id, objects) else { continue };
+                if mount.sub_path.is_empty() && volume.volume_source.projected.is_none() {
+                    self.directories.insert(directory.to_owned());
+                }
+                let all = object.content.data().keys().filter(|_| items.is_empty()).map(|key| (key, key));
+                for (key, file) in all.chain(items.iter().map(|item| (&*item.key, &*item.path))).take(MAX_SETTINGS + 1)
+                {
+                    match mount.sub_path.as_str() {
+                        "" => self.add_file(format!("{directory}/{file}"), &id, key),
+                        only if only == file => self.add_file(directory.to_owned(), &id, key),
+                        _ => {}
+                    }
+                }
+            }
+        }
+    }
+
+    fn add_file(&mut self, path: String, id: &ObjectId, key: &str) {
+        if self.mounted.len() >= MAX_SETTINGS {
             self.unread.insert(format!("it has more than {MAX_SETTINGS} mounted files"));
             return;
         }
         self.keys.insert(path.clone(), key.to_owned());
         self.files.insert(path, id.clone());
+        self.mounted.push((id.clone(), key.to_owned()));
+    }
+
+    /// Reads lines of the form `name: value`, `name = value` or `name value;`. These forms cover most file formats.
+    fn read_file(&mut self, id: &ObjectId, object: &Object, key: &str) {
         let entry = object
             .content
             .data()
@@ -254,11 +283,21 @@ impl Settings {
         if !self.has_room(place) || name.len() > MAX_VALUE_LEN {
             return;
         }
+        let long_value = (MAX_VALUE_LEN + 1..MAX_TEXT_LEN).contains(&value.len()).then(|| value.to_owned());
         let value = if value.len() > MAX_VALUE_LEN { UNKNOWN } else { value };
         let value = value.trim().trim_matches(['"', '\'', ';', ',']).to_owned();
         let indexes = self.by_name.entry((origin.clone(), name.to_owned())).or_default();
         let replaced = indexes.first().copied().filter(|_| origin == Origin::Variable);
-        let setting = Setting { origin, name: name.to_owned(), repetition: 0, words: words(name), value, site, source };
+        let setting = Setting {
+            origin,
+            name: name.to_owned(),
+            repetition: 0,
+            words: words(name),
+            value,
+            site,
+            source,
+            long_value,
+        };
         match replaced {
             Some(index) => self.all[index] = setting,
             None => {
@@ -272,6 +311,11 @@ impl Settings {
 impl Setting {
     pub fn is_secret(&self) -> bool {
         self.source.as_ref().is_some_and(|source| source.is("Secret"))
+    }
+
+    /// Returns the value, even if it is a whole document that is too long for `value`.
+    pub fn text(&self) -> &str {
+        self.long_value.as_ref().unwrap_or(&self.value)
     }
 
     pub fn is_known(&self) -> bool {

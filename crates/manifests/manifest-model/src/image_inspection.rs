@@ -6,7 +6,9 @@ use squall_api::core::v1::{Container, EnvVar};
 use squall_image::{Config, Image};
 use squall_workload::hooks::MissingProgram;
 use squall_workload::knowledge::DEFAULT_SIGNAL;
+use squall_workload::settings::Settings;
 
+use super::configuration;
 use super::image::defects::{self, Defect, LaterCommands};
 use super::image::files::{Files, Lookup};
 use super::image::first_process::{self, FirstProcess};
@@ -61,7 +63,9 @@ impl Inspection {
         let may_run = matches!(image, SelectedImage::Run(_));
         let (SelectedImage::Run(image) | SelectedImage::Facts(image)) = image else { return None };
         let config = image.config();
-        let files = Files::new(image, container, !container.env_from.is_empty() && defines_path(manifests));
+        let settings =
+            Settings::unsplit(container, workload.pod(), &workload.object.id(), &configuration::objects(manifests));
+        let files = Files::new(image, container, settings.variable("PATH").is_some());
         let line = command_line(config, container);
         let first_process = first_process::find(&files, &line);
         let later = LaterCommands::new(&files, container, &line);
@@ -78,7 +82,7 @@ impl Inspection {
         ];
 
         let mut effective = Container { command: line, args: Vec::new(), ..container.clone() };
-        let defaults = config.env.iter().filter(|(name, _)| container.env.iter().all(|own| own.name != *name));
+        let defaults = config.env.iter().filter(|(name, _)| settings.variable(name).is_none());
         effective.env.extend(defaults.cloned().map(|(name, value)| EnvVar { name, value, value_from: None }));
         let declared = &mut effective.lifecycle.get_or_insert_default().stop_signal;
         let stop_signal = declared.get_or_insert_with(|| signal_name(config.stop_signal.as_deref())).clone();
@@ -103,12 +107,6 @@ fn command_line(config: &Config, container: &Container) -> Vec<String> {
         ([], args) => [&config.entrypoint[..], args].concat(),
         (command, args) => [command, args].concat(),
     }
-}
-
-/// Whether a ConfigMap or a Secret has the key `PATH`.
-fn defines_path(manifests: &Manifests) -> bool {
-    let mut objects = manifests.objects_of("ConfigMap").chain(manifests.objects_of("Secret"));
-    objects.any(|object| object.content.data().contains_key("PATH"))
 }
 
 /// Converts a Dockerfile's `STOPSIGNAL`, such as `3` or `quit`, to a signal name such as `SIGQUIT`.

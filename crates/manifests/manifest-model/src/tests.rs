@@ -250,6 +250,9 @@ fn secret_and_config_map_with_one_name_are_told_apart() {
     for (fields, expected) in [
         ("envFrom: [{secretRef: {name: web}}, {configMapRef: {name: web}}]", &[1][..]),
         ("env: [{name: URL, valueFrom: {secretKeyRef: {name: web, key: URL}}}]", &[1]),
+        ("env: [{name: A, valueFrom: {secretKeyRef: {name: web, key: OTHER, optional: true}}}]", &[]),
+        ("envFrom: [{secretRef: {name: web}}]\n        env: [{name: URL, value: none}]", &[]),
+        (&format!("env: [{{name: CONFIG, value: '{}db:5432'}}]", "long ".repeat(1_000)), &[1]),
         ("envFrom: [{configMapRef: {name: web}}]", &[]),
     ] {
         let text = edited(&[["ports: [{containerPort: 8080}]", fields], ["+", DATABASE], ["+", secret], ["+", map]]);

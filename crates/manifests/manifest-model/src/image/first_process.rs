@@ -1,24 +1,24 @@
 //! Follows a container's command through wrappers, shells and entry scripts, to find what ends up as PID 1.
 //!
-//! This is not a shell parser. The result is [`FirstProcess::Unknown`] if a script might install a signal handler, or
-//! might `exec` something that this module cannot follow.
+//! The result is [`FirstProcess::Unknown`] if a script might install a signal handler, or might `exec` something that
+//! this module cannot follow.
 
 use std::path::Path;
 
+use squall_workload::ending::{Ending, Last};
 use squall_workload::hooks::base_name;
 use squall_workload::knowledge::COMMANDS;
+use squall_workload::script::{Command, STREAM};
 
 use super::files::{Files, Lookup};
 use crate::reading::package;
 
 /// The maximum number of programs that a command is followed through.
 const MAX_DEPTH: usize = 8;
-/// The words that can come before the command in a statement.
-const KEYWORDS: [&str; 9] = ["!", "builtin", "command", "do", "elif", "else", "if", "then", "{"];
 /// The commands that only prepare for the app, and cannot be the app itself.
 const PREPARATIONS: [&str; 7] = ["cd", "echo", "export", "mkdir", "set", "ulimit", "umask"];
 /// The ways in which a script refers to all of its arguments.
-const ALL_ARGUMENTS: [&str; 3] = ["$@", "${@}", "$*"];
+const ALL_ARGUMENTS: [&str; 2] = ["$@", "$*"];
 
 /// What receives the stop signal of a container.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -138,40 +138,33 @@ fn split_flags(arguments: &[String]) -> Option<(String, &[String])> {
 }
 
 fn run(files: &Files<'_>, script: &Invocation<'_>, depth: usize) -> Option<FirstProcess> {
-    let joined = script.text.replace("\\\n", " ");
-    let lines = joined.lines().map(str::trim).filter(|line| !line.starts_with('#'));
-    let parts = lines.flat_map(|line| line.split(';')).flat_map(|part| part.split("&&")).flat_map(|it| it.split("||"));
-    let statements: Vec<&str> = parts.map(str::trim).filter(|statement| !statement.is_empty()).collect();
-    let last = *statements.last()?;
-    let has_word = |list: &[&str]| statements.iter().flat_map(|one| words(one)).any(|word| list.contains(&word));
-    let is_simple = !last.replace(">&", ">").contains(['|', '&'])
-        && !last.starts_with('(')
-        && !matches!(words(last).next(), Some("done" | "esac" | "exit" | "fi" | "wait" | "}") | None);
-    let replacements = statements.iter().filter(|statement| replaces_shell(statement)).count();
-
-    if let Some(command) = last.strip_prefix("exec ").filter(|_| is_simple) {
-        let process = follow(files, &expand(command, script.arguments)?, depth)?;
+    let ending = Ending::read(script.text)?;
+    let parsed = &ending.script;
+    if let Last::Exec(words) = &ending.last {
+        let process = follow(files, &expand(words, script.arguments)?, depth)?;
+        let names_init = parsed.statements().flat_map(|it| &it.words).any(|it| COMMANDS.inits.contains(base_name(it)));
         // An earlier `exec` or changed arguments could make the script start a different program. In that case, do not
         // claim that a shell receives the signal.
-        let may_differ = replacements > 1 || has_word(&["shift"]) || COMMANDS.inits.occurs_in(&joined);
+        let may_differ = parsed.is_partial || ending.replacements() > 1 || parsed.runs(&["shift"]) || names_init;
         return Some(process).filter(|process| !may_differ || matches!(process, FirstProcess::Program(_)));
     }
-    if replacements > 0 || has_word(&["trap", "eval"]) || statements.iter().any(|one| runs_unknown_code(one, script)) {
+    let may_handle_signal = parsed.runs(&[".", "builtin", "eval", "source", "trap"]);
+    if may_handle_signal || ending.replacements() > 0 || parsed.statements().any(|it| runs_variable(it, script)) {
         return None;
     }
     let shell = script.shell.file_name()?.to_str()?;
     let shell = if shell == "sh" && files.is_dash(script.shell) { "dash" } else { shell };
-    if script.file.is_none() && !stays_after_inline_script(files, shell, last) {
-        return follow(files, &expand(last, script.arguments).filter(|_| is_simple && statements.len() == 1)?, depth);
+    if script.file.is_none() && !stays_after_inline_script(files, shell, &ending.last) {
+        let Last::Simple(last) = &ending.last else { return None };
+        return follow(files, &expand(&last.words, script.arguments).filter(|_| ending.is_alone)?, depth);
     }
     // The last command may be a cleanup, because any earlier command outside `PREPARATIONS` may be the app.
-    let only_prepares = |statement: &&str| words(statement).next().is_some_and(|word| PREPARATIONS.contains(&word));
-    let is_program = ALL_ARGUMENTS.contains(&unquote(last)) || statements.iter().rev().skip(1).all(only_prepares);
-    let sets_variable = last.split(' ').next().is_some_and(|word| word.contains('='));
+    let is_program = matches!(&ending.last, Last::Simple(last) if ALL_ARGUMENTS.contains(&last.name()))
+        || parsed.statements().rev().skip(1).all(|it| PREPARATIONS.contains(&it.name()));
     Some(FirstProcess::Shell {
         shell: shell.to_owned(),
         file: script.file.map(str::to_owned),
-        last_command: (is_simple && is_program && !sets_variable).then(|| last.to_owned()),
+        last_command: ending.source.filter(|_| is_program),
     })
 }
 
@@ -179,50 +172,29 @@ fn run(files: &Files<'_>, script: &Invocation<'_>, depth: usize) -> Option<First
 ///
 /// If that statement is a simple command, bash and BusyBox implicitly `exec` it. Since version 0.5.11, dash does too,
 /// but Debian and Ubuntu remove that behavior.
-fn stays_after_inline_script(files: &Files<'_>, shell: &str, last: &str) -> bool {
-    let unquoted = shlex::split(last).unwrap_or_default();
-    let has = |operator: &str| unquoted.iter().any(|word| word == operator);
-    let needs_shell = has("|") || last.ends_with("& wait") || matches!(words(last).next(), Some("done" | "wait"));
+fn stays_after_inline_script(files: &Files<'_>, shell: &str, last: &Last) -> bool {
+    let joins_streams = matches!(last, Last::Simple(last) if last.redirects.iter().any(|target| target == STREAM));
     let is_debian = || files.text("/etc/os-release").is_none_or(|release| release.contains("debian"));
-    needs_shell || (shell == "dash" && is_debian()) || (shell == "bash" && has("2>&1"))
+    matches!(last, Last::NeedsShell) || (shell == "dash" && is_debian()) || (shell == "bash" && joins_streams)
 }
 
-fn words(statement: &str) -> impl Iterator<Item = &str> {
-    statement.split(|c: char| c.is_whitespace() || "()=".contains(c)).map(unquote).filter(|word| !word.is_empty())
-}
-
-fn unquote(word: &str) -> &str {
-    word.trim_matches(['"', '\''])
-}
-
-/// Whether a statement may run `exec` with a command. `exec 2>&1` only redirects, and `bundle exec` is not the builtin.
-pub fn replaces_shell(statement: &str) -> bool {
-    let words: Vec<&str> = words(statement).collect();
-    let Some(position) = words.iter().position(|word| *word == "exec") else { return false };
-    let is_subcommand = words[..position].last().is_some_and(|word| COMMANDS.package_managers.contains(word));
-    let rest = &words[position + 1..];
-    !is_subcommand && (rest.is_empty() || !rest.iter().all(|word| word.contains(['<', '>'])))
-}
-
-/// Whether a statement reads another script, or takes its command from a variable.
-fn runs_unknown_code(statement: &str, script: &Invocation<'_>) -> bool {
-    let is_prefix = |word: &&str| KEYWORDS.contains(word) || (word.ends_with(')') && !word.starts_with('$'));
-    match statement.split_whitespace().map(unquote).find(|word| !is_prefix(word)) {
-        Some(word) if ALL_ARGUMENTS.contains(&word) => script.arguments.first().is_some_and(|first| first == "exec"),
-        Some(word) => [".", "source"].contains(&word) || (word.starts_with('$') && !word.contains('/')),
-        None => false,
+/// Whether a command comes from a variable, and so may be a builtin.
+fn runs_variable(command: &Command, script: &Invocation<'_>) -> bool {
+    match ALL_ARGUMENTS.contains(&command.name()) {
+        true => script.arguments.first().is_some_and(|first| first == "exec"),
+        false => command.words.first().is_some_and(|word| word.starts_with('$') && !word.contains('/')),
     }
 }
 
-/// Splits a simple command into words, and inserts the script's arguments.
-fn expand(command: &str, arguments: &[String]) -> Option<Vec<String>> {
+/// Inserts the script's arguments into a command.
+fn expand(words: &[String], arguments: &[String]) -> Option<Vec<String>> {
     let mut line = Vec::new();
     let mut arguments = Some(arguments);
-    for word in shlex::split(command)?.into_iter().skip_while(|word| word.contains('=')) {
+    for word in words {
         match ALL_ARGUMENTS.contains(&word.as_str()) {
             // Insert the arguments only once. Otherwise a recursive script could multiply them without limit.
             true => line.extend_from_slice(arguments.take()?),
-            false => line.push(word),
+            false => line.push(word.clone()),
         }
     }
     Some(line)

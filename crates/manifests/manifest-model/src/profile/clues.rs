@@ -1,19 +1,16 @@
-//! Reads the arguments, variables and ConfigMaps of one container. They reveal which local ports the container calls,
+//! Interprets the arguments, variables and files of one container. They reveal which local ports the container calls,
 //! and how it shuts down.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use squall_api::core::v1::Container;
 use squall_api::duration;
-use squall_objects::PodReference;
 use squall_workload::knowledge::COMMANDS;
 use squall_workload::known_images::is_database_proxy;
-use squall_workload::object::Object;
 
-use crate::configuration;
+use crate::configuration::Configurations;
 use crate::facts::Shutdown;
-use crate::manifests::Manifests;
 use crate::spec::WorkloadSpec;
 
 const LOOPBACK_HOSTS: [&str; 2] = ["localhost", "127.0.0.1"];
@@ -23,8 +20,6 @@ const WILDCARD_HOST: &str = "0.0.0.0";
 const MAX_UPSTREAM_WORDS: usize = 4;
 /// A duration without a unit is read as seconds if it is at most this number, and otherwise as milliseconds.
 const MAX_PLAIN_SECONDS: u64 = 600;
-/// The maximum length of a variable's value from a `configMapKeyRef`. A longer value is ignored.
-const MAX_VARIABLE_LEN: usize = 1024;
 /// How many characters to search for a value after an option or an nginx `location`.
 const MAX_VALUE_LEN: usize = 200;
 
@@ -70,60 +65,18 @@ pub struct Clues {
     pub behavior: Option<Shutdown>,
 }
 
-/// The ConfigMaps and Secrets in the manifests, keyed by kind, namespace and name. Each is read at most once.
-pub struct Configurations<'a> {
-    objects: HashMap<[&'a str; 3], &'a Object>,
-    clues: HashMap<[&'a str; 3], Clues>,
-}
-
-impl<'a> Configurations<'a> {
-    pub fn new(manifests: &'a Manifests) -> Self {
-        Self { objects: configuration::objects(manifests).collect(), clues: HashMap::new() }
-    }
-
-    /// Returns the clues of a container. `references` lists the objects that its pod refers to.
-    pub fn read(
-        &mut self,
-        workload: &'a WorkloadSpec,
-        container: &'a Container,
-        references: &[PodReference<'a>],
-    ) -> Clues {
-        let namespace = workload.object.namespace.as_str();
-        let mut clues = Clues::default();
-        let words: Vec<&str> = container.command.iter().chain(&container.args).map(String::as_str).collect();
-        clues.add(&words.join(" "));
-        for variable in &container.env {
-            let reference = variable.value_from.as_ref().and_then(|source| source.config_map_key_ref.as_ref());
-            let referenced = reference.and_then(|key| {
-                let object = self.objects.get(&["ConfigMap", namespace, &*key.local_object_reference.name])?;
-                object.content.data().get(&key.key)?.text().filter(|value| value.len() <= MAX_VARIABLE_LEN)
-            });
-            clues.add(&format!("{}={}", variable.name, referenced.as_deref().unwrap_or(&variable.value)));
-        }
-        for [kind, name] in configuration::sources(references, &container.name) {
-            let key = [kind, namespace, name];
-            if let Some(object) = self.objects.get(&key) {
-                clues.merge(self.clues.entry(key).or_insert_with(|| Clues::of_object(object)));
-            }
-        }
+impl Clues {
+    pub fn read(configurations: &mut Configurations<'_, Self>, workload: &WorkloadSpec, container: &Container) -> Self {
+        let mut clues = configurations.read(workload, container, |clues, name, text| {
+            clues.add(&format!("{name}{}{text}", if text.trim_end().contains('\n') { '\n' } else { '=' }));
+        });
         clues.has_pool_delay &= is_database_proxy(container);
         clues
     }
-}
 
-impl Clues {
     /// Whether the configuration names `port` on a loopback host, in one setting or as a separate host and port.
     pub fn calls(&self, port: i32) -> bool {
         self.local_ports.contains(&port) || (self.has_loopback_host && self.numbers.contains(&port))
-    }
-
-    fn of_object(object: &Object) -> Self {
-        let mut clues = Self::default();
-        for (key, value) in object.content.data().texts() {
-            let separator = if value.contains('\n') { '\n' } else { '=' };
-            clues.add(&format!("{key}{separator}{value}"));
-        }
-        clues
     }
 
     fn add(&mut self, text: &str) {
@@ -190,7 +143,7 @@ impl Clues {
         }
     }
 
-    fn merge(&mut self, other: &Self) {
+    pub fn merge(&mut self, other: &Self) {
         self.local_ports.extend(&other.local_ports);
         self.numbers.extend(&other.numbers);
         self.local_paths.extend(other.local_paths.iter().cloned());

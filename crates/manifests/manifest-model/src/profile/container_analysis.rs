@@ -5,7 +5,6 @@ use std::collections::{BTreeSet, HashMap};
 use squall_api::core::v1::{Container, LifecycleHandler};
 use squall_api::kinds::pod_spec::is_sidecar;
 use squall_api::metav1::v1::ObjectMeta;
-use squall_objects::pod_references;
 use squall_workload::fact::{Evidence, Fact, Setting};
 use squall_workload::hooks::{MissingProgram, PreStop, base_name, malformed_sleep, standard_program};
 use squall_workload::knowledge::{COMMANDS, ProxyKind, proxies};
@@ -13,13 +12,14 @@ use squall_workload::known_images::{self, Tools, is_database_proxy};
 use squall_workload::probes::{probe_port, probes};
 
 use super::app::App;
-use super::clues::Configurations;
+use super::clues::Clues;
 use super::container_roles::{self, Candidate, Hop};
 use super::known_shutdown::{self, KnownShutdown};
 use super::role::{self, Role, Singleton};
 use super::state;
 use super::summary::ContainerProfile;
 use crate::chain::{Chain, Member, Position};
+use crate::configuration::Configurations;
 use crate::facts::{ContainerRole, Program, Shutdown};
 use crate::links::Service;
 use crate::manifests::Manifests;
@@ -28,7 +28,7 @@ use crate::mesh::{self, Mesh};
 /// Analyzes the containers of the workloads in one set of manifests.
 pub struct Analyzer<'a> {
     services: &'a [Service],
-    configurations: Configurations<'a>,
+    configurations: Configurations<'a, Clues>,
     /// The metadata of each Namespace.
     namespaces: HashMap<&'a str, &'a ObjectMeta>,
     /// The namespaces with a LimitRange or a ResourceQuota.
@@ -43,7 +43,7 @@ impl<'a> Analyzer<'a> {
         let limits = manifests.objects_of("LimitRange").chain(manifests.objects_of("ResourceQuota"));
         Self {
             services,
-            configurations: Configurations::new(manifests),
+            configurations: Configurations::new(manifests, Clues::merge),
             namespaces: namespaces.collect(),
             limited: limits.map(|limit| limit.namespace.as_str()).collect(),
             kubernetes_minor,
@@ -76,11 +76,11 @@ fn can_forward(workload: &App) -> bool {
         && !workload.runs_images
 }
 
-fn chain<'a>(
-    workload: &'a App,
+fn chain(
+    workload: &App,
     mesh: Option<Mesh>,
     services: &[Service],
-    configurations: &mut Configurations<'a>,
+    configurations: &mut Configurations<'_, Clues>,
 ) -> (Chain, Vec<ContainerProfile>) {
     let pod = workload.pod();
     let sidecars = pod.init_containers.iter().enumerate().filter(|(_, container)| is_sidecar(container));
@@ -90,12 +90,11 @@ fn chain<'a>(
         .collect();
     let service_ports = workload.services.iter().flat_map(|index| &services[*index].spec.ports);
     let targeted: BTreeSet<i32> = service_ports.filter_map(|port| workload.resolve_port(&port.target_port)).collect();
-    let references = pod_references(workload.pod());
     let candidates: Vec<Candidate<'_>> = (workload.running_containers())
         .map(|container| (container, workload.inspections.get(&container.name)))
         .map(|(container, image)| Candidate {
             container,
-            clues: configurations.read(workload, image.map_or(container, |image| &image.effective), &references),
+            clues: Clues::read(configurations, workload, image.map_or(container, |image| &image.effective)),
             exposed: image.map(|image| image.ports.as_slice()).unwrap_or_default(),
             stated: workload.facts.containers.get(&container.name).and_then(|facts| facts.role),
             is_targeted: container.ports.iter().any(|port| targeted.contains(&port.container_port)),

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use squall_api::core::v1::Container;
+use squall_workload::ending::{Ending, Last};
 use squall_workload::fact::Evidence;
 use squall_workload::hooks::base_name;
 use squall_workload::knowledge::{COMMANDS, DEFAULT_SIGNAL, Known, Shell};
@@ -12,7 +13,7 @@ use squall_workload::known_images::repository_name;
 
 use super::clues::Clues;
 use crate::facts::Shutdown;
-use crate::image::first_process::{self, FirstProcess};
+use crate::image::first_process::FirstProcess;
 use crate::image_inspection::Inspection;
 
 /// The delay of an app with `onSigterm: delay` and no `shutdownDelay`.
@@ -36,13 +37,13 @@ pub struct KnownShutdown {
 }
 
 /// What the command line of a container starts.
-enum Launch<'a> {
+enum Launch {
     /// The image's own entry point.
     EntryPoint,
     /// A program that receives the signal.
-    Program(&'a str),
+    Program(String),
     /// Like `Program`, but found by inspecting the files of the real image.
-    InspectedProgram(&'a str),
+    InspectedProgram(String),
     /// A shell that remains PID 1, and has no handler for the signal.
     DeafShell,
     /// A shell in an unknown image. The shell either remains PID 1 or replaces itself with its last command.
@@ -158,7 +159,7 @@ pub fn stop_signal(container: &Container) -> Option<&str> {
 /// Returns the well-known server that a container's command starts. The image does not matter.
 pub fn commanded_server(container: &Container) -> Option<&'static Known> {
     match launch(container, LastCommand::ReplacesShell) {
-        Launch::Program(program) | Launch::InspectedProgram(program) => known_images::server(program),
+        Launch::Program(program) | Launch::InspectedProgram(program) => known_images::server(&program),
         Launch::EntryPoint | Launch::DeafShell | Launch::UnknownShell | Launch::Script => None,
     }
 }
@@ -173,7 +174,7 @@ fn declared_signal(container: &Container) -> Option<&str> {
 }
 
 /// Returns the shutdown of a well-known server with its default settings.
-fn of_server(container: &Container, launch: &Launch<'_>, clues: &Clues) -> Option<KnownShutdown> {
+fn of_server(container: &Container, launch: &Launch, clues: &Clues) -> Option<KnownShutdown> {
     let image = known_images::find(&container.image);
     let of_image = |known: &'static Known| {
         (known, Evidence::KnownImage, format!("the image {}", repository_name(&container.image)))
@@ -210,7 +211,7 @@ fn of_server(container: &Container, launch: &Launch<'_>, clues: &Clues) -> Optio
     };
     Some(KnownShutdown {
         delay: Duration::from_secs(if behavior == Shutdown::Delay { known.delay_seconds } else { 0 }),
-        closes_silently: matches!(launch, Launch::Program("gunicorn") | Launch::InspectedProgram("gunicorn"))
+        closes_silently: matches!(launch, Launch::Program(name) | Launch::InspectedProgram(name) if name == "gunicorn")
             && has_threaded_workers(container),
         evidence,
         timeout: known.timeout_seconds.map(Duration::from_secs),
@@ -242,12 +243,12 @@ const fn describe(behavior: Shutdown) -> &'static str {
 }
 
 /// Like [`launch`], but uses the facts from the real image where they are known.
-fn inspected_launch<'a>(container: &'a Container, image: Option<&'a Inspection>) -> Launch<'a> {
+fn inspected_launch(container: &Container, image: Option<&Inspection>) -> Launch {
     match (image.map(|image| &image.first_process), launch(container, last_command_in(&container.image))) {
         (Some(FirstProcess::Shell { .. }), _) => Launch::DeafShell,
         (Some(FirstProcess::Launcher { .. }), _) => Launch::Script,
         (_, Launch::EntryPoint) if known_images::find(&container.image).is_some() => Launch::EntryPoint,
-        (Some(FirstProcess::Program(line)), _) => match program(line.iter().map(String::as_str)) {
+        (Some(FirstProcess::Program(line)), _) => match program(line) {
             Launch::Program(name) => Launch::InspectedProgram(name),
             other => other,
         },
@@ -266,7 +267,7 @@ fn last_command_in(image: &str) -> LastCommand {
     }
 }
 
-fn launch(container: &Container, in_sh: LastCommand) -> Launch<'_> {
+fn launch(container: &Container, in_sh: LastCommand) -> Launch {
     let line: Vec<&str> = container.command.iter().chain(&container.args).map(String::as_str).collect();
     let runs_arguments = known_images::find(&container.image).map(Known::runs_arguments);
     let has_command = !container.command.is_empty();
@@ -288,38 +289,31 @@ fn launch(container: &Container, in_sh: LastCommand) -> Launch<'_> {
                 launch => launch,
             }
         }
-        words => program(words.iter().copied()),
+        words => program(words),
     }
 }
 
-fn script_launch(script: &str, last_command: LastCommand) -> Launch<'_> {
-    let mut statements: Vec<&str> = Vec::new();
-    let mut is_continued = false;
-    for line in script.lines().map(str::trim).filter(|line| !line.starts_with('#')) {
-        let parts = line.split(';').flat_map(|part| part.split("&&")).map(str::trim);
-        statements.extend(parts.skip(is_continued.into()).filter(|part| !["", "\\"].contains(part)));
-        is_continued = line.strip_suffix('\\').is_some_and(|rest| !rest.trim_end().ends_with(['&', ';']));
-    }
-    let has_word = |word: &str| script.split(|c: char| c.is_whitespace() || c == ';').any(|other| other == word);
-    let Some(last) = statements.last() else { return Launch::Script };
-    let is_compound = last.contains(" | ") || last.contains(" & ") || ["done", "wait"].contains(last);
-    // The `exec` builtin replaces the shell, but `bundle exec` does not.
-    let replaces_shell = script.split(['\n', ';', '&']).any(first_process::replaces_shell);
-    match last_command {
-        _ if has_word("trap") => Launch::Script,
-        _ if replaces_shell => program(last.split_whitespace()),
-        _ if is_compound => Launch::DeafShell,
-        LastCommand::ReplacesShell => program(last.split_whitespace()),
-        LastCommand::RunsAsChild => Launch::DeafShell,
-        LastCommand::Unknown if statements.len() > 1 => Launch::UnknownShell,
+fn script_launch(script: &str, last_command: LastCommand) -> Launch {
+    let Some(ending) = Ending::read(script).filter(|it| !it.script.runs(&["trap"])) else { return Launch::Script };
+    let may_be_replaced = ending.replacements() > 0;
+    match (&ending.last, last_command) {
+        (Last::Exec(words), _) => program(words),
+        (Last::Simple(command), _) if may_be_replaced => program(&command.words),
+        _ if may_be_replaced => Launch::Script,
+        _ if ending.follows_background => Launch::DeafShell,
+        (Last::NeedsShell, _) | (_, LastCommand::RunsAsChild) => Launch::DeafShell,
+        (Last::Simple(command), LastCommand::ReplacesShell) => program(&command.words),
+        (Last::Other, LastCommand::ReplacesShell) => Launch::Script,
         // Most shells replace themselves with a single command, so do not blame the shell for a lost signal.
-        LastCommand::Unknown => Launch::Script,
+        (Last::Simple(_), LastCommand::Unknown) if ending.is_alone => Launch::Script,
+        (_, LastCommand::Unknown) => Launch::UnknownShell,
     }
 }
 
 /// Returns the program that a command line starts. Skips options, variable assignments and wrappers such as `env`.
-fn program<'a>(words: impl Iterator<Item = &'a str>) -> Launch<'a> {
+fn program(words: &[impl AsRef<str>]) -> Launch {
+    let words = words.iter().map(AsRef::<str>::as_ref);
     let mut names = words.filter(|word| !word.starts_with('-') && !word.contains('=')).map(base_name);
     let is_wrapper = |name: &str| COMMANDS.wrappers.contains(name) || name.starts_with("docker-entrypoint");
-    names.find(|name| !is_wrapper(name)).map_or(Launch::Script, Launch::Program)
+    names.find(|name| !is_wrapper(name)).map_or(Launch::Script, |name| Launch::Program(name.to_owned()))
 }

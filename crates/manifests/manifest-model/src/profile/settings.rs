@@ -1,4 +1,4 @@
-//! Reads the arguments, variables and ConfigMaps of a workload. They reveal which Services the workload connects to,
+//! Interprets the arguments, variables and files of a workload. They reveal which Services the workload connects to,
 //! and which ports it may listen on.
 
 use std::collections::{BTreeSet, HashMap};
@@ -6,11 +6,10 @@ use std::collections::{BTreeSet, HashMap};
 use squall_api::core::v1::Probe;
 use squall_lab::scenario::WorkloadKind;
 use squall_workload::knowledge::COMMANDS;
-use squall_workload::object::Object;
 use squall_workload::probes::probes;
 
 use super::leader_election;
-use crate::configuration;
+use crate::configuration::Configurations;
 use crate::links::{Links, Service};
 use crate::manifests::Manifests;
 use crate::spec::WorkloadSpec;
@@ -70,10 +69,8 @@ impl Settings {
 /// Returns the settings of each workload.
 pub fn read(manifests: &Manifests, links: &Links) -> Vec<Settings> {
     let hosts = ServiceIndex::new(&links.services, 0..links.services.len());
-    let configurations: HashMap<[&str; 3], Settings> = (configuration::objects(manifests))
-        .map(|(key, object)| (key, configuration_settings(object, &hosts)))
-        .collect();
-    links.workloads.iter().map(|workload| workload_settings(workload, &hosts, &configurations)).collect()
+    let mut configurations = Configurations::new(manifests, Settings::merge);
+    links.workloads.iter().map(|workload| workload_settings(workload, &hosts, &mut configurations)).collect()
 }
 
 /// Returns the indexes of each workload's dependencies. Workload B is a *dependency* of A if A connects to B, and B
@@ -106,37 +103,23 @@ fn assignment(name: &str, value: &str) -> String {
     format!("-{}={value}", name.replace(['_', '.'], "-"))
 }
 
-fn configuration_settings(object: &Object, hosts: &ServiceIndex<'_>) -> Settings {
-    let mut settings = Settings::default();
-    for (key, value) in object.content.data().texts() {
-        let text = assignment(key, &value);
-        settings.add_text(&text, &object.namespace, hosts);
-        settings.leader_election = settings.leader_election.or_else(|| leader_election::switch(&text));
-    }
-    settings
-}
-
 fn workload_settings(
     workload: &WorkloadSpec,
     hosts: &ServiceIndex<'_>,
-    configurations: &HashMap<[&str; 3], Settings>,
+    configurations: &mut Configurations<'_, Settings>,
 ) -> Settings {
     let namespace = workload.object.namespace.as_str();
     let mut settings = Settings::default();
     for container in workload.pod().containers.iter().chain(&workload.pod().init_containers) {
-        let variables = container.env.iter().map(|variable| assignment(&variable.name, &variable.value));
-        let words: Vec<&str> = container.command.iter().chain(&container.args).map(String::as_str).collect();
-        for text in [words.join(" ")].into_iter().chain(variables) {
+        settings.merge(&configurations.read(workload, container, |settings, name, value| {
+            let text = assignment(name, value);
             settings.add_text(&text, namespace, hosts);
             settings.leader_election = settings.leader_election.or_else(|| leader_election::switch(&text));
-        }
+        }));
         let probed = probes(container).filter_map(|probe| probed_service(probe, namespace, hosts));
         settings.services.extend(probed);
     }
     workload.facts.probes_need.iter().for_each(|host| settings.add_text(host, namespace, hosts));
-    let sources = configuration::sources_of_pod(workload.pod()).into_iter();
-    let found = sources.filter_map(|[kind, name]| configurations.get(&[kind, namespace, name]));
-    found.for_each(|other| settings.merge(other));
     settings
 }
 

@@ -45,6 +45,8 @@ fn shell_is_reported_only_if_it_certainly_stays_without_a_handler() {
         "sh, -c, server",
         "sh, -c, 'server bundle exec puma'",
         "sh, -c, 'exec 2>&1; server'",
+        "sh, -c, 'echo exec it; server # no trap'",
+        "bash, -c, 'server|server'",
         "bash, -c, 'server | server'",
         "bash, -euo, pipefail, -c, 'server 2>&1'",
         "ash, -c, 'server & wait'",
@@ -144,6 +146,7 @@ fn proposed_changes_remove_their_findings() {
     for fields in [
         "securityContext: {runAsNonRoot: true}",
         "securityContext: {capabilities: {drop: [ALL], add: [CHOWN]}}",
+        "command: [sh, -c, 'server -g \"daemon off;\"']",
         "command: [sh, -c], args: ['cd / && server']",
     ] {
         let before = inspected(config, fields);
