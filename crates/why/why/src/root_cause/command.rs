@@ -1,8 +1,14 @@
 //! Diagnoses problems in a container's command: it uses an unset variable, waits for another object, or needs a proxy
 //! that starts later.
 
+use std::collections::BTreeSet;
+
 use squall_api::core::v1::{Container, Pod};
 use squall_api::kinds::pod_spec::is_sidecar;
+use squall_objects::ObjectId;
+use squall_workload::script::{Script, UNKNOWN};
+use squall_workload::settings::{ARGUMENT, Objects, Settings};
+use squall_workload::site::Site;
 
 use super::finding::Finding;
 use super::{graph, reference};
@@ -14,18 +20,44 @@ use crate::text::mentions;
 const MAX_VARIABLES: usize = 200;
 const MAX_VALUE_LEN: usize = 500;
 
-/// Returns a container's command line, with the literal values of its variables filled in.
-pub fn expanded(container: &Container) -> String {
-    let line = format!(" {} {}", container.command.join(" "), container.args.join(" "));
-    let mut parts = line.split('$');
-    let start = parts.next().unwrap_or_default().to_owned();
-    parts.take(MAX_VARIABLES).fold(start, |text, part| {
-        let (name, rest) = split_name(part);
-        match container.env.iter().find(|it| it.name == name && (1..MAX_VALUE_LEN).contains(&it.value.len())) {
-            Some(variable) => text + &variable.value + rest.strip_prefix(['}', ')']).unwrap_or(rest),
-            None => text + "$" + name + rest,
-        }
-    })
+/// The command line of a container.
+pub struct Line {
+    settings: Settings,
+    script: Script,
+}
+
+impl Line {
+    pub fn read(pod: &Pod, container: &Container) -> Self {
+        // An empty variable counts as unset.
+        let mut container = container.clone();
+        container.env.retain(|it| !it.value.is_empty() || it.value_from.is_some());
+        let site = Site::new(&ObjectId::built_in("Pod", &pod.metadata.namespace, &pod.metadata.name), "");
+        let settings = Settings::read(&container, &pod.spec, &site, &Objects::new());
+        Self { script: Script::read_with(&settings.line, &|_| None, &|name| literal(&settings, name)), settings }
+    }
+
+    /// Whether it retries a command, or runs one that is named for waiting.
+    pub fn waits(&self) -> bool {
+        self.script.programs().any(|it| it.is_retried || it.words.iter().any(|word| mentions(word, &["wait"])))
+    }
+
+    /// Returns the text with the values of its variables. It is searched for names like a line of a log.
+    pub fn expanded(&self) -> String {
+        let line = format!(" {}", self.settings.line.join(" "));
+        let mut parts = line.split('$');
+        let start = parts.next().unwrap_or_default().to_owned();
+        parts.take(MAX_VARIABLES).map(split_name).fold(start, |text, (name, rest)| {
+            match literal(&self.settings, name) {
+                Some(value) => text + &value + rest.strip_prefix('}').unwrap_or(rest),
+                None => text + "$" + name + rest,
+            }
+        })
+    }
+}
+
+/// Returns the value of a variable, unless it refers to others.
+fn literal(settings: &Settings, name: &str) -> Option<String> {
+    Some(&settings.variable(name)?.value).filter(|it| it.len() < MAX_VALUE_LEN && !it.contains(UNKNOWN)).cloned()
 }
 
 /// Splits the text after a `$` into the name of a variable and the rest.
@@ -36,17 +68,17 @@ fn split_name(text: &str) -> (&str, &str) {
 
 /// Finds unset variables like `DB_HOST` in a container's command. Only address variables are checked, because the image
 /// may set the others.
-pub fn unset_variables(pod: &Pod, container: &Container) -> Option<Finding> {
-    let line = [container.command.join(" "), container.args.join(" ")].join(" ");
-    let is_unset = |(name, rest): &(&str, &str)| {
+pub fn unset_variables(pod: &Pod, container: &Container, Line { settings, script }: &Line) -> Option<Finding> {
+    let is_unset = |name: &&str| {
         ["HOST", "PORT", "URL", "ADDR", "ADDRESS", "ENDPOINT"].iter().any(|ending| name.ends_with(ending))
             && !name.contains("_SERVICE_")
-            && !rest.starts_with(":-")
-            && !line.contains(&format!("{name}="))
-            && container.env.iter().all(|it| it.name != *name || (it.value.is_empty() && it.value_from.is_none()))
+            && split_name(name).1.is_empty()
+            && !script.assigned.contains(*name)
+            && settings.variable(name).is_none()
     };
-    let unset = line.split('$').skip(1).take(MAX_VARIABLES).map(split_name).filter(is_unset);
-    let names = Vec::from_iter(unset.map(|(name, _)| name).collect::<std::collections::BTreeSet<_>>()).join(", ");
+    let references = settings.unexpanded.iter().filter(|it| it.user == ARGUMENT).map(|it| &it.name);
+    let unset = references.chain(&script.variables).map(String::as_str).filter(is_unset).take(MAX_VARIABLES);
+    let names = Vec::from_iter(BTreeSet::from_iter(unset)).join(", ");
     (container.env_from.is_empty() && !names.is_empty()).then(|| {
         let message = format!("sets no value for {names}, which the command of its container {} uses", container.name);
         Finding::stuck(Reason::Config, Target::of(pod), message).advise("set these variables for this container")
@@ -55,15 +87,14 @@ pub fn unset_variables(pod: &Pod, container: &Container) -> Option<Finding> {
 
 /// Diagnoses the objects that a container waits for. Searches `line` for commands such as `kubectl wait`,
 /// `kubectl delete` and `k8s-wait-for`.
-pub fn awaited_objects(snapshot: &Snapshot, pod: &Pod, container: &Container, line: &str) -> Option<Finding> {
+pub fn awaited_objects(snapshot: &Snapshot, pod: &Pod, container: &Container, line: &Line) -> Option<Finding> {
     let is_waiter = container.image.contains("k8s-wait-for");
-    if !is_waiter && !line.contains("kubectl") && !container.image.contains("kubectl") {
-        return None;
-    }
-    let line =
-        if is_waiter { format!("wait {}", line.replace("-wr ", " ").replace("-we ", " ")) } else { line.to_owned() };
-    line.split([';', '\n', '|', '&']).take(graph::MAX_FOLLOWED).find_map(|command| {
-        let mut words = command.split_whitespace().map(|word| word.trim_matches(['"', '\'']));
+    let is_client = is_waiter || container.image.contains("kubectl");
+    let commands = line.script.programs().filter(|it| !it.prints());
+    let commands = commands.filter(|it| is_client || it.words.iter().any(|word| word.contains("kubectl")));
+    commands.take(graph::MAX_FOLLOWED).find_map(|command| {
+        let mut words =
+            is_waiter.then_some("wait").into_iter().chain(command.words.iter().flat_map(|it| it.split_whitespace()));
         let (mut namespace, mut labels, mut operands) = (pod.metadata.namespace.as_str(), "", Vec::new());
         while let Some(word) = words.next() {
             let (flag, value) = word.split_once('=').map_or((word, None), |(flag, value)| (flag, Some(value)));
@@ -72,15 +103,15 @@ pub fn awaited_objects(snapshot: &Snapshot, pod: &Pod, container: &Container, li
                 "-l" | "--selector" => labels = value.or_else(|| words.next())?,
                 "-A" | "--all-namespaces" => namespace = "",
                 "--for" | "--timeout" | "-o" if value.is_none() => _ = words.next(),
-                _ if word.starts_with('-') || word.contains('>') => {}
+                _ if word.starts_with('-') => {}
                 _ => operands.extend(word.split('/')),
             }
         }
-        let polls = mentions(command, &["until ", "while !"]);
-        let is_verb = |word: &&str| matches!(*word, "wait" | "delete" | "status") || (polls && *word == "get");
+        let is_verb =
+            |word: &&str| matches!(*word, "wait" | "delete" | "status") || (command.is_retried && *word == "get");
         let mut operands = operands.into_iter().skip_while(|word| !is_verb(word));
-        let deletes = operands.next()? == "delete" || command.contains("=delete");
-        let kind = snapshot.kind(operands.next()?)?;
+        let deletes = operands.next()? == "delete" || command.words.iter().any(|word| word == "--for=delete");
+        let kind = snapshot.kind(operands.next()?.trim_end_matches("-wr").trim_end_matches("-we"))?;
         let is_literal = |name: &str| name.chars().all(|it| it.is_ascii_alphanumeric() || "-.".contains(it));
         let objects = match operands.next() {
             name if !is_literal(namespace) || !name.is_none_or(is_literal) => return None,
@@ -120,4 +151,27 @@ pub fn proxy_starts_later(pod: &Pod, container: &Container, calls: &str) -> Opti
             proxy.name
         ))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn syntax_decides_what_a_script_needs_and_whether_it_waits() {
+        for (script, lacks_variable, waits) in [
+            ("until nc $DB_HOST; do :; done", true, true),
+            ("while ! nc $(EMPTY_HOST); do :; done", true, true),
+            ("envsubst '$DB_HOST' # until $DB_PORT opens", false, false),
+            ("for DB_HOST in a b; do nc $(echo $DB_HOST); done", false, false),
+        ] {
+            let json = json!({"name": "a", "command": ["sh", "-c", script], "env": [{"name": "EMPTY_HOST"}]});
+            let (pod, container) = (Pod::default(), serde_json::from_value(json).unwrap());
+            let line = Line::read(&pod, &container);
+            let found = (unset_variables(&pod, &container, &line).is_some(), line.waits());
+            assert_eq!(found, (lacks_variable, waits), "{script}");
+        }
+    }
 }

@@ -71,10 +71,11 @@ pub fn follow(workload: &Workload<'_>, pod: &Pod, mut own: Finding) -> Finding {
 fn awaited(workload: &Workload<'_>, pod: &Pod, own: &Finding) -> Option<Finding> {
     let (snapshot, namespace) = (workload.snapshot, &pod.metadata.namespace);
     let container = program::suspect(pod, own)?;
-    let command = command::expanded(container);
-    let is_waiting = own.reason == Reason::Init
-        || ((own.log.is_none() || own.reason == Reason::Running) && mentions(&command, &["until ", "while !", "wait"]));
-    if let Some(cause) = command::awaited_objects(snapshot, pod, container, &command) {
+    let line = command::Line::read(pod, container);
+    let command = line.expanded();
+    let is_waiting =
+        own.reason == Reason::Init || ((own.log.is_none() || own.reason == Reason::Running) && line.waits());
+    if let Some(cause) = command::awaited_objects(snapshot, pod, container, &line) {
         return Some(cause);
     }
     let is_about_call = |line: &&str| mentions(line, &CALL_FAILURES) || mentions(line, &LOOKUP_FAILURES);
@@ -90,7 +91,7 @@ fn awaited(workload: &Workload<'_>, pod: &Pod, own: &Finding) -> Option<Finding>
     }
     let calls = lines.join(" ") + &command;
     if let Some(cause) =
-        command::unset_variables(pod, container).or_else(|| command::proxy_starts_later(pod, container, &calls))
+        command::unset_variables(pod, container, &line).or_else(|| command::proxy_starts_later(pod, container, &calls))
     {
         return Some(cause);
     }
