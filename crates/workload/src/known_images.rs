@@ -76,6 +76,15 @@ pub fn is_database_proxy(container: &Container) -> bool {
         || proxies(ProxyKind::Database).any(|name| names.contains(name))
 }
 
+/// Whether an image is the proxy of a database or a mesh, and never exits. A copy in any repository counts.
+pub fn is_endless_proxy(image: &str) -> bool {
+    let name = repository_name(image);
+    let mut words = proxies(ProxyKind::Database).chain(proxies(ProxyKind::Ingress)).chain(["proxy"]);
+    let is_proxy = words.any(|word| name.starts_with(word));
+    let mut entries = IMAGES.images.iter().filter(|known| known.names.iter().any(|it| repository_name(it) == name));
+    entries.any(|known| known.never_exits && (is_proxy || known.role == Some(ContainerRole::Backend)))
+}
+
 /// Returns the well-known server that `program` starts.
 pub fn server(program: &str) -> Option<&'static Known> {
     IMAGES.servers.iter().find(|known| known.names.iter().any(|name| name == program))

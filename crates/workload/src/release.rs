@@ -191,24 +191,7 @@ impl<'a> App<'a> {
             (_, "Never" | "OnFailure") => ComponentKind::Job,
             _ => ComponentKind::Workload,
         };
-        let mut members = Vec::new();
-        for (field, list) in
-            [("containers", &template.spec.containers), ("initContainers", &template.spec.init_containers)]
-        {
-            for (index, container) in list.iter().enumerate() {
-                let (site, is_init) = (site.join(&format!("/{field}/{index}")), field != "containers");
-                let settings = Settings::read(container, &template.spec, &site, &release.objects);
-                members.push(Member {
-                    container,
-                    script: Script::read(&settings.line, &|path| settings.file(path, &release.objects)),
-                    settings,
-                    site,
-                    is_main: !is_init && index == traits.main_container,
-                    is_init,
-                    must_exit: if is_init { !is_sidecar(container) } else { kind != ComponentKind::Workload },
-                });
-            }
-        }
+        let members = Member::read_all(&template.spec, &site, traits.main_container, &release.objects);
         let services = release.services.iter().filter(|(service, spec)| {
             kind == ComponentKind::Workload
                 && service.namespace == site.object.namespace
@@ -279,7 +262,29 @@ impl<'a> App<'a> {
     }
 }
 
-impl Member<'_> {
+impl<'a> Member<'a> {
+    /// Reads the ordinary containers, and then the init containers, of the pod spec at `site`.
+    pub fn read_all(pod: &'a PodSpec, site: &Site, main_container: usize, objects: &Objects<'_>) -> Vec<Self> {
+        let is_task = ["Never", "OnFailure"].contains(&pod.restart_policy.as_str());
+        let mut members = Vec::new();
+        for (field, list) in [("containers", &pod.containers), ("initContainers", &pod.init_containers)] {
+            for (index, container) in list.iter().enumerate() {
+                let (site, is_init) = (site.join(&format!("/{field}/{index}")), field != "containers");
+                let settings = Settings::read(container, pod, &site, objects);
+                members.push(Self {
+                    container,
+                    script: Script::read(&settings.line, &|path| settings.file(path, objects)),
+                    settings,
+                    site,
+                    is_main: !is_init && index == main_container,
+                    is_init,
+                    must_exit: if is_init { !is_sidecar(container) } else { is_task },
+                });
+            }
+        }
+        members
+    }
+
     pub fn command_line(&self) -> String {
         [&self.container.command[..], &self.container.args].concat().join(" ")
     }

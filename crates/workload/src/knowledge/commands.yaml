@@ -22,9 +22,6 @@ inits:
 userSwitchers:
   source: names of the projects
   items: [gosu, su-exec]
-packageManagers:
-  source: general knowledge
-  items: [bundle, npm, pnpm, yarn]
 scriptRunners:
   source: general knowledge
   items: [npm, pnpm, yarn]
@@ -82,14 +79,14 @@ migrationJobs:
   items: [migrat, schema, upgrade-agent, db-upgrade, upgrade-db, db upgrade, db-sync, db-init, init-db]
 creatingCommands:
   source: commands of kubectl, PostgreSQL, MySQL, Kafka, MinIO and Django that fail if their object exists
-  items: [kubectl create, create database, create user, create role, create table, 'createdb ', '--create ', 'mc mb ',
+  items: [kubectl create, create database, create user, create role, create table, createdb, --create, mc mb,
     createsuperuser]
 randomCommands:
   source: general knowledge
   items: [/dev/urandom, openssl rand, openssl req, openssl genrsa, ssh-keygen, uuidgen, pwgen]
 repetitionGuards:
   source: general knowledge
-  items: ['||', 'if ', exist]
+  items: ['if ', exist]
 bindingWords:
   source: naming convention
   items: [addr, address, auth, bucket, database, db, dbname, dir, directory, domain, dsn, endpoint, host, hostname, hosts,

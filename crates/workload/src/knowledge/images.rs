@@ -166,8 +166,6 @@ pub enum ProxyKind {
     SelfChecking,
     /// Connects an app to its database. Matched anywhere in the container name or the image name, ignoring separators.
     Database,
-    /// Runs in a Job's pod, and never exits by itself. Matched against the last part of the repository.
-    NeverExits,
 }
 
 fn default_signal() -> String {

@@ -1,6 +1,6 @@
 # The names of proxies, and what each is taken for. A name is only a part of an image's or a container's name.
 - {name: caddy, kinds: [reverse], source: name of the project}
-- {name: envoy, kinds: [reverse, ingress, neverExits], source: name of the project}
+- {name: envoy, kinds: [reverse, ingress], source: name of the project}
 - {name: haproxy, kinds: [reverse], source: name of the project}
 - {name: httpd, kinds: [reverse], source: name of the project}
 - {name: nginx, kinds: [reverse], source: name of the project}
@@ -20,12 +20,7 @@
 - {name: alloydb, kinds: [database], source: name of the product}
 - {name: cloudsql, kinds: [database], source: name of the product}
 - {name: dbproxy, kinds: [database], source: naming convention}
-- {name: pgbouncer, kinds: [database, neverExits], source: name of the project}
+- {name: pgbouncer, kinds: [database], source: name of the project}
 - {name: pgpool, kinds: [database], source: name of the project}
 - {name: proxysql, kinds: [database], source: name of the project}
 - {name: sqlproxy, kinds: [database], source: naming convention}
-
-- {name: alloydb-auth-proxy, kinds: [neverExits], source: name of the project's image}
-- {name: cloud-sql-proxy, kinds: [neverExits], source: name of the project's image}
-- {name: gce-proxy, kinds: [neverExits], source: name of the project's image}
-- {name: proxyv2, kinds: [neverExits], source: name of Istio's image}

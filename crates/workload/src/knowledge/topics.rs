@@ -105,7 +105,7 @@ pub struct Commands {
     pub creating_commands: Words,
     /// The commands that generate a password or a key.
     pub random_commands: Words,
-    /// The substrings, such as `||`, that mark a script as probably safe to run a second time.
+    /// The substrings, such as `exist`, that mark a command or its SQL as probably safe to run a second time.
     pub repetition_guards: Words,
     /// The words that mark a setting as a credential. They occur in the setting's name.
     pub credential_words: Words,
@@ -131,8 +131,6 @@ pub struct Commands {
     pub inits: Words,
     /// The programs, such as `gosu`, that switch to another user and then `exec` a command.
     pub user_switchers: Words,
-    /// The programs with an `exec` subcommand. That subcommand is not the shell's `exec` builtin.
-    pub package_managers: Words,
     /// The programs that run the scripts of `package.json` with `sh -c`.
     pub script_runners: Words,
     /// The messages of a program that cannot reach a host outside the cluster.

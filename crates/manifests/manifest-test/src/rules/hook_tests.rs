@@ -80,7 +80,20 @@ fn hooks_at_a_suspicious_time_are_advice() {
         assert_rules(HELM, &text.replace("EVENT", suspicious), "blocked-upgrade?");
         assert_rules(HELM, &text.replace("EVENT", harmless), "");
     }
-    assert_rules(HELM, &hook("pre-install,pre-upgrade", "CREATE DATABASE IF NOT EXISTS a"), "");
+    for (script, expected) in [
+        ("echo CREATE DATABASE a | mysql", "blocked-upgrade?"),
+        ("createdb a # if needed", "blocked-upgrade?"),
+        ("mysql -e \"CREATE DATABASE IF NOT EXISTS a\"", ""),
+        ("createdb a || true", ""),
+        ("echo create user next; work # kubectl create", ""),
+        ("recreate tables", ""),
+    ] {
+        assert_rules(HELM, &hook("pre-install,pre-upgrade", script).replace("args: [", "args: [sh, -c, "), expected);
+    }
+    for (script, expected) in [("rake db:migrate", "blocked-upgrade?"), ("echo migrated", "")] {
+        let hook = hook("post-upgrade", "SCRIPT").replace("migrate", "task").replace("args: [", "args: [sh, -c, ");
+        assert_rules(HELM, &(worker("«1|2»", "") + &hook.replace("SCRIPT", script)), expected);
+    }
     assert_rules(HELM, &(with_container(READS_SECRET) + &secret_hook("pre-install", "a: «b|c»")), "stale-config?");
 }
 

@@ -222,6 +222,10 @@ fn hooks_and_waves_must_be_able_to_finish() {
     assert_rules(ARGOCD, &(with_container(&format!("«|{reads}»")) + &added(wave)), "blocked-upgrade");
     assert_rules(KUBECTL, &(with_container(&format!("«|{reads}»")) + &added(wave)), "");
     assert_rules(HELM, &job(before, "args: [skills]}, {name: b, image: cloud-sql-proxy"), "blocked-upgrade");
+    for (script, expected) in [("work # kill it", "blocked-upgrade"), ("work; pkill proxy", "")] {
+        let fields = format!("args: [sh, -c, '{script}']}}, {{name: b, image: istio/proxyv2");
+        assert_rules(HELM, &job(before, &fields), expected);
+    }
     assert_rules(HELM, &job(before, "}, {name: b, image: cloud-sql-proxy, args: [--quitquitquit]"), "");
     assert_rules(HELM, &job(&format!("{before}, helm.sh/hook-delete-policy: hook-failed"), ""), "blocked-upgrade?");
 }

@@ -10,6 +10,9 @@ use squall_manifest_files::target::Document;
 use squall_manifest_model::{Content, Data, Details, Model, Object, Pods, Service, Workload};
 use squall_objects::ObjectId;
 pub use squall_objects::ObjectId as Key;
+use squall_workload::release::Member;
+use squall_workload::settings::Objects;
+use squall_workload::site::Site;
 
 use super::needs::{self, Need};
 
@@ -130,6 +133,18 @@ impl<'a> Release<'a> {
     pub fn generates_secret(&self, key: &ObjectId) -> bool {
         let generates_it = |item: &Item<'_>| matches!(&item.content.details, Details::SecretGenerator(names) if names.contains(&key.name));
         key.is("Secret") && self.items().any(generates_it)
+    }
+
+    /// Returns the objects that the pods of `item` refer to.
+    pub fn inputs(&self, item: &Item<'_>) -> Objects<'a> {
+        item.needs().iter().filter_map(|need| Some((need.object.clone(), self.get(&need.object)?.object?))).collect()
+    }
+
+    /// Returns the containers of an object, with their settings and their parsed scripts.
+    pub fn members<'b>(&'b self, item: &Item<'b>) -> Vec<Member<'b>> {
+        let Some(pods) = item.pods() else { return Vec::new() };
+        let site = Site::new(&item.key, format!("{}/spec", pods.pointer));
+        Member::read_all(&pods.template.spec, &site, 0, &self.inputs(item))
     }
 
     /// Returns the commands of an object's containers, followed by the contents of the ConfigMaps that they use. A

@@ -5,11 +5,12 @@ mod parity;
 mod suspects;
 mod suspicion;
 
-use squall_api::core::v1::{Container, PodTemplateSpec};
 use squall_api::metav1::v1::ObjectMeta;
 use squall_manifest_files::deploy_order::Phase;
-use squall_manifest_model::knowledge::{COMMANDS, ProxyKind, proxies};
-use squall_manifest_model::repository_name;
+use squall_manifest_model::knowledge::COMMANDS;
+use squall_workload::known_images::is_endless_proxy;
+use squall_workload::release::Member;
+use squall_workload::settings::Origin;
 
 pub use self::declaration::RULE;
 use crate::finding::Finding;
@@ -147,12 +148,11 @@ impl Awaited<'_> {
     }
 
     fn endless_proxy(&self) -> Option<Finding> {
-        let pods = self.item.pods().filter(|pods| !stops_proxy(&pods.template))?;
+        let members = self.case.transition.new.members(self.item);
+        let pods = self.item.pods().filter(|pods| !stops_proxy(&pods.template.metadata, &members))?;
         let (base, containers) = (pods.pointer, &pods.template.spec.containers);
-        let is_proxy = |(_, one): &(usize, &Container)| {
-            proxies(ProxyKind::NeverExits).any(|name| name == repository_name(&one.image))
-        };
-        if let Some((index, proxy)) = containers.iter().enumerate().find(is_proxy).filter(|_| containers.len() > 1) {
+        let proxy = containers.iter().enumerate().find(|(_, it)| is_endless_proxy(&it.image));
+        if let Some((index, proxy)) = proxy.filter(|_| containers.len() > 1) {
             let message = format!("{} hangs: its container {} never exits", self.subject(), proxy.name);
             let advice =
                 "Move that container to `initContainers` with `restartPolicy: Always`, so that it ends with the Job.";
@@ -213,11 +213,14 @@ impl Awaited<'_> {
 }
 
 /// Whether an annotation, a command or a variable suggests that the pod stops its proxy when its work is done.
-fn stops_proxy(pod: &PodTemplateSpec) -> bool {
-    let of_containers = pod.spec.containers.iter().chain(&pod.spec.init_containers).flat_map(|container| {
-        let variables = container.env.iter().flat_map(|variable| [&variable.name, &variable.value]);
-        container.command.iter().chain(&container.args).chain(variables).chain([&container.image])
-    });
-    let mut texts = pod.metadata.annotations.keys().chain(pod.metadata.labels.keys()).chain(of_containers);
-    texts.any(|text| COMMANDS.proxy_stoppers.occurs_in(text))
+fn stops_proxy(pod: &ObjectMeta, members: &[Member<'_>]) -> bool {
+    let is_stopper = |text: &String| COMMANDS.proxy_stoppers.occurs_in(text);
+    let stops = |Member { container, settings, script, .. }: &Member<'_>| {
+        let named = settings.all.iter().filter(|it| !it.name.is_empty() && !matches!(it.origin, Origin::File(_)));
+        let mut commands = script.programs().filter(|it| !it.prints() || !it.is_awaited);
+        script.is_partial
+            || commands.any(|it| is_stopper(&([&it.words[..], &it.redirects].concat().join(" ") + " ")))
+            || named.flat_map(|it| [&it.name, &it.value]).chain([&container.image]).any(is_stopper)
+    };
+    pod.annotations.keys().chain(pod.labels.keys()).any(is_stopper) || members.iter().any(stops)
 }

@@ -4,6 +4,7 @@
 use squall_manifest_files::deploy_order::{Cleanup, Phase, Stage};
 use squall_manifest_model::knowledge::COMMANDS;
 use squall_manifest_model::{Details, repository_name};
+use squall_workload::release::Member;
 
 use super::declaration::RULE;
 use super::parity;
@@ -11,7 +12,7 @@ use super::suspicion::Suspicion;
 use crate::finding::Finding;
 use crate::rules::upgrade_case::UpgradeCase;
 use crate::upgrade::needs::Need;
-use crate::upgrade::release::mentions;
+use crate::upgrade::release::{Release, mentions};
 use crate::upgrade::{Item, Transition};
 
 /// Reports the first suspected problem of each hook. Skips the hooks that are already known to block the upgrade.
@@ -158,11 +159,13 @@ fn never_applied(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspici
 /// upgrade skips.
 fn misplaced_migration(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     let migrates = |item: &Item<'_>| {
-        let containers = item.pods().into_iter().flat_map(|pods| &pods.template.spec.containers);
-        let mut texts = containers.map(|it| {
-            format!("{} {} {} {}", item.key.name, repository_name(&it.image), it.command.join(" "), it.args.join(" "))
-        });
-        item.is_task() && texts.any(|text| COMMANDS.migration_jobs.occurs_in(&text))
+        let is_marked = |text: &str| COMMANDS.migration_jobs.occurs_in(text);
+        let runs_it = |it: &Member<'_>| {
+            is_marked(repository_name(&it.container.image))
+                || it.script.programs().any(|it| !it.is_standard() && is_marked(&it.words.join(" ")))
+        };
+        item.is_task()
+            && (is_marked(&item.key.name) || transition.new.members(item).iter().any(|it| !it.is_init && runs_it(it)))
     };
     let stage = transition.tool.stage(hook);
     let is_earlier = |other: &Item<'_>| stage.is_none() || transition.tool.stage(other) <= Some(Stage::MAIN);
@@ -242,18 +245,19 @@ fn late_service(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicio
 fn unrepeatable(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicion> {
     transition.tool.stage(hook).filter(|_| hook.is_task())?;
     let old = transition.counterpart(hook).filter(|old| transition.tool.installation_stage(old).is_some())?;
-    let [before, script] = [transition.old.scripts(old), transition.new.scripts(hook)].map(|it| it.to_lowercase());
-    let is_repeated = |command: &&str| {
-        script.contains(command) && before.contains(command) && !COMMANDS.repetition_guards.occurs_in(&script)
-    };
-    let message = match script.contains("--dry-run") || script.contains("delete ") {
+    let (before, _) = words_run(&transition.old, old);
+    let (now, may_check) = words_run(&transition.new, hook);
+    let has = |all: &str, phrase: &str| all.contains(&format!(" {}", spaced(phrase)));
+    let is_guarded = may_check || COMMANDS.repetition_guards.occurs_in(&now);
+    let is_repeated = |command: &&str| !is_guarded && has(&now, command) && has(&before, command);
+    let message = match has(&now, "--dry-run") || has(&now, "delete") {
         true => format!(
             "the hook uses `{}` again, and may replace a secret that is in use",
             COMMANDS.random_commands.iter().find(is_repeated)?
         ),
         false => format!(
             "the hook runs `{}` again, which fails if the installation has created the object",
-            COMMANDS.creating_commands.iter().find(is_repeated)?.trim()
+            COMMANDS.creating_commands.iter().find(is_repeated)?
         ),
     };
     Some(Suspicion {
@@ -261,6 +265,26 @@ fn unrepeatable(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspicio
         message,
         advice: "Let the hook skip what exists, or run it only in an installation.",
     })
+}
+
+/// Returns the [`spaced`] words of a hook's commands and of their input, which may be SQL. Also returns whether a script
+/// may check for earlier work.
+fn words_run(release: &Release<'_>, hook: &Item<'_>) -> (String, bool) {
+    let (members, objects, mut all) = (release.members(hook), release.inputs(hook), " ".to_owned());
+    for Member { script, settings, .. } in &members {
+        let commands = script.programs().filter(|it| !it.prints() || !it.is_awaited);
+        let words = Vec::from_iter(commands.flat_map(|it| it.words.iter().chain(&it.redirects)));
+        let named = settings.files.keys().filter(|path| words.iter().any(|word| word.ends_with(*path)));
+        all.extend(words.iter().map(|word| spaced(word)));
+        all.extend(named.filter_map(|path| Some(spaced(&settings.file(path, &objects)?))));
+    }
+    (all, members.iter().any(|it| it.script.has_branch || it.script.is_partial))
+}
+
+/// Returns the words of a text in lower case, each followed by a space.
+fn spaced(text: &str) -> String {
+    let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').filter(|word| !word.is_empty());
+    words.map(|word| word.to_lowercase() + " ").collect()
 }
 
 /// Finds a hook whose deletion also deletes other objects.
