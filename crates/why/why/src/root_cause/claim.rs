@@ -14,7 +14,7 @@ use super::workload::{Controller, Workload};
 use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::snapshot::{Snapshot, as_pod, typed};
-use crate::symptom::{claims_of, uses};
+use crate::symptom::{claims_of, class_of, uses};
 use crate::text::{items, string, trimmed};
 
 const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
@@ -51,8 +51,7 @@ pub fn diagnose(
             Some(finding.advise("recreate the volume, or restore its data into a new claim"))
         }
         _ => {
-            let legacy_class = claim.metadata.annotations.get("volume.beta.kubernetes.io/storage-class");
-            let class_name = legacy_class.or(claim.spec.storage_class_name.as_ref()).map_or("", String::as_str);
+            let class_name = class_of(claim).unwrap_or_default();
             let (classes, volumes) =
                 (list(snapshot, "storageclasses"), list(snapshot, "persistentvolumes").unwrap_or_default());
             Pending { snapshot, claim, user, class_name, classes, volumes }.diagnose()
@@ -376,7 +375,7 @@ impl Pending<'_> {
             None if !name.is_empty() => {
                 self.finding(Reason::Class, format!("asks for the storage class {name}, which does not exist"))
             }
-            None if self.claim.spec.storage_class_name.is_some() => {
+            None if class_of(self.claim).is_some() => {
                 self.finding(Reason::Volume, "matches no available volume, and its empty class turns provisioning off")
             }
             None => self.finding(Reason::Class, "has no storage class, and the cluster has no default class"),

@@ -53,6 +53,11 @@ pub fn explain_claim(claim: &PersistentVolumeClaim, facts: &Facts) -> Explanatio
     explanation.with_evidence([evidence])
 }
 
+/// Returns the storage class of a claim. As in Kubernetes, the legacy annotation takes precedence over the field.
+pub fn class_of(claim: &PersistentVolumeClaim) -> Option<&str> {
+    claim.metadata.annotations.get(CLASS_ANNOTATION).or(claim.spec.storage_class_name.as_ref()).map(String::as_str)
+}
+
 /// Explains an unbound claim. `user` is a pod that already uses the claim, if any.
 fn pending(claim: &PersistentVolumeClaim, storage: &Storage, user: Option<&Pod>, facts: &Facts) -> Explanation {
     let size = claim.spec.resources.requests.get("storage").map(|size| size.string.as_str()).unwrap_or_default();
@@ -66,7 +71,7 @@ fn pending(claim: &PersistentVolumeClaim, storage: &Storage, user: Option<&Pod>,
             format!("is waiting for the volume {volume_name}, which {problem}"),
         );
     }
-    let class = claim.spec.storage_class_name.as_ref().or_else(|| claim.metadata.annotations.get(CLASS_ANNOTATION));
+    let class = class_of(claim);
     let Some(name) = class.filter(|name| !name.is_empty()) else {
         let reason =
             if class.is_some() { "its class is empty" } else { "it has no class, and there is no default class" };
@@ -81,7 +86,7 @@ fn pending(claim: &PersistentVolumeClaim, storage: &Storage, user: Option<&Pod>,
             format!("is waiting for a volume of {request} of the class {name}"),
         );
     };
-    let Some(class) = classes.iter().find(|class| class.metadata.name == *name) else {
+    let Some(class) = classes.iter().find(|class| class.metadata.name == name) else {
         // A missing class does not make the claim invalid, because it can still bind to a manually created volume with
         // that class name.
         let class_names = match class_names(classes) {
@@ -194,6 +199,13 @@ mod tests {
         ];
         let storage = Storage { claims: Some(Vec::new()), classes: Some(classes), volumes: Some(Vec::new()) };
         Facts { pods, storage: storage.into(), ..Facts::default() }
+    }
+
+    #[test]
+    fn legacy_annotation_takes_precedence_over_the_class_field() {
+        let mut claim = claim(json!({"storageClassName": "local"}), "Pending");
+        claim.metadata.annotations.insert(CLASS_ANNOTATION.to_owned(), "retired".to_owned());
+        assert_eq!(explain_claim(&claim, &facts(Vec::new())).gate, Some(Reason::Class));
     }
 
     #[test]

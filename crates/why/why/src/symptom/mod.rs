@@ -17,6 +17,7 @@ mod rollout;
 mod stateful_set;
 mod storage;
 
+pub use claim::class_of;
 pub use dispatch::explain;
 pub use facts::Children;
 pub use node::{is_draining, is_node_ready};
