@@ -8,6 +8,7 @@ use crate::finding::Finding;
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
+use crate::rules::lost_requests;
 use crate::rules::second_pod::second_pod;
 use squall_manifest_files::change::Change;
 use squall_manifest_files::target::TargetKind;
@@ -26,11 +27,12 @@ pub const RULE: Rule = Rule(&Declaration {
         Property::FixNeeds("replicas"),
         Property::ChartNeeds("replicas"),
     ],
+    overwrites: &["/minAvailable", "/maxUnavailable"],
     example_of: &[Check::Drain],
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] = &[Detector::Workload(missing)];
+pub const DETECTORS: &[Detector] = &[Detector::Workload(missing), Detector::Workload(too_permissive)];
 
 /// Since this minor version of Kubernetes, `unhealthyPodEvictionPolicy` is on by default.
 const EVICTION_POLICY_SINCE: u32 = 27;
@@ -83,6 +85,34 @@ fn missing(case: &Case<'_>) -> Option<Finding> {
         false => "a drain waits until each evicted pod has been replaced",
     };
     Some(finding.with_fix(vec![Change::Add(budget)], symptom, Some(trade_off)))
+}
+
+/// Reports a budget that allows the eviction of all pods of a workload.
+fn too_permissive(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let [index] = workload.budgets[..] else { return None };
+    let budget = &case.model.budgets[index];
+    let can_move = workload.kind != WorkloadKind::DaemonSet && workload.pin() != Some(Pin::Node);
+    if !case.is_replicated() || !can_move || !(2..=budget.allowed_evictions()).contains(&workload.replicas) {
+        return None;
+    }
+    let (symptom, checks) = case.outage(&[Check::Drain])?;
+    let (field, amount, strict) = match (&budget.spec.max_unavailable, &budget.spec.min_available) {
+        (Some(amount), _) => ("maxUnavailable", amount, 1),
+        (None, amount) => ("minAvailable", amount.as_ref()?, budget.pods - 1),
+    };
+    let (document, pointer) = (budget.object.document, format!("/spec/{field}"));
+    let message =
+        format!("{field}: {amount} lets drains of several nodes evict all pods of {} at once", workload.title);
+    let aliases = vec![(lost_requests::RULE, format!("{}/gap", Check::Drain))];
+    let finding = Finding { aliases, ..case.finding_in(document, RULE, &pointer, message, checks) };
+    let finding = finding.caused_by("every-eviction").shown_by(symptom).advice_if(workload.has_peers);
+    if budget.workloads.len() > 1 || budget.covers_untested {
+        let text = "The budget also counts other pods. Give each workload its own budget with maxUnavailable: 1.";
+        return Some(finding.with_decision(text, Vec::new()));
+    }
+    let change = Change::Set { document, pointer, value: strict.into() };
+    Some(finding.with_fix(vec![change], symptom, Some("a drain waits until each evicted pod has been replaced")))
 }
 
 /// Describes the budgets that are named after the workload, but select no pod.
