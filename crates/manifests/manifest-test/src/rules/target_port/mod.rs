@@ -125,13 +125,15 @@ fn unused_port<'a>(case: &Case<'a>) -> Option<&'a ContainerPort> {
     unused.next().filter(|_| unused.next().is_none())
 }
 
-/// Whether a port evidently serves users: it is named `http` or `web`, or it is unnamed and has a probe. An HTTP probe
-/// is evidence only if it requests `/`.
+/// Whether a port evidently serves users: it is named `http` or `web`, or it has a probe. If the pod declares several
+/// ports, one may be just for health checks. A probe then counts only for an unnamed port, and over HTTP only for `/`.
 fn serves_users(workload: &Workload, port: &ContainerPort) -> bool {
+    let is_only_port = workload.running_containers().flat_map(|container| &container.ports).count() == 1;
     let is_probed = workload.running_containers().flat_map(probes).any(|probe| {
         let is_this_port =
             probe_port(probe).and_then(|probed| workload.resolve_port(&probed)) == Some(port.container_port);
-        is_this_port && probe.handler.http_get.as_ref().is_none_or(|http| http.path == "/")
+        let is_general = port.name.is_empty() && probe.handler.http_get.as_ref().is_none_or(|http| http.path == "/");
+        is_this_port && (is_only_port || is_general)
     });
-    PORTS.user_names.contains(&port.name) || (port.name.is_empty() && is_probed)
+    PORTS.user_names.contains(&port.name) || is_probed
 }
