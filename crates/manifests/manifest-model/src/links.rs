@@ -105,8 +105,13 @@ impl LinkedWorkload {
     /// Returns a disk that a second pod of the workload may be unable to use.
     #[must_use]
     pub fn contended_disk(&self) -> Option<&Disk> {
-        let mut shared = self.placement.disks.iter().filter(|disk| disk.is_mounted && !disk.is_template);
-        shared.find(|disk| disk.is_for_one_pod || (disk.kind.attaches() && !self.stays_on_one_node()))
+        self.contended_disks().next()
+    }
+
+    /// Returns the disks that any other pod may be unable to use while the workload runs.
+    pub fn contended_disks(&self) -> impl Iterator<Item = &Disk> {
+        let shared = self.placement.disks.iter().filter(|disk| disk.is_mounted && !disk.is_template);
+        shared.filter(|disk| disk.is_for_one_pod || (disk.kind.attaches() && !self.stays_on_one_node()))
     }
 }
 

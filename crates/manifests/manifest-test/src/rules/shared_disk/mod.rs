@@ -10,7 +10,8 @@ use crate::rule::{Declaration, Harm, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::surge::stall;
-use squall_manifest_model::{Disk, Hang, VolumeKind};
+use crate::rules::{cannot_start, unfinished_work};
+use squall_manifest_model::{Disk, Hang, Model, Object, VolumeKind, Workload};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "shared-disk",
@@ -29,7 +30,7 @@ pub const RULE: Rule = Rule(&Declaration {
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] = &[Detector::Workload(shared_disk)];
+pub const DETECTORS: &[Detector] = &[Detector::Workload(shared_disk), Detector::Target(waiting_jobs)];
 
 /// Reports pods that need the same ReadWriteOnce volume at the same time.
 fn shared_disk(case: &Case<'_>) -> Option<Finding> {
@@ -56,6 +57,14 @@ fn shared_disk(case: &Case<'_>) -> Option<Finding> {
                     ReadWriteMany volume, or a StatefulSet with a claim for each pod.";
         case.finding(RULE, pointer, message, checks).caused_by("replicas").with_decision(text, Vec::new())
     };
+    // No strategy helps while another workload holds the volume.
+    let finding = match rival(case) {
+        Some((disk, other)) => {
+            let message = format!("{}; {} also uses the claim {}", finding.message, other.title, disk.claim);
+            Finding { message, ..finding }.with_decision(how_to_share(disk), Vec::new())
+        }
+        None => finding,
+    };
     let may_be_one_node = !disk.is_for_one_pod && workload.may_select_one_node();
     let assumption = match (may_be_one_node, disk.is_assumed && !disk.is_for_one_pod) {
         (true, _) => Some("its nodeSelector matches several nodes; otherwise set `cluster.nodes` in squall.yaml"),
@@ -72,17 +81,12 @@ fn shared_disk(case: &Case<'_>) -> Option<Finding> {
 fn possibly_shared_disk(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let mut disks = workload.placement.disks.iter().filter(|disk| !disk.is_template);
-    let other_user = workload.contended_disk().and_then(|disk| Some((disk, disk.other_user.as_ref()?)));
-    if let Some((disk, other)) = other_user {
-        let mut others = case.model.workloads.iter().filter(|one| one.title == *other);
-        // Pod affinity or a node constraint may keep the other workload on one node. Both workloads are then meant to
-        // share that node.
-        if disk.is_for_one_pod || !others.any(|other| other.stays_on_one_node()) {
-            let message = format!("{other} also uses {}, and only one of the two may be able to start", describe(disk));
-            let text = "Use a ReadWriteMany volume, or keep both workloads on one node with required pod affinity.";
-            let finding = case.finding(RULE, "/spec/template/spec/volumes", message, Vec::new());
-            return Some(finding.caused_by("other-workload").advice_if(true).with_decision(text, Vec::new()));
-        }
+    if let Some((disk, other)) = rival(case) {
+        let message =
+            format!("{} also uses {}, and only one of the two may be able to start", other.title, describe(disk));
+        let aliases = vec![(cannot_start::RULE, format!("{} {}", workload.container().name, disk.claim))];
+        let finding = Finding { aliases, ..case.finding(RULE, "/spec/template/spec/volumes", message, Vec::new()) };
+        return Some(finding.caused_by("other-workload").advice_if(true).with_decision(how_to_share(disk), Vec::new()));
     }
     let overlaps = workload.kind == WorkloadKind::Deployment && workload.needs_surge() && !workload.stays_on_one_node();
     let disk = disks.find(|disk| overlaps && (disk.kind != VolumeKind::Shared || disk.is_assumed))?;
@@ -92,6 +96,49 @@ fn possibly_shared_disk(case: &Case<'_>) -> Option<Finding> {
     };
     let message = format!("a rollout starts the new pod while the old one holds {}: {effect}", describe(disk));
     Some(recreate(case, case.finding(RULE, "/spec/strategy", message, Vec::new()).advice_if(true)))
+}
+
+/// Returns a disk of the workload, and another workload that competes for it. A workload that is kept on one node does
+/// not compete, because both are then meant to share that node.
+fn rival<'a>(case: &Case<'a>) -> Option<(&'a Disk, &'a Workload)> {
+    case.workload.contended_disks().find_map(|disk| holder(case.model, &case.workload.object, &disk.claim))
+}
+
+/// Returns the disk of a claim, and a workload that may keep the pods of `user` from attaching it.
+fn holder<'a>(model: &'a Model, user: &Object, claim: &str) -> Option<(&'a Disk, &'a Workload)> {
+    let is_other = |it: &&Workload| it.object.namespace == user.namespace && it.object.document != user.document;
+    let mut others = model.workloads.iter().filter(is_other);
+    others.find_map(|other| Some((other.contended_disks().find(|disk| disk.claim == claim)?, other)))
+}
+
+/// Gives advice for each Job or CronJob that may run on another node than the workload whose claim it mounts.
+fn waiting_jobs(model: &Model) -> Vec<Finding> {
+    let finding = |job: &Object| {
+        let pods = job.content.pods.as_ref()?;
+        let pod = &pods.template.spec;
+        let is_free = pod.affinity.is_none() && pod.node_selector.is_empty() && pod.node_name.is_empty();
+        let claims = pod.volumes.iter().filter_map(|volume| volume.volume_source.persistent_volume_claim.as_ref());
+        let mut held = claims.filter_map(|claim| holder(model, job, &claim.claim_name));
+        let (disk, other) = held.find(|(disk, _)| is_free || disk.is_for_one_pod)?;
+        let document = model.document(job.document);
+        let location = document.location(&format!("{}/spec/volumes", pods.pointer));
+        let message = format!("its pod may never start, because {} holds {}", other.title, describe(disk));
+        let aliases = pod.containers.iter().map(|it| (unfinished_work::RULE, format!("{} {}", it.name, disk.claim)));
+        let finding = Finding {
+            aliases: aliases.collect(),
+            assumption: (!disk.is_for_one_pod).then_some("both pods run at once, on different nodes"),
+            ..Finding::new(RULE, document.title(), location, message)
+        };
+        Some(finding.caused_by(&disk.claim).advice_if(true).with_decision(how_to_share(disk), Vec::new()))
+    };
+    model.objects_of("Job").chain(model.objects_of("CronJob")).filter_map(finding).collect()
+}
+
+const fn how_to_share(disk: &Disk) -> &'static str {
+    match disk.is_for_one_pod {
+        true => "Use a ReadWriteMany volume, or give each workload its own claim.",
+        false => "Use a ReadWriteMany volume, or keep both workloads on one node with required pod affinity.",
+    }
 }
 
 fn describe(disk: &Disk) -> String {

@@ -1,0 +1,50 @@
+# Another workload holds the claim, so the strategy Recreate would not help.
+# expect: error
+# flags: --only rollout
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: shop}
+spec:
+  replicas: 1
+  selector: {matchLabels: {app: shop}}
+  template:
+    metadata:
+      labels: {app: shop}
+      annotations:
+        squall.dev/on-sigterm: finish
+    spec:
+      volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]
+      containers:
+      - name: shop
+        image: acme/shop:1
+        ports: [{containerPort: 8080}]
+        readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 2}
+        lifecycle: {preStop: {sleep: {seconds: 5}}}
+        volumeMounts: [{name: data, mountPath: /data}]
+---
+apiVersion: v1
+kind: Service
+metadata: {name: shop}
+spec:
+  selector: {app: shop}
+  ports: [{port: 80, targetPort: 8080}]
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: data}
+spec:
+  accessModes: [ReadWriteOnce]
+  resources: {requests: {storage: 1Gi}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: export}
+spec:
+  strategy: {type: Recreate}
+  selector: {matchLabels: {app: export}}
+  template:
+    metadata: {labels: {app: export}}
+    spec:
+      volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]
+      containers:
+      - {name: export, image: 'acme/export:1', volumeMounts: [{name: data, mountPath: /data}]}
