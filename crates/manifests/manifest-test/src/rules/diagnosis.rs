@@ -14,19 +14,23 @@ pub fn with_diagnosis(case: &Case<'_>, finding: Finding, obstacle: &Obstacle) ->
     // The diagnosis lists the workload first and then its pods. Keep only the first pod, because the others usually
     // have the same problem.
     let lines = obstacle.diagnosis.iter().take(2).flat_map(|text| text.lines());
-    let cause = match obstacle.blocker {
-        Some(Blocker::PodsRejected) => "pods-rejected",
-        Some(Blocker::Unschedulable) => "unschedulable",
-        Some(Blocker::ContainerFails) => "container-fails",
-        Some(Blocker::VolumeInUse) => "volume-in-use",
-        None => "not-ready",
-    };
     // If a program exits, the end of its log is more useful than the status `CrashLoopBackOff`.
     let log_explains =
         case.runs_real_program() && obstacle.blocker == Some(Blocker::ContainerFails) && !obstacle.log.is_empty();
     let diagnosis = lines.take(if log_explains { 0 } else { MAX_DIAGNOSIS_LINES });
     Finding { details: diagnosis.map(str::to_owned).chain(quote_log(&obstacle.log)).collect(), ..finding }
-        .caused_by(cause)
+        .caused_by(cause_of(obstacle))
+}
+
+/// Returns the [`Finding::cause`] for an obstacle.
+pub const fn cause_of(obstacle: &Obstacle) -> &'static str {
+    match obstacle.blocker {
+        Some(Blocker::PodsRejected) => "pods-rejected",
+        Some(Blocker::Unschedulable) => "unschedulable",
+        Some(Blocker::ContainerFails) => "container-fails",
+        Some(Blocker::VolumeInUse) => "volume-in-use",
+        None => "not-ready",
+    }
 }
 
 /// Formats the end of `log` as detail lines for a finding.

@@ -1,6 +1,6 @@
 //! The rule `never-works`.
 
-mod declaration;
+pub mod declaration;
 mod read_only;
 
 pub use declaration::RULE;
@@ -13,6 +13,7 @@ use crate::real_images::blame;
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::diagnosis::{quote_log, with_diagnosis};
+use crate::rules::startup;
 
 pub const DETECTORS: &[Detector] =
     &[Detector::Workload(read_only::read_only_root), Detector::Workload(regression), Detector::Workload(never_works)];
@@ -50,6 +51,7 @@ fn never_works(case: &Case<'_>) -> Option<Finding> {
     let failure =
         case.behavior.start_failure.as_ref().filter(|failure| !failure.is_test_cluster_too_small(case.workload))?;
     let finding = match failure {
+        StartFailure::NotReady(_) if startup::prevents_start(case) => return None,
         StartFailure::NotReady(obstacle) => {
             with_diagnosis(case, case.finding(RULE, "", "its pods never become ready", Vec::new()), obstacle)
         }

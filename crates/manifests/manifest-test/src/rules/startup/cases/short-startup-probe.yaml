@@ -1,0 +1,30 @@
+# The app starts in 45 s, and the startup probe gives up after 30 s.
+# expect: error
+# flags: --only rollout,application
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: shop}
+spec:
+  replicas: 1
+  selector: {matchLabels: {app: shop}}
+  template:
+    metadata:
+      labels: {app: shop}
+      annotations:
+        squall.dev/on-sigterm: finish
+        squall.dev/starts-in: 45s
+    spec:
+      containers:
+      - name: shop
+        image: acme/shop:1
+        ports: [{containerPort: 8080}]
+        readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 2}
+        lifecycle: {preStop: {sleep: {seconds: 5}}}
+        startupProbe: {httpGet: {path: /, port: 8080}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: shop}
+spec:
+  selector: {app: shop}
+  ports: [{port: 80, targetPort: 8080}]
