@@ -30,7 +30,7 @@ pub fn withhold_if_hazardous(finding: &mut Finding, original: &Model, fixed: &Mo
     let (Some(index), Remedy::Fix(fix)) = (finding.workload, &finding.remedy) else { return };
     let (before, after) = (&original.workloads[index], &fixed.workloads[index]);
     let hazards = [
-        unconfirmed_port(before, after),
+        unconfirmed_port(original, before, after),
         more_pods_at_once(before, after),
         more_room(original, before, after),
         lost_traffic(finding, original, fixed),
@@ -75,16 +75,25 @@ pub fn withhold_if_rejected<'a>(findings: impl Iterator<Item = &'a mut Finding>,
     }
 }
 
-/// Detects a fix that adds a probe on a guessed port. If nothing listens there, no new pod becomes ready.
-fn unconfirmed_port(before: &Workload, after: &Workload) -> Option<Hazard> {
+/// Detects a fix that adds a probe on a port that nothing is known to use. If the app does not listen there, no new pod
+/// becomes ready.
+fn unconfirmed_port(model: &Model, before: &Workload, after: &Workload) -> Option<Hazard> {
     let probed = |workload: &Workload| -> Vec<i32> {
         let ports = workload.running_containers().flat_map(probes).filter_map(probe_port);
         ports.filter_map(|port| workload.resolve_port(&port)).collect()
     };
-    let listens = before.profile.listens.as_ref().filter(|listens| listens.is_guessed())?;
-    let port = before.entry.as_ref()?.container_port?;
+    let (listens, entry) = before.profile.listens.as_ref().zip(before.entry.as_ref())?;
+    let port = entry.container_port?;
+    let is_caller = |other: &Workload| other.title != before.title && other.settings.services.contains(&entry.service);
+    let is_used = before.is_real()
+        || model.predecessor(before).into_iter().chain([before]).any(|version| version.uses_port(port))
+        || model.workloads.iter().any(is_caller);
+    let doubt = match listens.is_guessed() {
+        true => listens.reason.as_str(),
+        false => (!is_used).then_some("no route, caller or probe uses that port")?,
+    };
     (probed(after).contains(&port) && !probed(before).contains(&port)).then(|| Hazard {
-        condition: format!("the app listens on port {port}, but {}", listens.reason),
+        condition: format!("the app listens on port {port}, but {doubt}"),
         confirmation: state(listens.setting.as_ref()),
     })
 }
@@ -204,7 +213,9 @@ mod tests {
         for (facts, spec, container, change, condition) in [
             ("", "", "image: a", probe, "listens on port 80"),
             ("", "", "image: a, ports: [{containerPort: 80}], args: [celery, worker]", probe, "listens on port 80"),
-            ("", "", "image: a, ports: [{containerPort: 80}], args: [--workers, '4']", probe, ""),
+            ("", "", "image: nginx, ports: [{containerPort: 80}], args: [--workers, '4']", probe, ""),
+            ("", "", "image: a, ports: [{containerPort: 80}]", probe, "no route, caller or probe"),
+            ("", "", "image: nginx, command: [/opt/agent]", probe, "no route, caller or probe"),
             ("", "", "image: nginx", probe, ""),
             ("squall.dev/users: 'true'", "", "image: a", probe, ""),
             ("", "", "image: a", second, "two pods can run at once"),

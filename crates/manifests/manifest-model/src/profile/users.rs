@@ -29,6 +29,20 @@ pub fn listens(workload: &App) -> Option<Fact<bool>> {
     Some(listens.settled_by(Setting::new(workload.app_key(), "users", true)))
 }
 
+impl App {
+    /// Whether more than a declaration shows that the port for user traffic is in use. An optional component often
+    /// keeps its port and its Service while it is switched off.
+    #[must_use]
+    pub fn uses_port(&self, port: i32) -> bool {
+        let container = self.owner_of_port(port).unwrap_or_else(|| self.container());
+        self.facts.users == Some(true)
+            || self.entry.as_ref().is_some_and(|entry| entry.is_exposed)
+            || has_responded(self, container)
+            || is_probed(self, container, port)
+            || (container.command.is_empty() && image_serves(self, container, port))
+    }
+}
+
 /// Returns whether the app listens on the port of `entry`. A Service port does not prove that the app listens, because
 /// chart templates give every app a Service.
 fn listens_at(workload: &App, entry: &Entry) -> Fact<bool> {
@@ -38,12 +52,9 @@ fn listens_at(workload: &App, entry: &Entry) -> Fact<bool> {
     let owner = workload.owner_of_port(port);
     let container = owner.unwrap_or_else(|| workload.container());
     let name = &container.name;
-    let is_probed = probes(container).filter_map(probe_port).any(|one| workload.resolve_port(&one) == Some(port));
-    let usual = known_images::find(&container.image).map(|known| &known.ports);
-    let exposed = workload.inspections.get(name).map(|image| &image.ports).or(usual);
-    if workload.measured(name).is_some_and(|measured| measured.protocol.is_some()) {
+    if has_responded(workload, container) {
         Fact::new(true, Evidence::Measured, format!("container {name} has responded"))
-    } else if is_probed {
+    } else if is_probed(workload, container, port) {
         Fact::declared(true, format!("container {name} is probed on port {port}"))
     } else if let Some(word) = worker_word(container).filter(|_| workload.facts.users != Some(true)) {
         // Chart templates give every container a port, so a declared port does not prove that a worker listens.
@@ -52,11 +63,25 @@ fn listens_at(workload: &App, entry: &Entry) -> Fact<bool> {
         Fact::declared(true, format!("container {name} declares port {port}"))
     } else if workload.facts.users == Some(true) {
         Fact::stated(true, "users")
-    } else if exposed.is_some_and(|ports| ports.contains(&port)) {
+    } else if image_serves(workload, container, port) {
         Fact::of_image(true, format!("the image {} serves on port {port}", repository_name(&container.image)))
     } else {
         Fact::guessed(true, format!("only a Service points to port {port}"))
     }
+}
+
+fn has_responded(workload: &App, container: &Container) -> bool {
+    workload.measured(&container.name).is_some_and(|measured| measured.protocol.is_some())
+}
+
+fn is_probed(workload: &App, container: &Container, port: i32) -> bool {
+    probes(container).filter_map(probe_port).any(|one| workload.resolve_port(&one) == Some(port))
+}
+
+fn image_serves(workload: &App, container: &Container, port: i32) -> bool {
+    let usual = known_images::find(&container.image).map(|known| &known.ports);
+    let exposed = workload.inspections.get(&container.name).map(|image| &image.ports).or(usual);
+    exposed.is_some_and(|ports| ports.contains(&port))
 }
 
 /// Returns the word that identifies a worker's command, as in `sidekiq`, `bin/worker.js` or `queue:work`. A worker

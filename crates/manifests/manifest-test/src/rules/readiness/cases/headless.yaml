@@ -12,6 +12,7 @@ spec:
       labels: {app: shop}
       annotations:
         squall.dev/on-sigterm: finish
+        squall.dev/users: "true"
     spec:
       containers:
       - name: shop
