@@ -121,6 +121,24 @@ impl Target {
         names
     }
 
+    /// Returns the names by which `squall.yaml` can refer to an object, in order of precedence: `namespace/name`,
+    /// `name`, and then both without the settings of Flux or Argo CD.
+    #[must_use]
+    pub fn project_names(&self, namespace: &str, name: &str) -> Vec<String> {
+        let mut names = vec![format!("{namespace}/{name}"), name.to_owned()];
+        if self.former_names.is_empty() {
+            return names;
+        }
+        let imposed = self.customization.as_ref().map_or("", |settings| settings.text("namespace"));
+        let default = [imposed, &self.namespace].contains(&namespace).then_some("default");
+        let namespaces = [Some(namespace), default, self.names_without_variables.get(namespace).map(String::as_str)];
+        for former in self.former_object_names(name) {
+            names.extend(namespaces.iter().flatten().map(|namespace| format!("{namespace}/{former}")));
+            names.push(former);
+        }
+        names
+    }
+
     /// Adds documents in front of the others.
     pub fn prepend(&mut self, added: &[Document]) {
         self.edit_documents(|documents| drop(documents.splice(0..0, added.iter().cloned())));

@@ -97,7 +97,8 @@ fn read(
         return Err("it has no pod template".to_owned());
     };
     let template = pods.template.clone();
-    let stated = stated.get(&format!("{}/{}", object.namespace, object.name)).or_else(|| stated.get(&object.name));
+    let names = manifests.target.project_names(&object.namespace, &object.name);
+    let stated = names.iter().find_map(|name| stated.get(name));
     let facts = stated.cloned().unwrap_or_default().or(Facts::from_annotations(&template.metadata.annotations)?);
     let pointer = format!("{}/replicas", custom.as_ref().map_or("/spec", |custom| &custom.spec));
     let is_declared = manifests.document(object.document).has(&pointer);
@@ -115,6 +116,7 @@ fn read(
         strategy: Strategy::of(&fields.update, kind),
         fields: (**fields).clone(),
         facts,
+        names,
         autoscaler: autoscaler.cloned(),
         object,
         custom,

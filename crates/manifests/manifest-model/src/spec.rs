@@ -49,6 +49,8 @@ pub struct WorkloadSpec {
     pub fields: WorkloadFields,
     /// What the user has stated about the app, such as its response time.
     pub facts: Facts,
+    /// The names by which `squall.yaml` can refer to the workload.
+    pub(crate) names: Vec<String>,
     /// The autoscaler that targets the workload.
     pub autoscaler: Option<Autoscaler>,
 }

@@ -57,7 +57,7 @@ impl Workload {
     /// Whether `name` refers to this workload. `name` comes from `squall.yaml`, and may have the form `namespace/name`.
     #[must_use]
     pub fn is_named(&self, name: &str) -> bool {
-        name == self.object.name || name.split_once('/') == Some((&self.object.namespace, &self.object.name))
+        self.names.iter().any(|own| own == name)
     }
 
     /// Returns `namespace/name`.
