@@ -175,7 +175,7 @@ pub struct TestArgs {
     pub fail_on: FailOn,
     /// Ignore the known findings listed in this file
     ///
-    /// If the file does not exist, it is created from the current findings.
+    /// If the file does not exist, it is created from the current findings, except in the test of a change.
     #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     pub baseline: Option<PathBuf>,
     /// Show every check, finding, note and assumption

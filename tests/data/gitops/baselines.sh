@@ -48,3 +48,15 @@ record 'web: Deployment default/web'
 put sync/a.yaml "$(kustomization web 'path: web, patches: [{target: {kind: Deployment, name: web},
   patch: "- {op: replace, path: /metadata/name, value: shop}"}]')"
 check; lacks 'exit 1'; has '"known"' 'default/shop'
+
+## The project file may use former names too
+overlay web "$(app web)"
+put sync/a.yaml "$(application web 'path: web, kustomize: {namePrefix: eu-}' 'destination: {namespace: shop}')"
+ignore() { put squall.yaml "ignore: [{rule: target-port, workload: $1, reason: a}]"; run --only rollout 2>../log; }
+for name in web default/web; do ignore $name; lacks 'exit 1'; has '"ignored"'; done
+ignore staging/web; has 'exit 1'; grep -q 'warning.*staging/web' ../log
+
+## A missing baseline does not accept the errors of a change
+put web.yaml "$(app web | sed s/other/http/)"
+commit; put web.yaml "$(app web)"
+change --baseline .git/baseline; has 'exit 1'; test ! -e .git/baseline

@@ -118,3 +118,9 @@ for padding in '' "$(printf '%0100d' 0)"; do
     commit; sed -i s/canary-one/canary-two/ sync/a.yaml
     change; result=$(cat ../json); has immutable-field; lacks canary
 done
+
+## A changed setting of the project file is listed as not tested
+put web.yaml "$(pod web)"
+put squall.yaml 'kubeVersion: "1.33"'
+commit; echo 'podSecurity: {default: restricted}' >>squall.yaml
+change; has 'the change to `podSecurity`'; lacks kubeVersion 'no workload is affected'

@@ -38,6 +38,9 @@ pub struct Project {
     /// The directory of the file, relative to the working directory. All paths in the file are relative to it.
     #[serde(skip)]
     pub directory: PathBuf,
+    /// The file as it is written.
+    #[serde(skip)]
+    written: serde_json::Value,
     /// What to test when no path is given.
     #[serde(default, deserialize_with = "or_default")]
     #[schemars(with = "Option<Vec<TargetEntry>>")]
@@ -169,7 +172,7 @@ impl Project {
                     bail!("{name}: {repeated}; put all entries in one list");
                 }
                 project.cluster.validate().map_err(|problem| anyhow!("{name}: {problem}"))?;
-                Ok(Some(project))
+                Ok(Some(Self { written: documents.into_iter().flatten().next().unwrap_or_default(), ..project }))
             }
         }
     }
@@ -189,6 +192,15 @@ impl Project {
         let old = Self { directory: self.directory.clone(), ..Self::parse(&text, &name)?.unwrap_or_default() };
         old.check_sources(&tree.boundary).context(name)?;
         Ok(old)
+    }
+
+    /// Returns the keys that differ from `old`, except those that only select targets or findings.
+    #[must_use]
+    pub fn changed_settings<'a>(&'a self, old: &'a Self) -> BTreeSet<&'a str> {
+        let keys =
+            [self, old].into_iter().filter_map(|it| it.written.as_object()).flatten().map(|(key, _)| key.as_str());
+        keys.filter(|key| !matches!(*key, "targets" | "exclude" | "ignore") && self.written[key] != old.written[key])
+            .collect()
     }
 
     /// Returns the project for rendering the old manifests. Also sets `is_new` on the `targets` entries that `old`
@@ -263,9 +275,9 @@ impl Project {
     /// misspelled.
     #[must_use]
     pub fn unknown_names(&self, models: &[Model]) -> Vec<String> {
-        let objects = models.iter().flat_map(|model| &model.objects);
-        let known: BTreeSet<String> =
-            objects.flat_map(|object| [object.name.clone(), format!("{}/{}", object.namespace, object.name)]).collect();
+        let known = BTreeSet::from_iter(models.iter().flat_map(|model| {
+            model.objects.iter().flat_map(|object| model.target.project_names(&object.namespace, &object.name))
+        }));
         let names = self.apps.keys().chain(self.ignore.iter().filter_map(|entry| entry.workload.as_ref()));
         let names = names.chain(self.availability.iter().flat_map(|entry| entry.workloads.iter().flatten()));
         let mut unknown = Vec::from_iter(names.filter(|it| !known.contains(*it)).map(|it| format!("workload {it}")));

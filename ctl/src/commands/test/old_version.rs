@@ -73,6 +73,12 @@ async fn from_files(
         let skip =
             |entry| Skipped { what: format!("target {entry}"), location: location.clone(), reason: reason.clone() };
         base.tolerated.extend(dropped.into_iter().map(skip));
+        let has_targets = !found.targets.is_empty() || !base.unchanged.is_empty();
+        base.tolerated.extend(project.changed_settings(&earlier).iter().filter(|_| has_targets).map(|key| Skipped {
+            what: format!("the change to `{key}`"),
+            location: location.clone(),
+            reason: "both versions get the new setting; to see its effect, test without an old version".to_owned(),
+        }));
     }
     Ok(found)
 }

@@ -62,10 +62,14 @@ impl<'a> Outputs<'a> {
     }
 
     /// Marks the findings that the baseline file lists as known. If the file does not exist, creates it from the
-    /// current findings, unless the test is incomplete.
+    /// current findings, unless the test is incomplete or is about a change.
     pub fn apply_baseline(&self, outcome: &mut Outcome, repository: &Repository) -> Result<(), Failure> {
         match (&self.baseline, &self.args.baseline) {
             (Some(baseline), _) => baseline.apply(outcome, repository),
+            (None, Some(path)) if outcome.base.is_some() => line_error(&format!(
+                "warning: the baseline {} does not exist, so it accepts nothing; to create it, test without an old version",
+                path.display()
+            )),
             (None, Some(path)) if outcome.warnings.is_empty() => {
                 let baseline = Baseline::of(outcome, repository);
                 self.write_file(path, &baseline.to_text())?;
