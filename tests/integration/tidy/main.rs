@@ -166,7 +166,7 @@ fn no_import_cycles_between_the_files_of_squall_test() {
 }
 
 /// The code of `squall test` that reads, patches or writes objects and settings. `manifest-files` does nothing else.
-const JSON_CODE: [&str; 13] = [
+const JSON_CODE: &[&str] = &[
     "manifest-model/src/reading",
     "manifest-model/src/fixtures.rs",
     // The project file.
@@ -179,6 +179,8 @@ const JSON_CODE: [&str; 13] = [
     "manifest-test/src/edit",
     "manifest-test/src/plan",
     "manifest-test/src/report",
+    // A credential can be in an object of any kind.
+    "manifest-test/src/redaction.rs",
     // An upgrade patches each object of the old version.
     "manifest-test/src/upgrade/admission.rs",
     "manifest-test/src/upgrade/apply.rs",

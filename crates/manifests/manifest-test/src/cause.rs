@@ -8,12 +8,11 @@ use squall_manifest_files::inline_yaml::to_inline_yaml;
 use squall_manifest_files::target::{Document, Location};
 use squall_manifest_model::Model;
 use squall_objects::pointer::field_path;
+use squall_why::is_credential_name;
 use squall_workload::site::Site;
 
 /// The longest value that a description shows.
 const MAX_VALUE_LEN: usize = 80;
-
-const CREDENTIAL_WORDS: [&str; 2] = ["passw", "token"];
 
 /// One changed field, list item or object that causes a finding.
 #[derive(Debug)]
@@ -44,10 +43,10 @@ impl Cause {
                 value.as_str().filter(|_| *is_line).map_or_else(|| to_inline_yaml(value), |it| it.trim().to_owned())
             })
         });
-        // Hide any value that may contain a password, such as a URL, a connection string or a `key=value` setting.
+        // Show only simple values. Redaction cannot recognize a credential that is apart from its name.
         let is_shown = |text: &String| {
             !text.contains(['@', '?', '=', '{'])
-                && !CREDENTIAL_WORDS.iter().any(|word| format!("{subject} {text}").to_lowercase().contains(word))
+                && !format!("{subject} {text}").split([' ', ':', '"', ']']).any(is_credential_name)
                 && text.len() <= MAX_VALUE_LEN
         };
         let change = match (&before, &after) {

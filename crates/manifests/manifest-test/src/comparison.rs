@@ -22,6 +22,8 @@ const TOLERATED_OUTAGE: Duration = Duration::from_secs(12);
 /// A fix is allowed to raise the losses of an additional client from zero to this number. Such small losses can occur
 /// by chance.
 const TOLERATED_CLIENT_LOSSES: usize = 4;
+/// A figure that grows by no more than this much time or traffic is unchanged. Probes are timed in whole seconds.
+const RESOLUTION: Duration = Duration::from_secs(1);
 
 /// Measures a symptom before and after a fix. Uses the checks that exposed the symptom. A check runs once for each
 /// random seed, and the worst run is used.
@@ -95,6 +97,24 @@ pub fn regressions(before: &Behavior, after: &Behavior) -> Vec<String> {
         Some(format!("{check}: {text}"))
     };
     after.observations.keys().filter_map(regression).collect()
+}
+
+/// Describes the outage or the losses of a check if they grew. The growth may be too small or too dependent on chance
+/// for a regression, but a verified fix has to state it.
+pub fn cost(check: Check, before: &Behavior, after: &Behavior) -> Option<String> {
+    let trials = [before, after].map(|behavior| behavior.trials(check));
+    let rate = trials[0].iter().find(|trial| trial.requests > 0)?.rate;
+    let [old, new] = trials.map(|trials| trials.iter().map(|trial| trial.outage).max().unwrap_or_default());
+    if new > old + RESOLUTION {
+        return Some(format!(
+            "{check} has an outage of {:.0} s instead of {:.0} s",
+            new.as_secs_f64(),
+            old.as_secs_f64()
+        ));
+    }
+    let [old, new] = trials.map(|trials| trials.iter().map(Observation::lost).max().unwrap_or_default());
+    (new > old + (RESOLUTION * rate).as_secs() as usize)
+        .then(|| format!("{check} loses {new} requests instead of {old}"))
 }
 
 fn new_problem(check: Check, old: &[Observation], new: &[Observation]) -> Option<String> {
@@ -257,6 +277,23 @@ mod tests {
         ] {
             let expected = Vec::from_iter(expected.map(|text| format!("{check}: {text}")));
             assert_eq!(regressions(&behavior([(check, old)]), &behavior([(check, new)])), expected, "{check}");
+        }
+    }
+
+    #[test]
+    fn tolerated_growth_is_a_cost() {
+        let drain = |seconds, lost| {
+            behavior([(
+                Check::Drain,
+                Observation { outage: Duration::from_secs(seconds), ..losing(CauseKind::Gap, lost) },
+            )])
+        };
+        for (after, expected) in [
+            (drain(11, 110), Some("drain has an outage of 11 s instead of 3 s")),
+            (drain(3, 60), Some("drain loses 60 requests instead of 30")),
+            (drain(4, 31), None),
+        ] {
+            assert_eq!(cost(Check::Drain, &drain(3, 30), &after).as_deref(), expected);
         }
     }
 

@@ -27,7 +27,6 @@ use crate::observation::Behavior;
 use crate::options::Options;
 use crate::plan::{Batch, Setup, Variant};
 use crate::project::{Ignore, accept};
-use crate::redaction::SecretValues;
 use crate::rule::Proof;
 use crate::runner::{Progress, ProgressCallback, Purpose, ReportedRuns, Runner};
 use crate::schedule::{self, Job, SeedLimits, Subject, merge};
@@ -105,7 +104,7 @@ pub fn test(models: Vec<Model>, options: &Options, progress: ProgressCallback) -
             for Finding { rule, location, message, .. } in
                 models.iter().flat_map(|one| certain_errors(one, &options.ignores))
             {
-                progress(Progress::Found { rule, location: &location, message: &message });
+                progress(Progress::Found { rule, location: &location, message: &options.secrets.redacted(&message) });
             }
         }
         let mut runner = Runner::new(options, progress);
@@ -161,8 +160,6 @@ async fn test_wave(mut models: Vec<Model>, options: &Options, runner: &mut Runne
     for TargetOutcome { model, behaviors, application, findings, .. } in &mut outcome.targets {
         rules::add_failures(model, &application.failures, findings);
         applications::trace_other_errors(model, options, findings).await;
-        let secrets = SecretValues::of([&*model]);
-        findings.iter_mut().for_each(|finding| secrets.redact_details(&mut finding.details));
         accept(&options.ignores, model, behaviors, findings);
     }
     let warnings = fixes::verify(&mut outcome.targets, options, runner).await;

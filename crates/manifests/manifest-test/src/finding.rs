@@ -1,6 +1,6 @@
 //! Findings: what is wrong, the evidence for it, and the remedy.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -175,6 +175,8 @@ pub struct Verification {
     pub real: Option<Comparison>,
     /// What got worse, either for the fixed workload or for another workload that it affects.
     pub regressions: Vec<String>,
+    /// The figures that got worse without being a regression, by workload index and check.
+    pub costs: BTreeMap<(usize, Check), String>,
     /// The problems that remain even if the symptom is gone, such as failed requests of the additional clients.
     pub remaining: Vec<String>,
     /// The checks that apply to the workload, but did not finish with the fix.

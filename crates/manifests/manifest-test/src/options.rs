@@ -11,6 +11,7 @@ use squall_manifest_model::Context;
 use crate::cache::Cache;
 use crate::check::Check;
 use crate::project::Ignore;
+use crate::redaction::SecretValues;
 
 /// The options of a test.
 #[derive(Debug, Clone)]
@@ -46,6 +47,8 @@ pub struct Options {
     pub neighbors: Neighbors,
     /// The files that may be read.
     pub boundary: Boundary,
+    /// The values that no output may show.
+    pub secrets: SecretValues,
     /// The findings to ignore.
     pub ignores: Vec<Ignore>,
     /// The old version that the manifests are compared with. It is set only in the test of a change.

@@ -1,103 +1,137 @@
-//! Keeps the values of Secrets out of text that Squall copies into its output. Such text comes from the logs of real
-//! containers, the fields that a finding quotes, and the old lines in the diff of a fix.
+//! Finds the secret values in the input of a test, and masks them in a text. What only looks like a credential is
+//! masked by the code of `squall why`. `report::redaction` applies both to the finished report.
 
-use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashMap};
 
-use squall_collections::Order;
-use squall_lab::runner::Record;
-use squall_lab::runner::measurement::Measurements;
-use squall_manifest_files::quoted_input::REDACTED;
-use squall_manifest_model::{Model, Pods, secret_forms};
+use serde_json::Value;
+use squall_manifest_files::inline_yaml::quote_if_needed;
+use squall_manifest_model::{Model, secret_forms};
+use squall_objects::escape::visible;
+use squall_why::{MASK, is_credential_name, mask_credentials};
 
 /// Only values of at least this length are redacted. Shorter values, such as `true` or a port, occur in any text.
 const MIN_VALUE_LEN: usize = 6;
 
-/// The Secret values in the tested manifests, longest first.
-#[derive(Debug, Default)]
-pub struct SecretValues(Vec<String>);
+/// The secret values of a test in each of their spellings, indexed by their first bytes.
+#[derive(Debug, Clone, Default)]
+pub struct SecretValues(HashMap<[u8; MIN_VALUE_LEN], BTreeSet<String>>);
+
+/// The strings in the input of a test.
+#[derive(Default)]
+struct Strings<'a> {
+    secret: BTreeSet<String>,
+    /// Reports must be able to show names, so a value such as `postgres` is not secret if it is part of one.
+    names: BTreeSet<&'a str>,
+}
 
 impl SecretValues {
-    /// Collects the Secret values from the old and new manifests, both as plain text and in base64. A value with
-    /// several lines is collected line by line.
-    pub fn of<'a>(models: impl IntoIterator<Item = &'a Model>) -> Self {
-        let versions = |model: &'a Model| [Some(model), model.upgrade.as_ref().map(|upgrade| &*upgrade.other)];
-        let mut all = BTreeSet::new();
-        for model in models.into_iter().flat_map(versions).flatten() {
-            let documents = &model.target.documents;
-            // Do not redact a value such as `postgres` if it is also a name in the manifests. Messages must be able to
-            // show names.
-            let names = documents.iter().enumerate().flat_map(|(index, document)| {
-                model.content(index).pods.iter().flat_map(Pods::images).chain([document.name()])
-            });
-            let names = names.collect::<Vec<_>>().join("\n");
-            let secrets = documents.iter().filter(|document| document.kind() == "Secret");
-            for text in secrets.chain(&model.target.substituted_secrets).flat_map(secret_forms) {
-                // A line that ends in a colon is only a key of a YAML file.
-                let lines = text.lines().map(str::trim).filter(|line| !line.ends_with(':'));
-                all.extend(
-                    lines.filter(|line| line.len() >= MIN_VALUE_LEN && !names.contains(line)).map(str::to_owned),
-                );
-            }
-        }
-        let mut values = Vec::from_iter(all);
-        values.order_by_key(|value| Reverse(value.len()));
-        Self(values)
-    }
-
-    /// Whether a text contains one of the values.
-    pub fn occur_in(&self, text: &str) -> bool {
-        self.0.iter().any(|value| text.contains(value))
-    }
-
-    /// Redacts a run's record wherever it may quote a container's output.
-    pub fn redact_record(&self, record: &mut Record) {
-        let mut texts: Vec<&mut String> = Vec::new();
-        texts.extend(record.logs.iter_mut().flat_map(|log| &mut log.lines).map(|line| &mut line.text));
-        texts.extend(record.notes.iter_mut().map(|note| &mut note.text));
-        texts.extend(record.verdict.reasons.iter_mut().map(|reason| &mut reason.text));
-        for arm in &mut record.arms {
-            texts.extend(arm.stopped.iter_mut().map(|problem| &mut problem.text));
-            for step in &mut arm.steps {
-                texts.extend(&mut step.missed);
-                if let Some(obstacle) = &mut step.obstacle {
-                    texts.extend(obstacle.log.iter_mut().chain(&mut obstacle.diagnosis).chain([&mut obstacle.state]));
+    /// Collects the values of Secrets and of settings that are named like a credential, from the old and the new
+    /// manifests. `assignments` are the `NAME=VALUE` texts from outside the manifests, such as those of `--set`.
+    #[must_use]
+    pub fn of(models: &[Model], assignments: &[String]) -> Self {
+        let mut strings = Strings::default();
+        let others = models.iter().filter_map(|model| Some(&*model.upgrade.as_ref()?.other));
+        for target in models.iter().chain(others).map(|model| &model.target) {
+            for document in target.documents.iter().chain(&target.substituted_secrets) {
+                strings.names.extend([document.file.as_str(), &target.namespace]);
+                strings.collect("", &document.json);
+                if document.kind() == "Secret" {
+                    strings.secret.extend(secret_forms(document));
                 }
             }
         }
-        texts.into_iter().for_each(|text| self.redact(text));
-    }
-
-    /// Redacts the logs and error messages in the measurements of real containers.
-    pub fn redact_measurements(&self, measurements: &mut Measurements) {
-        let failures = measurements.workloads.iter_mut().filter_map(|result| result.as_mut().err());
-        let texts = failures.flat_map(|failure| failure.log.iter_mut().chain([&mut failure.reason]));
-        let of_jobs = measurements.failed_jobs.iter_mut().flat_map(|job| job.log.iter_mut().chain([&mut job.reason]));
-        texts.chain(of_jobs).for_each(|text| self.redact(text));
-    }
-
-    /// Redacts the values that a finding quotes, including truncated ones.
-    pub fn redact_details(&self, details: &mut [String]) {
-        for text in details {
-            self.redact(text);
-            let without_start = |part: &str| {
-                let is_start = |rest: &str| rest.len() >= MIN_VALUE_LEN && self.0.iter().any(|it| it.starts_with(rest));
-                let cut = part.strip_suffix('…')?;
-                let (start, _) = cut.char_indices().find(|(start, _)| is_start(&cut[*start..]))?;
-                Some(format!("{}{REDACTED}", &cut[..start]))
-            };
-            *text =
-                text.split_inclusive('…').map(|part| without_start(part).unwrap_or_else(|| part.to_owned())).collect();
+        for list in assignments {
+            // In `--set`, a comma separates two assignments unless it is escaped.
+            let list = list.replace("\\,", "\0");
+            let secret = list.split(',').filter(|assignment| mask_credentials(assignment) != *assignment);
+            strings.secret.extend(secret.filter_map(|it| Some(it.split_once('=')?.1.replace('\0', ","))));
         }
+        let names = Vec::from_iter(strings.names).join("\n");
+        let lines = strings.secret.iter().flat_map(|value| secret_lines(value)).filter(|line| !names.contains(line));
+        let mut values = Self::default();
+        for spelling in lines.flat_map(spellings) {
+            if let Some(start) = spelling.as_bytes().first_chunk() {
+                values.0.entry(*start).or_default().insert(spelling);
+            }
+        }
+        values
     }
 
-    fn redact(&self, text: &mut String) {
-        for value in &self.0 {
-            if text.contains(value) {
-                *text = text.replace(value, REDACTED);
+    /// Returns `text` without the secret values, and without anything else that looks like a credential.
+    pub(crate) fn redacted(&self, text: &str) -> String {
+        Vec::from_iter(self.without_values(text).split('\n').map(mask_credentials)).join("\n")
+    }
+
+    /// Returns `text` without the secret values.
+    pub(crate) fn without_values(&self, text: &str) -> String {
+        let (mut result, mut end) = (String::new(), 0);
+        for (start, value) in self.find_in(text) {
+            // Overlapping values share one mask.
+            if start >= end {
+                result.extend([&text[end..start], MASK]);
+            }
+            end = end.max(start + value.len());
+        }
+        result + &text[end..]
+    }
+
+    /// Returns each secret value in `text` with its offset, including a value that is cut off by an ellipsis.
+    pub(crate) fn find_in<'a>(&self, text: &'a str) -> impl Iterator<Item = (usize, &'a str)> {
+        text.char_indices().filter_map(move |(start, _)| {
+            let rest = &text[start..];
+            let lengths = self.0.get(rest.as_bytes().first_chunk::<MIN_VALUE_LEN>()?)?.iter().filter_map(|value| {
+                let common = rest.chars().zip(value.chars()).take_while(|(one, other)| one == other);
+                let length: usize = common.map(|(character, _)| character.len_utf8()).sum();
+                (length == value.len() || rest[length..].starts_with('…')).then_some(length)
+            });
+            Some((start, &rest[..lengths.max()?]))
+        })
+    }
+}
+
+impl<'a> Strings<'a> {
+    /// Adds the strings in `value`, which is the value of the field `parent`.
+    fn collect(&mut self, parent: &str, value: &'a Value) {
+        value.as_array().into_iter().flatten().for_each(|item| self.collect(parent, item));
+        for (key, field) in value.as_object().into_iter().flatten() {
+            self.names.insert(key);
+            let setting = match (parent, key.as_str()) {
+                ("data" | "stringData", key) => Some(key),
+                (_, "value") => value["name"].as_str(),
+                _ => None,
+            };
+            let is_name = parent == "labels" || matches!(key.as_str(), "name" | "namespace" | "image" | "secretName");
+            match (field.as_str(), setting) {
+                (Some(text), Some(name)) => self.secret.extend(is_credential_name(name).then(|| text.to_owned())),
+                (Some(text), None) => self.names.extend(is_name.then_some(text)),
+                (None, _) => self.collect(key, field),
             }
         }
     }
+}
+
+/// Splits a value into lines. If the value is a file, leaves out lines such as `server:` and `port: 8080`, which a fix
+/// may contain by chance.
+fn secret_lines(value: &str) -> impl Iterator<Item = &str> {
+    let is_file = value.trim().contains('\n');
+    let is_trivial =
+        |line: &str| line.ends_with(':') || line.split_once(": ").is_some_and(|(_, value)| value.len() < MIN_VALUE_LEN);
+    value.lines().map(str::trim).filter(move |line| line.len() >= MIN_VALUE_LEN && !(is_file && is_trivial(line)))
+}
+
+/// Returns the ways in which a message, YAML, JSON and HTML write a value.
+fn spellings(value: &str) -> [String; 8] {
+    let unquoted = |text: &str| text.strip_prefix('"').and_then(|it| it.strip_suffix('"')).unwrap_or(text).to_owned();
+    [
+        value.to_owned(),
+        visible(value),
+        visible(&value.replace('\t', "    ")),
+        visible(&Vec::from_iter(value.split_whitespace()).join(" ")),
+        value.replace('\'', "''"),
+        unquoted(&quote_if_needed(value)),
+        unquoted(&Value::from(value).to_string()),
+        maud::html! { (value) }.into_string(),
+    ]
 }
 
 #[cfg(test)]
@@ -108,19 +142,29 @@ mod tests {
     use crate::fixtures::{DATABASE, edited, upgraded};
 
     #[test]
-    fn values_of_both_versions_are_redacted_in_both_encodings() {
+    fn secret_values_are_redacted_in_each_spelling_and_names_are_kept() {
         let with_secret = |fields: &str| {
             edited(&[
+                ["ports: [{c", "env: [{name: API_TOKEN, value: mackerel}]\n        ports: [{c"],
                 ["+", DATABASE],
                 ["+", &format!("{{apiVersion: v1, kind: Secret, metadata: {{name: a}}, {fields}}}")],
             ])
         };
-        let old = with_secret("data: {password: aHVudGVyMg==}");
-        let new =
-            with_secret(r#"stringData: {a: swordfish, b: "line one\nswordfish2\n", user: postgres, tls: 'true'}"#);
-        let values = SecretValues::of([&upgraded(&old, &new, DeployTool::HELM)]);
-        let mut text = "postgres://hunter2@db?tls=true aHVudGVyMg== swordfish2 c3dvcmRmaXNo, line one".to_owned();
-        values.redact(&mut text);
-        assert_eq!(text, "postgres://***@db?tls=true *** *** ***, ***");
+        let old = with_secret(r#"data: {password: aHVudGVyMg==}, stringData: {name: 'pike"<é>'}"#);
+        let new = with_secret(
+            r#"stringData: {a: swordfish, b: "line one\nswordfish2\nport: 8080", user: postgres, tls: 'true'}"#,
+        );
+        let assignments = [r"tag=nightly,db.password=sea\,bass".to_owned()];
+        let values = SecretValues::of(&[upgraded(&old, &new, DeployTool::HELM)], &assignments);
+        for (text, expected) in [
+            ("postgres://hunter2@db?tls=true", "postgres://***@db?tls=true"),
+            ("aHVudGVyMg== swordfish2 c3dvcmRmaXNo, line one", "*** *** ***, ***"),
+            (r#""pike\"<é>" pike&quot;&lt;é&gt;"#, r#""***" ***"#),
+            ("swordfi… swordfight", "***… swordfight"),
+            ("nightly sea,bass mackerel", "nightly *** ***"),
+            ("port: 8080\nurl: redis://:unknown@cache\n", "port: 8080\nurl: redis://:***@cache\n"),
+        ] {
+            assert_eq!(values.redacted(text), expected);
+        }
     }
 }

@@ -65,7 +65,10 @@ impl Cleared {
             Stage::First => self.0 = results.map(|(index, result)| (index, std::mem::take(result))).collect(),
             Stage::Alone => {
                 for (index, result) in results.filter(|(index, _)| !suspects.contains(index)) {
-                    self.0.get(&index).into_iter().for_each(|together| result.clone_from(together));
+                    if let Some(together) = self.0.get(&index) {
+                        let alone = std::mem::replace(result, together.clone());
+                        result.costs.extend(alone.costs);
+                    }
                 }
             }
             Stage::Together | Stage::Offered => {}
@@ -256,6 +259,7 @@ impl Results<'_> {
         let mut verification = Verification {
             remaining: comparison::remaining(fix.symptom, &comparisons, &self.before[index], &self.after[index]),
             comparisons,
+            costs: std::mem::take(&mut fix.verification.costs),
             checks: self.after[index].observations.len(),
             ..Verification::default()
         };
@@ -266,6 +270,12 @@ impl Results<'_> {
             let reduced = is_partial.then(|| after.clone().without_container_losses());
             let regressions = comparison::regressions(&self.before[other], reduced.as_ref().unwrap_or(after));
             verification.regressions.extend(regressions.iter().map(|text| format!("{whose}{text}{company}")));
+            for check in self.checks {
+                if let Some(cost) = comparison::cost(*check, &self.before[other], after) {
+                    let scope = if self.stage == Stage::Alone { "this fix alone" } else { "all fixes" };
+                    verification.costs.entry((other, *check)).or_insert_with(|| format!("{whose}{cost} with {scope}"));
+                }
+            }
             let is_unfinished = |check: &&Check| {
                 let limit = self.limits.get(&(other, **check)).copied().unwrap_or(u64::MAX);
                 let seeds = limit.min(self.before[other].trials(**check).len().max(1) as u64);

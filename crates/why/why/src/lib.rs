@@ -36,6 +36,7 @@ pub use diagnosis::{Diagnosis, Link, Outlook, Survey};
 pub use explanation::{Evidence, Explanation};
 pub use helm::{is_release, release, release_of};
 pub use images::correct_image_name;
+pub use masking::{MASK, is_credential_name, mask_credentials};
 pub use reader::Clients;
 pub use reason::Reason;
 pub use remedy::{Action, Remedy, Target};

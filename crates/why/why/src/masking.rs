@@ -6,7 +6,8 @@ use regex::{Captures, Regex};
 
 use crate::text::printable;
 
-const MASK: &str = "***";
+/// The text that replaces a credential.
+pub const MASK: &str = "***";
 const SECRET_NAME: &str = "(?:pass(?:word|wd|phrase)?|pwd|secret|token|credentials?|signature|sig|cookie|\
                            (?:api|access|account|private|secret|license|signing|encryption|master)[_.-]?key(?:_base)?)";
 const VALUE: &str = r#"(?<value>\\?"(?:[^"\\]|\\.)*"?|'[^']*'?|[^ ]+)"#;
@@ -29,16 +30,35 @@ static CREDENTIALS: LazyLock<Vec<Regex>> = LazyLock::new(|| {
 
 /// Returns printable text in which credentials are masked.
 pub fn masked(text: &str) -> String {
-    CREDENTIALS.iter().fold(printable(text), |text, pattern| {
+    mask_credentials(&printable(text))
+}
+
+/// Returns whether a setting, such as `DB_PASSWORD` or `auth.apiKey`, is named like a credential.
+#[must_use]
+pub fn is_credential_name(name: &str) -> bool {
+    static NAME: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(&format!("(?i-u){SECRET_NAME}$")).ok());
+    NAME.as_ref().is_some_and(|pattern| pattern.is_match(name))
+}
+
+/// Masks the credentials in one line, and keeps all other characters.
+#[must_use]
+pub fn mask_credentials(line: &str) -> String {
+    CREDENTIALS.iter().fold(line.to_owned(), |text, pattern| {
         let replace = |found: &Captures<'_>| {
             let whole = found.get_match();
-            match found.name("value").filter(|_| !is_prose(found, &text[whole.end()..])) {
+            match found.name("value").filter(|it| !is_variable(it.as_str()) && !is_prose(found, &text[whole.end()..])) {
                 Some(value) => [&text[whole.start()..value.start()], MASK, &text[value.end()..whole.end()]].concat(),
                 None => whole.as_str().to_owned(),
             }
         };
         pattern.replace_all(&text, replace).into_owned()
     })
+}
+
+/// Returns whether a value only refers to a variable, like `"${DB_PASSWORD}"`.
+fn is_variable(value: &str) -> bool {
+    let name = value.trim_matches(['\\', '"', '\'', ',', ']']).strip_prefix('$');
+    name.is_some_and(|name| name.chars().all(|letter| letter.is_ascii_uppercase() || "_(){}".contains(letter)))
 }
 
 /// Returns whether a match is ordinary error text, like `failed to fetch token: connection refused`. Such text is not
@@ -95,6 +115,7 @@ mod tests {
             "secret \"db\" not found",
             "password authentication failed for user shop",
             "failed to fetch token: connection refused",
+            "ping --password=${DB_PASSWORD}",
             "Get http://db:80/ready: i/o timeout",
         ] {
             assert_eq!(masked(text), text);

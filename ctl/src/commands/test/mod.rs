@@ -36,7 +36,7 @@ use squall_manifest_files::target::Skipped;
 use squall_manifest_model::{ANY_NAMESPACE, Context, Model, ProgramPolicy};
 use squall_manifest_test::project::{self, Project};
 use squall_manifest_test::report::{FindingReport, Report, Verdict, visible};
-use squall_manifest_test::{Cache, Check, Edits, Neighbors, Options, Progress};
+use squall_manifest_test::{Cache, Check, Delivery, Edits, Neighbors, Options, Progress, SecretValues};
 
 use crate::cli::{FailOn, TestArgs, TestBackend};
 
@@ -115,8 +115,9 @@ async fn test(global: &Global, args: &TestArgs, working_directory: &Path) -> Res
             "found {workloads} workloads, and the limit is {MAX_WORKLOADS}; test a subdirectory, or use --exclude"
         )));
     }
-    for name in project.unknown_names(&models).into_iter().filter(|_| request.paths.is_empty() && found.base.is_none())
-    {
+    let is_whole_project =
+        request.paths.iter().all(|path| path == Path::new(".") && project.directory == Path::new(""));
+    for name in project.unknown_names(&models).into_iter().filter(|_| is_whole_project && found.base.is_none()) {
         line_error(&visible(&format!(
             "warning: {} refers to the {name}, which is not in any target",
             project::FILE_NAME
@@ -144,12 +145,22 @@ async fn test(global: &Global, args: &TestArgs, working_directory: &Path) -> Res
                 context,
                 neighbors: Neighbors::of(models.iter().map(|model| &model.target)),
                 boundary: request.boundary.clone(),
+                secrets: SecretValues::of(&models, &assignments(args, project.requests(&request, &repository))),
                 ignores: project.ignore,
                 base: found.base,
             };
             run_checks(models, &found.skipped, found.files, shortfalls, options, &outputs, &repository).await
         }
     }
+}
+
+/// Returns the chart values and the variables that the flags and the project file set, as `NAME=VALUE`.
+fn assignments(args: &TestArgs, requests: Vec<Request>) -> Vec<String> {
+    let of_request = |request: Request| {
+        let variables = request.variables.into_iter().map(|(name, value)| format!("{name}={value}"));
+        variables.map(|text| text.replace(',', "\\,")).chain(request.helm.set)
+    };
+    requests.into_iter().flat_map(of_request).chain(args.change.from_set.clone()).collect()
 }
 
 /// Opens the cache of results. A test without it is only slower.
@@ -210,16 +221,18 @@ async fn run_checks(
     outcome.files = files;
     outputs.apply_baseline(&mut outcome, repository)?;
     let mut report = Report::new(&outcome, skipped, repository);
-    let edits = Edits::find(&outcome, repository, outputs.started).await;
+    let delivery = if outputs.args.diff { Delivery::Patch } else { Delivery::Files };
+    let edits = Edits::find(&outcome, repository, outputs.started, &options.secrets, delivery).await;
     edits.add_to(&mut report);
-    report.quote_sources(&outcome, &options.boundary);
+    report.quote_sources(&options.boundary);
+    report.redact(&mut outcome.runs, &options.secrets);
     outputs.write(&report, &outcome, repository)?;
     if report.verdict != Verdict::Pass && report.tested() > 0 {
         let command = replay::command(&report, &outcome, &options).await;
         line_error(&visible(&format!("the runs are in {}", directory.keep().display())));
         command.iter().for_each(|line| line_error(line));
     }
-    match fixes::finish(outputs.args, &edits, report)? {
+    match fixes::finish(outputs.args, &edits, &options.secrets, report)? {
         0 => Ok(()),
         code => Err(Failure::silent().with_code(code)),
     }

@@ -124,6 +124,37 @@ async fn edits_of_values_and_overlays_do_not_show_the_passwords_beside_them() {
 }
 
 #[tokio::test]
+async fn fix_copies_a_password_only_within_its_file() {
+    let _serial = SERIAL.lock().await;
+    let probed = |password: &str, rest: &str| {
+        WEB.replace(
+            "\n---\n",
+            &format!("\n        livenessProbe: {{exec: {{command: [ping, {password}]}}}}{rest}\n---\n"),
+        )
+    };
+    let (directory, ctl) = repository(&[
+        ("chart/Chart.yaml", CHART),
+        ("chart/values.yaml", "startupProbe: null\n"),
+        (
+            "chart/templates/web.yaml",
+            &probed("{{ .Values.token }}", "\n        startupProbe: {{ toJson .Values.startupProbe }}"),
+        ),
+        ("web.yaml", &(probed("CANARY-2", "") + &secret("db", "stringData: {a: CANARY-2}"))),
+    ]);
+    let root = directory.path();
+    for (args, expected) in [
+        ("chart --set token=CANARY-1 --fix -o json", "would copy a secret value into chart/values.yaml"),
+        ("web.yaml --diff", "the patch would show a secret value"),
+        ("web.yaml --fix --verbose", "[ping, ***]"),
+    ] {
+        let output = format!("{:?}", shell(root, &ctl, &format!("ctl test {args} --only slow-start {REPORTS}")).await);
+        assert!(output.contains(expected) && !has_canary(&output), "{args}: {output}");
+        assert_eq!([files_with_canary(&root.join("chart")), files_with_canary(&root.join("out"))].concat(), NO_FILES);
+    }
+    assert_eq!(fs::read_to_string(root.join("web.yaml")).unwrap().matches("CANARY-2").count(), 3);
+}
+
+#[tokio::test]
 async fn errors_about_secrets_do_not_quote_their_values() {
     let unquoted = secret("db", "stringData:\n  a: {{ .Values.password }}");
     let overlay = |text: &str| vec![("in/kustomization.yaml", text.to_owned())];

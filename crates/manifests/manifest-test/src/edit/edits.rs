@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::SystemTime;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use futures_util::future::LocalBoxFuture;
 use squall_manifest_files::repository::Repository;
 use squall_manifest_files::rewrite::{self, FileChanges, Files, Rewrite, real_path, rewrites};
 use squall_manifest_files::target::Input;
 use squall_objects::escape::visible;
+use squall_why::MASK;
 
 use super::patch::git_diff;
 use super::selection::Selection;
@@ -28,7 +29,15 @@ const KINDS_WITH_PASSWORDS: [&str; 5] = ["Application", "Component", "HelmReleas
 pub struct Edits {
     fixes: Vec<FixEdits>,
     changes: Vec<FileChanges>,
-    secrets: SecretValues,
+}
+
+/// How the edits reach the user.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Delivery {
+    /// They are written to the user's files.
+    Files,
+    /// They are printed as a patch, which cannot mask the lines that it adds.
+    Patch,
 }
 
 /// The edits of the fix for one finding.
@@ -46,18 +55,24 @@ impl Edits {
     /// Finds the edits, without changing any file. `started` is the start time of the test. A file modified since then
     /// is left alone.
     #[must_use]
-    pub fn find<'a>(outcome: &'a Outcome, repository: &'a Repository, started: SystemTime) -> LocalBoxFuture<'a, Self> {
+    pub fn find<'a>(
+        outcome: &'a Outcome,
+        repository: &'a Repository,
+        started: SystemTime,
+        secrets: &'a SecretValues,
+        delivery: Delivery,
+    ) -> LocalBoxFuture<'a, Self> {
         Box::pin(async move {
             let mut files = Files::new(repository.root(), started);
             files.protect(outcome.base.iter().flat_map(|base| &base.unchanged_values));
             let fixes: Vec<_> = outcome.targets.iter().map(verified_fixes).collect();
+            let guard = |rewrite: &Rewrite| ensure_no_secret_spreads(rewrite, secrets, delivery);
             let mut selections = Vec::new();
             for (target, fixes) in outcome.targets.iter().zip(&fixes) {
-                selections.push(Selection::new(&target.model, fixes, &mut files).await);
+                selections.push(Selection::new(&target.model, fixes, &guard, &mut files).await);
             }
             let changes = confirm_all(&mut selections, repository.root(), &mut files).await;
-            let secrets = SecretValues::of(outcome.targets.iter().map(|target| &target.model));
-            let mut edits = Self { changes, secrets, fixes: Vec::new() };
+            let mut edits = Self { changes, fixes: Vec::new() };
             for selection in selections {
                 let describe = |fix| FixEdits::new(&selection, fix, &mut files, repository);
                 edits.fixes.extend((0..selection.fixes.len()).map(describe));
@@ -71,25 +86,14 @@ impl Edits {
         for finding in &mut report.findings {
             if let Some((found, fix)) = self.of(finding).zip(finding.fix.as_mut()) {
                 fix.edits.clone_from(&found.edits);
+                fix.obstacle.clone_from(&found.obstacle);
             }
         }
     }
 
-    /// Whether [`Self::write`] applies the fix of a finding.
-    #[must_use]
-    pub fn applies(&self, finding: &FindingReport) -> bool {
-        self.of(finding).is_some_and(|fix| fix.obstacle.is_none())
-    }
-
-    /// Returns the reason why the verified fix of a finding has to be made by hand.
-    #[must_use]
-    pub fn obstacle(&self, finding: &FindingReport) -> Option<&str> {
-        self.of(finding)?.obstacle.as_deref()
-    }
-
     /// Returns all edits as a patch for `git apply`.
-    pub fn diff(&self) -> Result<String> {
-        rewrites(&self.changes)?.iter().map(|rewrite| Ok(git_diff(rewrite, &self.secrets)?)).collect()
+    pub fn diff(&self, secrets: &SecretValues) -> Result<String> {
+        rewrites(&self.changes)?.iter().map(|rewrite| Ok(git_diff(rewrite, secrets)?)).collect()
     }
 
     /// Makes all edits. Returns the paths of the changed files, relative to the project root.
@@ -134,6 +138,17 @@ impl FixEdits {
             obstacle,
         }
     }
+}
+
+/// Fails if an edit copies a secret value to a place that does not have it yet.
+fn ensure_no_secret_spreads(rewrite: &Rewrite, secrets: &SecretValues, delivery: Delivery) -> Result<()> {
+    let file = &rewrite.file;
+    let is_contained = secrets.find_in(&rewrite.text).all(|(_, value)| file.content.text.contains(value));
+    ensure!(is_contained, "it would copy a secret value into {}", file.name);
+    let masks = |text: &str| secrets.redacted(text).matches(MASK).count();
+    let is_printed = delivery == Delivery::Patch && masks(&rewrite.text) > masks(&file.content.text);
+    ensure!(!is_printed, "the patch would show a secret value; use --fix");
+    Ok(())
 }
 
 /// Returns the file changes of all charts, overlays and manifests. Several charts or overlays may share a base. If an

@@ -21,4 +21,4 @@ mod rendering;
 #[cfg(test)]
 mod tests;
 
-pub use edits::Edits;
+pub use edits::{Delivery, Edits};

@@ -33,7 +33,7 @@ pub fn git_diff(rewrite: &Rewrite, secrets: &SecretValues) -> io::Result<String>
     let (old, new) = (&rewrite.file.content.text, &rewrite.text);
     let mode = if rewrite.file.exists { "" } else { "new file mode 100644\n" };
     let header = format!("diff --git {} {}\n{mode}", rewrite.label("a"), rewrite.label("b"));
-    let shows_secret = |line: &str| line.starts_with([' ', '-']) && secrets.occur_in(line);
+    let shows_secret = |line: &str| secrets.redacted(line) != line;
     let is_safe = |hunks: &String| hunks.lines().all(|line| is_printable(line) && !shows_secret(line));
     // `Rewrite::hunks` treats a lone carriage return as a line break, but git does not. Do not use it for a file with a
     // lone carriage return.
@@ -149,7 +149,7 @@ mod tests {
         old.inspect(|old| fs::write(&path, old).unwrap());
         let file = Files::new(directory.path(), SystemTime::now()).open(&path).unwrap();
         let secret = model("{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {a: CANARY}}");
-        let patch = git_diff(&Rewrite { file, text: new.to_owned() }, &SecretValues::of([&secret])).unwrap();
+        let patch = git_diff(&Rewrite { file, text: new.to_owned() }, &SecretValues::of(&[secret], &[])).unwrap();
         assert!(patch.lines().all(is_printable) && !patch.contains("CANARY"), "{patch:?}");
         fs::write(directory.path().join("patch"), &patch).unwrap();
         let mut git = Command::new("git");

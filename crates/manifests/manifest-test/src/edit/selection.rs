@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Result, ensure};
-use squall_manifest_files::rewrite::{FileChanges, Files, rewrites};
+use squall_manifest_files::rewrite::{FileChanges, Files, Rewrite, rewrites};
 use squall_manifest_files::target::Input;
 use squall_manifest_model::Model;
 
@@ -17,6 +17,9 @@ use crate::rule::Property;
 /// Each try runs Helm or kustomize.
 const MAX_RETRIES: usize = 40;
 
+/// Fails if an edit must not be made.
+type Guard<'a> = &'a dyn Fn(&Rewrite) -> Result<()>;
+
 /// The fixes of one target, and which of them cannot be applied.
 pub struct Selection<'a> {
     pub model: &'a Model,
@@ -29,11 +32,12 @@ pub struct Selection<'a> {
     /// The fixes that are made in a *base*, such as a chart's default values. Every target that uses the base needs
     /// these fixes.
     shared: Vec<usize>,
+    guard: Guard<'a>,
 }
 
 impl<'a> Selection<'a> {
     /// Works out the file changes of each fix separately.
-    pub async fn new(model: &'a Model, fixes: &'a [VerifiedFix<'a>], files: &mut Files) -> Self {
+    pub async fn new(model: &'a Model, fixes: &'a [VerifiedFix<'a>], guard: Guard<'a>, files: &mut Files) -> Self {
         let translator: Box<dyn Translator> = match &model.target.input {
             Input::Files | Input::Generated => Box::new(Plain::new(model, fixes)),
             Input::Overlay(directory) => Box::new(Overlay::new(model, directory, fixes)),
@@ -46,6 +50,7 @@ impl<'a> Selection<'a> {
             obstacles: BTreeMap::new(),
             proposals: BTreeMap::new(),
             shared: Vec::new(),
+            guard,
         };
         selection.propose(files).await;
         selection
@@ -141,7 +146,9 @@ impl<'a> Selection<'a> {
 
     fn checked_changes(&self, fixes: &[usize], files: &mut Files) -> Result<Vec<FileChanges>> {
         let changes = self.translator.changes(fixes, files)?;
-        ensure!(!rewrites(&changes)?.is_empty(), "the file already has these values, but something overrides them");
+        let rewrites = rewrites(&changes)?;
+        rewrites.iter().try_for_each(self.guard)?;
+        ensure!(!rewrites.is_empty(), "the file already has these values, but something overrides them");
         Ok(changes)
     }
 

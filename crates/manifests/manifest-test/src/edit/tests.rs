@@ -52,7 +52,7 @@ impl Project {
         let changes = [set("/spec/replicas", 4), Change::Add(json!({"kind": "New"}))];
         let fixes = [fix(&replicas, &changes[..1]), fix(&budget, &changes[1..])];
         let mut files = self.files();
-        let mut selection = Selection::new(&self.model, &fixes, &mut files).await;
+        let mut selection = Selection::new(&self.model, &fixes, &|_| Ok(()), &mut files).await;
         (rewrites(&selection.confirm(&mut files).await).unwrap(), selection.obstacles.into_values().collect())
     }
 }
@@ -160,8 +160,8 @@ async fn shared_file_is_edited_only_if_the_targets_agree() {
         let changes = [set(HOOK, 9), set(HOOK, seconds)];
         let fixes = [fix(&finding, &changes[..1]), fix(&finding, &changes[1..])];
         let mut files = project.files();
-        let first = Selection::new(&project.model, &fixes[..1], &mut files).await;
-        let both = [first, Selection::new(&project.model, &fixes[1..], &mut files).await];
+        let first = Selection::new(&project.model, &fixes[..1], &|_| Ok(()), &mut files).await;
+        let both = [first, Selection::new(&project.model, &fixes[1..], &|_| Ok(()), &mut files).await];
         assert_eq!(both[0].conflicts(&both).len(), conflicts);
     }
 }

@@ -20,7 +20,6 @@ use super::scenario::Plan;
 use super::setup::Setup;
 use super::tasks::Task;
 use crate::check::Check;
-use crate::redaction::SecretValues;
 use crate::upgrade::Transition;
 
 /// The margin on top of a workload's expected start time, which is the longer of the user's `startsIn` setting and the
@@ -44,8 +43,6 @@ pub struct MeasurementPlan {
     pub subjects: Vec<Subject>,
     /// For each item of `subjects`, the index of its workload in the model.
     pub workloads: Vec<usize>,
-    /// The values to remove from the logs.
-    pub(crate) secrets: SecretValues,
 }
 
 impl MeasurementPlan {
@@ -87,7 +84,7 @@ impl MeasurementPlan {
                 wait.within = wait.within.min(awaited.map(limit).max().unwrap_or(longest));
             }
         }
-        Some(Self { plan, subjects, workloads, secrets: SecretValues::of([model]) })
+        Some(Self { plan, subjects, workloads })
     }
 
     /// Reduces the plan to its tasks. The run then neither waits for the new version's pods nor measures them.

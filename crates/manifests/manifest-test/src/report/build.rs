@@ -257,7 +257,8 @@ fn finding_report(target: &TargetOutcome, finding: &Finding, repository: &Reposi
             trade_off: fix.trade_off.clone(),
             edits: Vec::new(),
             excerpt: excerpt(&fix.changes),
-            remaining: fix.verification.remaining.clone(),
+            obstacle: None,
+            remaining: caveats(fix),
         }),
         decision,
         id: baseline_line(model, finding, repository),
@@ -305,15 +306,22 @@ fn describe_verification(fix: &Fix) -> String {
     let mut parts: Vec<String> = comparisons.chain(verification.regressions.iter().map(|text| visible(text))).collect();
     parts.extend(verification.unfinished.iter().map(|check| format!("{check} did not finish")));
     if verification.is_verified() && verification.checks > 0 {
-        parts.push(format!("nothing worse in {}", count(verification.checks, "check")));
+        let nothing = if verification.costs.is_empty() { "nothing" } else { "nothing else" };
+        parts.push(format!("{nothing} worse in {}", count(verification.checks, "check")));
     }
     if parts.is_empty() {
         return "no check could be repeated".to_owned();
     }
-    match verification.remaining.as_slice() {
+    match caveats(fix).as_slice() {
         [] => parts.join(", "),
         remaining => format!("{}; but {}", parts.join(", "), remaining.join(", and ")),
     }
+}
+
+/// Returns what a harmless fix makes worse, and what the fix does not solve.
+fn caveats(fix: &Fix) -> Vec<String> {
+    let costs = fix.verification.costs.values().filter(|_| fix.verification.is_harmless());
+    costs.chain(&fix.verification.remaining).map(|text| visible(text)).collect()
 }
 
 fn effect_of_retries(behavior: &Behavior) -> Option<String> {

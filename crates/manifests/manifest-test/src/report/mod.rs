@@ -24,6 +24,7 @@ mod pod_chart;
 mod problem;
 #[cfg(test)]
 mod problem_tests;
+mod redaction;
 mod replay;
 mod repository_files;
 mod review;

@@ -7,12 +7,11 @@ use squall_manifest_files::boundary::Boundary;
 use squall_objects::escape::visible;
 
 use super::data::Report;
-use crate::engine::Outcome;
-use crate::redaction::SecretValues;
 
 /// A longer line is not quoted.
 const MAX_LINE_BYTES: usize = 100;
-/// The keys whose lines may be quoted. Reports get published, and any other line may hold a password.
+/// The keys whose lines may be quoted. Any other line may hold a password that redaction does not know, for
+/// example in a file that cannot be parsed.
 const PUBLIC_KEYS: [&str; 24] = [
     "accessModes",
     "apiVersion",
@@ -43,8 +42,7 @@ const PUBLIC_KEYS: [&str; 24] = [
 impl Report {
     /// Adds the source line to each new error or piece of advice. Input from a pipe cannot be read again, so its
     /// findings get no line.
-    pub fn quote_sources(&mut self, outcome: &Outcome, boundary: &Boundary) {
-        let secrets = SecretValues::of(outcome.targets.iter().map(|target| &target.model));
+    pub fn quote_sources(&mut self, boundary: &Boundary) {
         let mut files: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for finding in self.findings.iter_mut().filter(|finding| finding.is_open()) {
             let path = Path::new(&finding.file);
@@ -55,8 +53,7 @@ impl Report {
             let line = usize::try_from(finding.line).ok().and_then(|number| lines.get(number.checked_sub(1)?));
             // A finding about a whole workload points to its first line, which is not worth quoting.
             let is_telling = |line: &&str| finding.workload.is_none() || !line.starts_with("apiVersion:");
-            let line = line.and_then(|line| public_part(line)).filter(is_telling);
-            finding.source = line.filter(|line| !secrets.occur_in(line)).map(visible);
+            finding.source = line.and_then(|line| public_part(line)).filter(is_telling).map(visible);
         }
     }
 }

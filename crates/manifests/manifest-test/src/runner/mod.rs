@@ -37,7 +37,6 @@ use crate::observation::{self, RunResult};
 use crate::options::Options;
 use crate::parallel;
 use crate::plan::{Batch, MeasurementPlan, Plan, Variant};
-use crate::redaction::SecretValues;
 use crate::schedule::Job;
 
 /// The default number of clusters per CPU, for clusters that run as real processes. Such clusters mostly wait, so
@@ -185,11 +184,7 @@ impl<'a> Runner<'a> {
     /// Returns the result of a run. Simulations are deterministic, so the result of an identical simulation is reused.
     async fn result_of(&self, job: &Job<'_>, run: &Run, needs_timeline: bool) -> FinishedRun {
         let fresh = async {
-            let mut record = run.record(self.options, &self.checkpoints).await?;
-            // Only real containers get the values of Secrets, so a simulation has nothing to redact.
-            if job.setup.backend == Backend::Processes {
-                SecretValues::of([job.model]).redact_record(&mut record);
-            }
+            let record = run.record(self.options, &self.checkpoints).await?;
             Ok(FinishedRun {
                 result: observation::reader::read(job.model, &run.plan, &record, run.number),
                 timeline: needs_timeline.then(|| Summary::from_record(&record).section),
@@ -228,9 +223,7 @@ impl<'a> Runner<'a> {
         let results =
             with_heartbeat(self.progress, measure(&plan.scenario, &options, &measured.subjects, &announce)).await;
         ensure_space(&self.options.directory, SPACE_TO_FINISH)?;
-        let mut results = results?;
-        measured.secrets.redact_measurements(&mut results);
-        Ok(results)
+        results
     }
 
     /// Returns the number that the next run gets.

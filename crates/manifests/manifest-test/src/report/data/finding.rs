@@ -85,6 +85,9 @@ pub struct FixReport {
     /// The changes of `yaml` as a short diff.
     #[serde(skip)]
     pub(crate) excerpt: String,
+    /// Why the fix has to be made by hand; `None` if `--fix` makes it.
+    #[serde(skip)]
+    pub obstacle: Option<String>,
     /// What the fix does not solve.
     #[serde(skip)]
     pub(crate) remaining: Vec<String>,
