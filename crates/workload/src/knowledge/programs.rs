@@ -40,8 +40,8 @@ pub struct Programs {
     pub generic_words: Words,
     /// The words in a setting's name that suggest a data directory.
     pub data_words: Words,
-    /// The words in a path that mark disposable files, such as `cache` or `tmp`.
-    pub scratch_words: Words,
+    /// The standard directories for disposable files.
+    pub scratch_directories: Words,
     /// What a template prints for a missing or wrongly typed value, such as `<no value>`.
     pub template_errors: Words,
     /// The extensions of mounted files that contain no settings, such as `.pem`.

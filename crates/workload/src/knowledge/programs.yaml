@@ -44,9 +44,9 @@ genericWords:
 dataWords:
   source: naming convention
   items: [data, database, datadir, db, dbpath, storage, store]
-scratchWords:
-  source: naming convention
-  items: [cache, log, logs, scratch, temp, tmp]
+scratchDirectories:
+  source: Filesystem Hierarchy Standard 3.0
+  items: [/run, /tmp, /var/cache, /var/log, /var/run, /var/tmp]
 templateErrors:
   source: documentation of Go's packages fmt and text/template
   items: ['%!d(', '%!s(', '%!v(', '%!(EXTRA', <nil>, <no value>]

@@ -72,7 +72,7 @@ pub fn find(new: View<'_>, old: Option<View<'_>>) -> Vec<DataDirectory> {
                 .find(|now| now.mount_path == mount.mount_path)
                 .map(|now| now.mount_path.clone()),
         };
-        let is_scratch = mount.mount_path.split(['/', '-', '.']).any(|word| PROGRAMS.scratch_words.contains(word));
+        let is_scratch = PROGRAMS.scratch_directories.iter().any(|it| Path::new(&mount.mount_path).starts_with(it));
         let premise = if is_scratch { Premise::only_if("the data must last") } else { Premise::presumed() };
         // The key includes a sidecar's name, because two containers may keep different data under the same mount path.
         all.extend(path.map(|path| directory(format!("{sidecar}{}", mount.mount_path), path, premise)));

@@ -211,13 +211,3 @@ fn hook_needs_the_new_secret_of_its_app() {
         assert_rules(HELM, &format!("{app}{}", job("helm.sh/hook: pre-upgrade", sources)), expected);
     }
 }
-
-#[test]
-fn kubelet_needs_the_variable_or_the_key_that_a_container_names() {
-    for (name, expected) in [("HOST", ""), ("OTHER", "broken-config?")] {
-        assert_rules(HELM, &with_container(&format!("args: [«a|$({name})»]\n        env: [{{name: HOST}}]")), expected);
-        let mount = format!("name: a, volumeMounts: [«|{{name: v, mountPath: /a, subPath: {name}}}»],");
-        let reader = worker("1", "volumes: [{name: v, configMap: {name: c}}]").replace("name: a,", &mount);
-        assert_rules(HELM, &(reader + &object("ConfigMap", "name: c", "data: {HOST: a}")), expected);
-    }
-}

@@ -85,7 +85,7 @@ fn object(name: &str) -> &'static str {
             "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: app}, \
             rules: [{apiGroups: ['*'], resources: [FIELDS], verbs: [patch]}]}"
         }
-        "namespace" => "{apiVersion: v1, kind: Namespace, metadata: {name: default, labels: {FIELDS}}}",
+        "config" => "{apiVersion: v1, kind: ConfigMap, metadata: {name: c}, data: {FIELDS}}",
         "job" => {
             "{apiVersion: batch/v1, kind: Job, metadata: {name: migrate}, spec: {template: {spec: {\
             restartPolicy: Never, containers: [{name: job, image: 'shop/app:2', \
@@ -138,4 +138,33 @@ fn sign_needs_the_change_of_its_row() {
         wrong.extend((!found[0].is_empty() || !is_right).then_some((expected, found)));
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn input_past_a_limit_is_a_gap() {
+    let variables = |count: usize, value: &dyn Fn(usize) -> String| {
+        let all = (0..count).map(|index| format!("{{name: A{index}_URL, value: '{}'}},", value(index)));
+        format!("env: [{}]", String::from_iter(all))
+    };
+    let file = |text: String| {
+        format!(
+            "command: [sh, /data/run], MOUNT | volumes: [{{name: data, configMap: {{name: c}}}}] | config run: \"{text}\""
+        )
+    };
+    let rows: [(&str, usize, &dyn Fn(usize) -> String); 4] = [
+        ("1000 settings", 1_000, &|count| variables(count, &|_| "a".to_owned())),
+        ("64 addresses", 64, &|count| variables(count, &|index| format!("http://s{index}:80"))),
+        ("2048 bytes", 2_048, &|count| variables(1, &|_| ":".repeat(count))),
+        ("32768 bytes", 32_768, &|count| file("#".repeat(count))),
+    ];
+    for (reason, limit, row) in rows {
+        let [within, beyond] = [limit, limit + 1].map(|count| {
+            let model = model(&row(count), 0);
+            let surroundings =
+                Surroundings { context: &Context::default(), neighbors: &Neighbors::default(), events: &[] };
+            let versions = Versions::read(&model, None, surroundings).unwrap();
+            String::from_iter(versions.gaps(&Plan::new(&versions, &[])).into_iter().map(|gap| gap.reason))
+        });
+        assert!(within.is_empty() && beyond.contains(reason), "{reason}: {within:?}, {beyond:?}");
+    }
 }

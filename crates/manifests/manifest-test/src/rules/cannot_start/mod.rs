@@ -23,6 +23,7 @@ pub const RULE: Rule = Rule(&Declaration {
             "never-works",
             "removed-config",
             "run-as-non-root",
+            "startup",
             "stuck",
         ]),
     ],

@@ -1,0 +1,61 @@
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web, namespace: test}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers:
+      - name: web
+        image: shop/web:1
+        env: [{name: CART_URL, value: 'http://cart:81'}]
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: cart, namespace: test}
+spec:
+  selector: {matchLabels: {app: cart}}
+  template:
+    metadata: {labels: {app: cart}}
+    spec:
+      containers:
+      - name: cart
+        image: shop/cart:1
+        ports: [{containerPort: 8080}]
+---
+apiVersion: v1
+kind: Service
+metadata: {name: cart, namespace: test}
+spec: {selector: {app: cart}, ports: [{port: 8080}]}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web, namespace: live}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers:
+      - name: web
+        image: shop/web:1
+        env: [{name: CART_URL, value: 'http://cart:8080'}]
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: cart, namespace: live}
+spec:
+  selector: {matchLabels: {app: cart}}
+  template:
+    metadata: {labels: {app: cart}}
+    spec:
+      containers:
+      - name: cart
+        image: shop/cart:1
+        ports: [{containerPort: 8080}]
+---
+apiVersion: v1
+kind: Service
+metadata: {name: cart, namespace: live}
+spec: {selector: {app: cart}, ports: [{port: 8080}]}

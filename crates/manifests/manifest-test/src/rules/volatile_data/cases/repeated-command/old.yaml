@@ -1,0 +1,15 @@
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: store}
+spec:
+  strategy: {type: Recreate}
+  selector: {matchLabels: {app: store}}
+  template:
+    metadata: {labels: {app: store}}
+    spec:
+      containers:
+      - name: store
+        image: prom/prometheus:v3.5.0
+        volumeMounts: [{name: data, mountPath: /prometheus}]
+      volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]
+      securityContext: {fsGroup: 1000}

@@ -1,0 +1,19 @@
+# The arguments replace the command of the image, which named the data directory.
+# expect: error
+# flags: --only application --from old.yaml
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: store}
+spec:
+  strategy: {type: Recreate}
+  selector: {matchLabels: {app: store}}
+  template:
+    metadata: {labels: {app: store}}
+    spec:
+      containers:
+      - name: store
+        image: prom/prometheus:v3.5.0
+        args: [--log.level=warn]
+        volumeMounts: [{name: data, mountPath: /prometheus}]
+      volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]
+      securityContext: {fsGroup: 1000}
