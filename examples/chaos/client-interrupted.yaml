@@ -14,9 +14,9 @@ mutant: no-floor
 arms:
 - name: imperative-killed
   steps:
-  - ctl: create -f ../careful/controller.yaml
+  - ctl: create -f ../careful/controller-long-hook.yaml
   - await: {controller: {name: kubia-v1, available: 3}}
-  - load: {service: kubia}
+  - load: {service: kubia, pause: 50ms}
   - ctl: >-
       rolling-update kubia-v1 kubia-v2 --image=luksa/kubia:v2 --update-period=200ms --poll-interval=50ms
       --stop-after=scale-up:2
@@ -36,9 +36,9 @@ arms:
 
 - name: imperative-cut-off
   steps:
-  - ctl: create -f ../careful/controller.yaml
+  - ctl: create -f ../careful/controller-long-hook.yaml
   - await: {controller: {name: kubia-v1, available: 3}}
-  - load: {service: kubia}
+  - load: {service: kubia, pause: 50ms}
   - ctl: >-
       rolling-update kubia-v1 kubia-v2 --image=luksa/kubia:v2 --update-period=200ms --poll-interval=50ms
       --request-timeout=5s --stop-after=scale-up:2
@@ -59,9 +59,9 @@ arms:
 
 - name: declarative-killed
   steps:
-  - ctl: create -f ../careful/deployment.yaml
+  - ctl: create -f ../careful/deployment-long-hook.yaml
   - await: {rolledOut: {deployment: kubia}}
-  - load: {service: kubia}
+  - load: {service: kubia, pause: 50ms}
   # The new pods take a moment to become ready, so that the fault finds the rollout under way even on a busy machine.
   - ctl: >-
       patch deployment kubia -p '{"spec": {"template": {"spec": {"containers":
@@ -79,9 +79,9 @@ arms:
 
 - name: declarative-cut-off
   steps:
-  - ctl: create -f ../careful/deployment.yaml
+  - ctl: create -f ../careful/deployment-long-hook.yaml
   - await: {rolledOut: {deployment: kubia}}
-  - load: {service: kubia}
+  - load: {service: kubia, pause: 50ms}
   # The new pods take a moment to become ready, so that the fault finds the rollout under way even on a busy machine.
   - ctl: >-
       patch deployment kubia -p '{"spec": {"template": {"spec": {"containers":

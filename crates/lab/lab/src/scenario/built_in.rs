@@ -45,7 +45,9 @@ const SCENARIOS: &[File] = files![
 
 /// The manifests that the scenarios' commands use.
 const MANIFESTS: &[File] = files![
+    "careful/controller-long-hook.yaml",
     "careful/controller.yaml",
+    "careful/deployment-long-hook.yaml",
     "careful/deployment.yaml",
     "chapter/kubia-deployment-and-service-v1.yaml",
     "chapter/kubia-deployment-v1.yaml",
