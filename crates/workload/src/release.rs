@@ -77,8 +77,6 @@ pub struct Traits {
     pub is_behind_shell: bool,
     /// Whether a new pod may get another node.
     pub may_change_node: bool,
-    /// Whether the deploy tool runs this Job only once the workloads of an installation are ready.
-    pub follows_installation: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -137,7 +137,7 @@ impl Command {
     #[must_use]
     pub fn is_standard(&self) -> bool {
         tools::simulates(&self.words)
-            || ["cd", "chgrp", "chmod", "chown", "exit", "export", "find", "id", "set", "tail", "xargs"]
+            || ["cd", "chgrp", "chmod", "chown", "exit", "export", "find", "id", "kubectl", "set", "tail", "xargs"]
                 .contains(&self.name())
     }
 

@@ -58,9 +58,11 @@ pub fn find(new: View<'_>, old: Option<View<'_>>) -> Vec<DataDirectory> {
     let origin = old.unwrap_or(new);
     let sidecar = if new.member.is_main { "" } else { &new.container().name };
     for mount in lasting_mounts(origin) {
+        let is_still_named =
+            new.settings().all.iter().any(|it| is_path(it) && origin.member.mount_of(&it.value) == Some(mount));
         let path = match naming_setting(origin, mount).map(|setting| new.settings().counterpart(setting)) {
             Some(now) => now.filter(|now| is_path(now)).map(|now| now.value.clone()),
-            None if origin.has_same_program(new) && !new.settings().adds_to(origin.settings()) => {
+            None if is_still_named || (origin.has_same_program(new) && !new.settings().adds_to(origin.settings())) => {
                 Some(mount.mount_path.clone())
             }
             // A changed program may keep its data elsewhere. So expect the old files only if the same path is still

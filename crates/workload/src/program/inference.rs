@@ -8,7 +8,8 @@ use squall_sim_shell::shell::names_shell;
 
 use super::model::{Handler, Program};
 use super::{calls, data, needs, ports, work};
-use crate::behavior::Shutdown;
+use crate::behavior::{ReadyWhen, Shutdown};
+use crate::fact::Premise;
 use crate::hooks::PreStop;
 use crate::knowledge::PROGRAMS;
 use crate::release::View;
@@ -57,7 +58,10 @@ pub fn infer(new: View<'_>, old: Option<View<'_>>, hosts: &Hosts) -> Program {
         },
         task: work::task(new),
         migrates: work::migrates(new),
-        awaits_migration: work::awaits_migration(new, old),
+        awaits_migration: (new.member.is_main
+            && !new.member.must_exit
+            && traits.ready_when == Some(ReadyWhen::Migrated))
+        .then(|| Premise::stated((), "readyWhen")),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Decides whether a container ends, how long its tasks take, and whether it needs a migration.
+//! Decides whether a container ends, how long its tasks take, and whether it runs a migration.
 
 use std::time::Duration;
 
@@ -8,6 +8,7 @@ use crate::behavior::ReadyWhen;
 use crate::fact::Premise;
 use crate::hooks::{PreStop, base_name};
 use crate::knowledge::{NAMES, PROGRAMS};
+use crate::known_images::repository_name;
 use crate::probes::probes;
 use crate::release::{App, ComponentKind, View};
 use crate::script::has_phrase;
@@ -100,34 +101,7 @@ pub fn migrates(view: View<'_>) -> bool {
     };
     let script = &view.member.script;
     view.app.kind != ComponentKind::CronJob
+        && !PROGRAMS.entry_points.contains(repository_name(&view.container().image))
         && !script.has_phrase(&PROGRAMS.migration_checks)
         && (script.has_phrase(&PROGRAMS.migrations) || (is_job && view.release.apps.iter().any(is_awaited)))
-}
-
-/// Returns `Some` if a container becomes ready only after its database migration. The premise says how certain this is.
-///
-/// If a Job sets up the database at the first installation, the app probably cannot serve until that Job has run.
-pub fn awaits_migration(new: View<'_>, old: Option<View<'_>>) -> Option<Premise> {
-    match new.app.traits.ready_when {
-        _ if !new.member.is_main || new.member.must_exit => None,
-        Some(stated) => (stated == ReadyWhen::Migrated).then(|| Premise::stated((), "readyWhen")),
-        None => {
-            let is_setup = |app: &App<'_>| {
-                app.kind == ComponentKind::Job
-                    && app.main().container.image == new.container().image
-                    && migrates(View { app, member: app.main(), ..new })
-                    && app.traits.follows_installation
-            };
-            // If an init container has the app's own image and a wait command, it probably waits for the schema.
-            let waits = new.app.members.iter().any(|it| {
-                it.is_init
-                    && it.container.image == new.container().image
-                    && it.script.has_phrase(&PROGRAMS.waiting_commands)
-            });
-            ((old.is_none() || waits)
-                && new.container().readiness_probe.is_some()
-                && new.release.apps.iter().any(is_setup))
-            .then(|| Premise::only_if("the app is not ready before that Job has run"))
-        }
-    }
 }

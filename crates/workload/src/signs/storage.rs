@@ -1,6 +1,7 @@
 //! Signs that a new pod cannot use the data of the old one, or that two pods change it at once.
 
 use super::sign::{Concern, Sign};
+use crate::knowledge::PROGRAMS;
 use crate::program::data::claim_templates;
 use crate::program::{data, work};
 use crate::release::View;
@@ -81,7 +82,9 @@ pub fn changing_host_name(view: View<'_>, _: Option<View<'_>>) -> Option<Sign> {
 /// Finds a migration in an init container of a Deployment with several pods.
 pub fn concurrent_migration(view: View<'_>, _: Option<View<'_>>) -> Option<Sign> {
     let starts_together = view.app.id.is("Deployment") && view.app.replicas > 1 && view.member.must_exit;
-    let name = Some(&view.container().name).filter(|_| starts_together && work::migrates(view))?;
+    let name = Some(&view.container().name).filter(|_| {
+        starts_together && work::migrates(view) && !view.member.script.has_phrase(&PROGRAMS.waiting_commands)
+    })?;
     Concern {
         key: "migration",
         field: "",

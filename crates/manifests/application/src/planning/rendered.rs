@@ -3,7 +3,6 @@
 use std::ops::Deref;
 
 use squall_collections::CollectMap;
-use squall_manifest_files::deploy_order::Phase;
 use squall_manifest_model::{Context, Facts, Model, Workload, likely_server};
 use squall_network_policy::Policy;
 use squall_objects::ObjectId;
@@ -67,7 +66,7 @@ fn app<'a>(model: &Model, object: &'a Object, context: &Context, release: &Relea
         .or(Facts::from_annotations(&pods.template.metadata.annotations).unwrap_or_default());
     let containers = || workload.iter().flat_map(|it| &it.profile.containers);
     let has_users = workload.is_some_and(|it| it.entry.is_some());
-    let stage = model.target.tool.installation_stage(model.document(object.document));
+
     let traits = Traits {
         main_container: workload
             .map_or_else(|| likely_server(&pods.template.spec.containers, None), |it| it.main_container_index),
@@ -81,7 +80,6 @@ fn app<'a>(model: &Model, object: &'a Object, context: &Context, release: &Relea
         has_users,
         is_behind_shell: workload.is_some_and(|it| it.chain.members().any(|it| it.is_main && it.is_behind_shell)),
         may_change_node: workload.is_some_and(|it| !it.stays_on_one_node() && !it.may_select_one_node()),
-        follows_installation: stage.is_some_and(|it| it.phase == Phase::After),
     };
     let pointer = workload.map_or(pods.pointer.to_owned(), |workload| workload.field("/spec/template").pointer);
     App::read(object, Site::new(&id, pointer + "/spec"), traits, release)

@@ -151,7 +151,8 @@ fn input_past_a_limit_is_a_gap() {
             "command: [sh, /data/run], MOUNT | volumes: [{{name: data, configMap: {{name: c}}}}] | config run: \"{text}\""
         )
     };
-    let rows: [(&str, usize, &dyn Fn(usize) -> String); 4] = [
+    type Row<'a> = &'a dyn Fn(usize) -> String;
+    let rows: [(&str, usize, Row<'_>); 4] = [
         ("1000 settings", 1_000, &|count| variables(count, &|_| "a".to_owned())),
         ("64 addresses", 64, &|count| variables(count, &|index| format!("http://s{index}:80"))),
         ("2048 bytes", 2_048, &|count| variables(1, &|_| ":".repeat(count))),

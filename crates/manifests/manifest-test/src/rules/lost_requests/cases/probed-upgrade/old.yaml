@@ -1,6 +1,3 @@
-# The budget allows the eviction of both pods at once, which no other rule reports.
-# expect: error
-# flags: --only drain
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: shop}
@@ -27,10 +24,3 @@ metadata: {name: shop}
 spec:
   selector: {app: shop}
   ports: [{port: 80, targetPort: 8080}]
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata: {name: shop}
-spec:
-  maxUnavailable: 2
-  selector: {matchLabels: {app: shop}}

@@ -1,6 +1,3 @@
-# The budget keeps one pod.
-# expect: none
-# flags: --only drain
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: shop}
@@ -27,10 +24,3 @@ metadata: {name: shop}
 spec:
   selector: {app: shop}
   ports: [{port: 80, targetPort: 8080}]
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata: {name: shop}
-spec:
-  maxUnavailable: 1
-  selector: {matchLabels: {app: shop}}

@@ -1,0 +1,28 @@
+# The upgrade replaces the old pods before the new ones listen. The check `rollout` would name the probe.
+# expect: note
+# flags: --only upgrade --from old.yaml
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: shop}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: shop}}
+  template:
+    metadata:
+      labels: {app: shop}
+      annotations:
+        squall.dev/on-sigterm: finish
+        squall.dev/starts-in: 20s
+    spec:
+      containers:
+      - name: shop
+        image: acme/shop:2
+        ports: [{containerPort: 8080}]
+        lifecycle: {preStop: {sleep: {seconds: 5}}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: shop}
+spec:
+  selector: {app: shop}
+  ports: [{port: 80, targetPort: 8080}]
