@@ -23,10 +23,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::SlowStart],
     proof: Proof::PatternAndRun,
-    properties: &[
-        
-        Property::NeverWorksInFormat1,
-    ],
+    properties: &[Property::NeverWorksInFormat1],
     overwrites: &["/failureThreshold", "/initialDelaySeconds", "/periodSeconds"],
     example_of: &[Check::SlowStart],
     ..Declaration::STABLE
