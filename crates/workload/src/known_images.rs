@@ -62,11 +62,10 @@ pub fn major_version(image: &str) -> Option<u32> {
     NameParts::split(image).tag?.rsplit("pg").next()?.split(['.', '-']).next()?.parse().ok()
 }
 
-/// Whether a reference such as `postgres` or `postgres:alpine` stands for the newest version.
+/// Whether a reference stands for the newest version. A tag that names a release of a distribution, such as `bullseye`,
+/// stays at the last version that was built for that release.
 fn follows_newest(image: &str) -> bool {
-    NameParts::split(image).digest.is_none()
-        && split(image).1.starts_with(|c: char| c.is_ascii_alphabetic())
-        && words(split(image).1).all(|word| ["", "latest"].contains(&word) || NAMES.shell_tags.contains(word))
+    NameParts::split(image).digest.is_none() && ["latest", "alpine"].contains(&split(image).1)
 }
 
 /// Whether a container is a well-known database proxy, or is named like one.
@@ -215,13 +214,14 @@ mod tests {
     }
 
     #[test]
-    fn tag_without_a_number_is_the_newest_version() {
+    fn only_a_moving_tag_is_the_newest_version() {
         for (tag, since) in [
             ("", Some(18)),
-            (":alpine3.22", Some(18)),
+            (":alpine", Some(18)),
+            (":alpine3.18", None),
             (":18.1", Some(18)),
             (":17-alpine", None),
-            (":custom", None),
+            (":bullseye", None),
             ("@sha256:0", None),
         ] {
             assert_eq!(find(&format!("postgres{tag}")).unwrap().since, since, "{tag}");

@@ -1,6 +1,7 @@
 //! What the command line of a container runs. The parser of the simulated shell reads each script in it.
 
 use std::collections::BTreeSet;
+use std::mem::{replace, take};
 
 use squall_sim_shell::shell::syntax::{CommandKind, Connector, List, Modifier, Piece, Pipeline, Target, Until, Word};
 use squall_sim_shell::shell::{inline_script, parse, parse_shebang, parse_timeout, script_file, unwrap_command};
@@ -75,6 +76,17 @@ struct Place {
     is_conditional: bool,
     /// Whether the script cannot end before the command does.
     is_awaited: bool,
+    /// Whether an endless command here keeps the script from succeeding.
+    blocks: bool,
+    scope: Scope,
+}
+
+/// The innermost construct that `exit` or `return` can leave.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Scope {
+    Script,
+    Subshell,
+    Function,
 }
 
 impl Script {
@@ -87,7 +99,11 @@ impl Script {
     pub fn read_with(line: &[String], read_file: Lookup<'_>, variable: Lookup<'_>) -> Self {
         let mut reader =
             Reader { script: Self::default(), read_file, variable, visited: BTreeSet::new(), may_have_exited: false };
-        reader.line(line, &[], Place { depth: 0, is_conditional: false, is_awaited: true });
+        reader.line(
+            line,
+            &[],
+            Place { depth: 0, is_conditional: false, is_awaited: true, blocks: true, scope: Scope::Script },
+        );
         reader.script
     }
 
@@ -160,9 +176,10 @@ impl Command {
         }
     }
 
-    /// Whether the command may end its script successfully.
-    fn exits(&self) -> bool {
-        ["exit", "return"].contains(&self.name()) && self.words.get(1).is_none_or(|code| code == "0" || code == UNKNOWN)
+    /// Whether the command may end its shell without failing the whole script.
+    fn exits(&self, scope: Scope) -> bool {
+        (self.name() == "exit" || (self.name() == "return" && scope != Scope::Function))
+            && (scope == Scope::Subshell || self.words.get(1).is_none_or(|code| code == "0" || code == UNKNOWN))
     }
 }
 
@@ -177,6 +194,15 @@ pub fn has_phrase(command: &[impl AsRef<str>], phrases: &Words) -> bool {
         .iter()
         .map(|phrase| Vec::from_iter(split(phrase)))
         .any(|phrase| words.windows(phrase.len().max(1)).any(|part| part == phrase))
+}
+
+/// Whether a command certainly reads all of its input. Any other reader of a pipe may end the writer, as `head` does.
+fn reads_to_end(kind: &CommandKind) -> bool {
+    let CommandKind::Simple(simple) = kind else { return false };
+    let stops = |word: &str| word.starts_with('-') && word != "--line-buffered" && word.contains(['q', 'm', 'l', 'L']);
+    let mut words = simple.words.iter().map(Word::as_text);
+    matches!(words.next().flatten().as_deref(), Some("cat" | "cut" | "grep" | "tee" | "tr"))
+        && words.all(|word| word.is_some_and(|text| !stops(&text)))
 }
 
 impl Reader<'_> {
@@ -198,22 +224,24 @@ impl Reader<'_> {
         let inner = Place { depth: place.depth + 1, ..place };
         if let Some((_, command)) = parse_timeout(words) {
             self.script.may_give_up = true;
-            self.line(command, redirects, Place { is_awaited: false, ..inner });
+            self.line(command, redirects, Place { is_awaited: false, blocks: false, ..inner });
         } else if let Some(command) = unwrap_command(words) {
             self.line(command, redirects, inner);
+            self.may_have_exited |= words[0] == "exec";
         } else if let Some(text) = inline_script(words).map(|it| it.text.to_owned()).or_else(|| self.file(words)) {
-            self.script.uses_shell = true;
+            let is_child = replace(&mut self.script.uses_shell, true) && !matches!(words[0].as_str(), "." | "source");
             match parse(&text) {
+                Some(list) if is_child => self.subshell(&list, inner),
                 Some(list) => self.list(&list, inner),
                 None => self.script.is_partial = true,
             }
         } else {
             let command = &mut self.script.commands[index];
             command.is_wrapper = false;
-            self.may_have_exited |= command.exits();
+            self.may_have_exited |= command.exits(place.scope);
             self.script.may_give_up |=
                 words.iter().any(|it| it.starts_with('-') && it.trim_start_matches('-').starts_with("timeout"));
-            self.script.reaches_endless_command |= command.is_endless() && place.is_awaited && !self.may_have_exited;
+            self.script.reaches_endless_command |= command.is_endless() && place.blocks && !self.may_have_exited;
         }
     }
 
@@ -225,28 +253,54 @@ impl Reader<'_> {
         Some(text)
     }
 
+    fn subshell(&mut self, list: &List, place: Place) {
+        let may_have_exited = self.may_have_exited;
+        self.list(list, Place { scope: Scope::Subshell, ..place });
+        self.may_have_exited = may_have_exited;
+    }
+
     fn list(&mut self, list: &List, place: Place) {
-        for item in &list.items {
+        // For each background job, whether it is endless.
+        let mut jobs: Vec<bool> = Vec::new();
+        for (position, item) in list.items.iter().enumerate() {
+            let was_endless = replace(&mut self.script.reaches_endless_command, false);
             self.script.has_background |= item.in_background;
-            let has_alternative = item.then.iter().any(|(connector, _)| *connector == Connector::Or);
+            let last_or = item.then.iter().rposition(|(connector, _)| *connector == Connector::Or);
+            let has_alternative = last_or.is_some();
             self.script.has_branch |= has_alternative;
-            let place = Place { is_awaited: place.is_awaited && !item.in_background, ..place };
+            let place =
+                if item.in_background { Place { is_awaited: false, scope: Scope::Subshell, ..place } } else { place };
             self.pipeline(&item.first, Place { is_conditional: place.is_conditional || has_alternative, ..place });
-            for (_, pipeline) in &item.then {
-                self.pipeline(pipeline, if has_alternative { place.in_branch() } else { place });
+            let later = if has_alternative { place.in_branch() } else { place };
+            for (index, (_, pipeline)) in item.then.iter().enumerate() {
+                // The pipeline blocks if it cannot be skipped, or if the list fails without it.
+                let follows_true = item.then[..index].last().is_some_and(|(_, it)| it.text == "true");
+                let is_needed = Some(index) > last_or && (follows_true || position + 1 == list.items.len());
+                self.pipeline(pipeline, Place { blocks: place.blocks && is_needed, ..later });
             }
+            let is_endless = replace(&mut self.script.reaches_endless_command, was_endless);
+            jobs.extend(item.in_background.then_some(is_endless));
+            let waits_forever = match item.first.text.as_str() {
+                "wait" => take(&mut jobs).contains(&true),
+                "wait $!" => jobs.last() == Some(&true),
+                _ => false,
+            };
+            self.script.reaches_endless_command |=
+                !item.in_background && (is_endless || (waits_forever && !self.may_have_exited));
         }
     }
 
     fn pipeline(&mut self, pipeline: &Pipeline, place: Place) {
+        let first_blocking = pipeline.commands.iter().rposition(|it| !reads_to_end(&it.kind)).unwrap_or(0);
+        let scope = if pipeline.commands.len() > 1 { Scope::Subshell } else { place.scope };
         for (index, command) in pipeline.commands.iter().enumerate() {
             let redirects = Vec::from_iter(command.redirects.iter().map(|redirect| match &redirect.target {
                 Target::File(word, _) | Target::Text(word) => self.word(word, place),
                 Target::Channel(_) => STREAM.to_owned(),
             }));
-            // The reader of a pipe can end its writer, as in `tail -f log | head -1`.
-            let is_last = index + 1 == pipeline.commands.len();
-            self.command(&command.kind, &redirects, Place { is_awaited: place.is_awaited && is_last, ..place });
+            let is_awaited = place.is_awaited && index + 1 == pipeline.commands.len();
+            let blocks = place.blocks && index >= first_blocking;
+            self.command(&command.kind, &redirects, Place { is_awaited, blocks, scope, ..place });
         }
     }
 
@@ -265,7 +319,8 @@ impl Reader<'_> {
                 }
                 self.line(&words, redirects, place);
             }
-            CommandKind::Group(list) | CommandKind::Subshell(list) => self.list(list, place),
+            CommandKind::Group(list) => self.list(list, place),
+            CommandKind::Subshell(list) => self.subshell(list, place),
             CommandKind::If { branches, otherwise } => {
                 let lists = branches.iter().flat_map(|(condition, body)| [condition, body]).chain([otherwise]);
                 lists.for_each(|list| self.list(list, branch));
@@ -280,9 +335,8 @@ impl Reader<'_> {
                 let is_constant =
                     matches!(&self.script.commands[start..], [only] if constants.contains(&only.name())) && !is_negated;
                 self.list(body, branch);
-                let breaks = self.script.commands[start..].iter().any(|it| ["break", "exec"].contains(&it.name()));
-                self.script.reaches_endless_command |=
-                    is_constant && !breaks && place.is_awaited && !self.may_have_exited;
+                let breaks = self.script.commands[start..].iter().any(|it| it.name() == "break");
+                self.script.reaches_endless_command |= is_constant && !breaks && place.blocks && !self.may_have_exited;
             }
             CommandKind::For { name, items, body } => {
                 self.script.may_give_up = true;
@@ -295,7 +349,7 @@ impl Reader<'_> {
                 arms.iter().for_each(|(_, body)| self.list(body, branch));
             }
             CommandKind::Arithmetic(_) => self.script.may_give_up = true,
-            CommandKind::Function(_, body) => self.list(body, branch),
+            CommandKind::Function(_, body) => self.list(body, Place { scope: Scope::Function, ..branch }),
         }
     }
 
@@ -327,7 +381,7 @@ impl Reader<'_> {
 
 impl Place {
     const fn in_branch(self) -> Self {
-        Self { is_conditional: true, is_awaited: false, ..self }
+        Self { is_conditional: true, is_awaited: false, blocks: false, ..self }
     }
 }
 
@@ -353,6 +407,11 @@ mod tests {
             "work & sleep inf",
             "bash -c 'while :; do work; done'",
             "/app/follow",
+            "tail -f x | grep y",
+            "a || true && sleep infinity",
+            "sleep infinity & wait",
+            "sleep infinity & wait $!",
+            "f() { return 0; }; (exit 0); tail -f x",
         ] {
             assert!(script(text).is_endless(), "{text}");
         }
@@ -367,6 +426,11 @@ mod tests {
             "while true; do if work; then exit 0; fi; done",
             "work || sleep infinity",
             "tail log-f",
+            "tail -f x | grep -q y | cat",
+            "sleep infinity & work & wait $!",
+            "test -f debug && sleep infinity; work",
+            "if a; then exec work; fi; sleep infinity",
+            "(while true; do a || exit 1; done) || true",
             "if [ -n \"$DEBUG\" ]; then sleep infinity; fi",
             "(work; pkill tail) & tail -f log",
         ] {

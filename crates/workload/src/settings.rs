@@ -51,7 +51,7 @@ pub struct Settings {
 }
 
 /// A reference of the form `$(NAME)`.
-#[derive(PartialEq, Eq)]
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub struct Reference {
     pub name: String,
     /// The name of the variable whose value has the reference, or `an argument`.

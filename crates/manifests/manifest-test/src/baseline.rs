@@ -121,7 +121,9 @@ fn subject(model: &Model, workload: &Workload, repository: &Repository) -> Strin
 fn is_former_line(line: &str, model: &Model, finding: &Finding, repository: &Repository) -> bool {
     let target = &model.target;
     let mut fields = line.split('\t');
-    if target.former_names.is_empty() || fields.next() != Some(finding.rule.id()) {
+    let id = fields.next();
+    let mut names = finding.names().filter(|(rule, _)| id == Some(rule.id())).peekable();
+    if target.former_names.is_empty() || names.peek().is_none() {
         return false;
     }
     let is_former_text = |former: &str, text: &str| {
@@ -146,7 +148,8 @@ fn is_former_line(line: &str, model: &Model, finding: &Finding, repository: &Rep
         }
         None => is_place(&finding.location.file) && is_former_text(object, &finding.object),
     };
-    is_subject && is_former_text(fields.next().unwrap_or_default(), &finding.cause)
+    let former_cause = fields.next().unwrap_or_default();
+    is_subject && names.any(|(_, cause)| is_former_text(former_cause, cause))
 }
 
 /// Returns the format 1 lines that match a finding.
@@ -162,4 +165,28 @@ fn format_1_lines(model: &Model, finding: &Finding) -> Vec<String> {
         .chain(never_works)
         .map(|suffix| format!("{title}: {suffix}"))
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_manifest_model::Context;
+    use squall_referee::evidence::CauseKind;
+
+    use super::*;
+    use crate::check::Check;
+    use crate::fixtures::target;
+    use crate::observation::fixtures::{behavior, losing};
+
+    #[test]
+    fn line_may_have_former_names_of_both_the_target_and_the_rule() {
+        let manifests = include_str!("rules/replicas/cases/stateful-set-rollout.yaml");
+        let mut model = Model::new(target(manifests), &Context::default());
+        model.target.former_names.push("old".to_owned());
+        let findings = crate::rules::find(&model, &[behavior([(Check::Rollout, losing(CauseKind::Gap, 120))])]);
+        let finding = findings.iter().find(|it| it.rule.id() == "replicas").unwrap();
+        for (rule, expected) in [("lost-requests", true), ("budget", false)] {
+            let line = format!("{rule}\told: StatefulSet default/shop\trollout/gap");
+            assert_eq!(is_former_line(&line, &model, finding, &Repository::default()), expected, "{rule}");
+        }
+    }
 }

@@ -47,7 +47,6 @@ impl Cause {
         let is_shown = |text: &String| {
             !text.contains(['@', '?', '=', '{'])
                 && !format!("{subject} {text}").split([' ', ':', '"', ']']).any(is_credential_name)
-                && !["passw", "token"].iter().any(|word| format!("{subject} {text}").to_lowercase().contains(word))
                 && text.len() <= MAX_VALUE_LEN
         };
         let change = match (&before, &after) {

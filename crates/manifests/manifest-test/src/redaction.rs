@@ -11,6 +11,8 @@ use squall_why::{MASK, is_credential_name, mask_credentials};
 
 /// Only values of at least this length are redacted. Shorter values, such as `true` or a port, occur in any text.
 const MIN_VALUE_LEN: usize = 6;
+/// A longer text does not count as a name.
+const MAX_NAME_LEN: usize = 1_024;
 
 /// The secret values of a test in each of their spellings, indexed by their first bytes.
 #[derive(Debug, Clone, Default)]
@@ -43,13 +45,19 @@ impl SecretValues {
         for list in assignments {
             // In `--set`, a comma separates two assignments unless it is escaped.
             let list = list.replace("\\,", "\0");
-            let secret = list.split(',').filter(|assignment| mask_credentials(assignment) != *assignment);
-            strings.secret.extend(secret.filter_map(|it| Some(it.split_once('=')?.1.replace('\0', ","))));
+            let pairs = list.split(',').filter_map(|assignment| assignment.split_once('='));
+            let secret = pairs.filter(|&(name, value)| is_credential_name(name) || mask_credentials(value) != value);
+            strings.secret.extend(secret.map(|(_, value)| value.replace('\0', ",")));
         }
-        let names = Vec::from_iter(strings.names).join("\n");
-        let lines = strings.secret.iter().flat_map(|value| secret_lines(value)).filter(|line| !names.contains(line));
+        // A text is part of a name if a suffix of the name starts with it.
+        let names = strings.names.iter().copied().filter(|name| name.len() <= MAX_NAME_LEN);
+        let mut suffixes = Vec::from_iter(names.flat_map(|name| name.char_indices().map(move |(at, _)| &name[at..])));
+        suffixes.sort_unstable();
+        let is_in_name =
+            |text: &str| suffixes.get(suffixes.partition_point(|it| *it < text)).is_some_and(|it| it.starts_with(text));
+        let parts = strings.secret.iter().flat_map(|value| secret_lines(value)).flat_map(secret_parts);
         let mut values = Self::default();
-        for spelling in lines.flat_map(spellings) {
+        for spelling in parts.filter(|part| part.len() >= MIN_VALUE_LEN && !is_in_name(part)).flat_map(spellings) {
             if let Some(start) = spelling.as_bytes().first_chunk() {
                 values.0.entry(*start).or_default().insert(spelling);
             }
@@ -119,6 +127,19 @@ fn secret_lines(value: &str) -> impl Iterator<Item = &str> {
     value.lines().map(str::trim).filter(move |line| line.len() >= MIN_VALUE_LEN && !(is_file && is_trivial(line)))
 }
 
+/// Returns a secret line and the credentials in it, which may also appear without the rest of the line.
+fn secret_parts(line: &str) -> Vec<&str> {
+    let setting = line.split_once([':', '=', ' ']).filter(|(name, _)| is_credential_name(name.trim_matches('"')));
+    let mut parts = Vec::from_iter(setting.map(|(_, value)| value.trim_start_matches([' ', '='])));
+    let mut rest = line;
+    for kept in mask_credentials(line).split(MASK).filter(|kept| !kept.is_empty()) {
+        let (hidden, after) = rest.split_once(kept).unwrap_or_default();
+        parts.push(hidden);
+        rest = after;
+    }
+    parts.into_iter().chain([rest]).map(|part| part.trim_matches(['"', '\'', ',', ';'])).chain([line]).collect()
+}
+
 /// Returns the ways in which a message, YAML, JSON and HTML write a value.
 fn spellings(value: &str) -> [String; 8] {
     let unquoted = |text: &str| text.strip_prefix('"').and_then(|it| it.strip_suffix('"')).unwrap_or(text).to_owned();
@@ -150,7 +171,9 @@ mod tests {
                 ["+", &format!("{{apiVersion: v1, kind: Secret, metadata: {{name: a}}, {fields}}}")],
             ])
         };
-        let old = with_secret(r#"data: {password: aHVudGVyMg==}, stringData: {name: 'pike"<é>'}"#);
+        let old = with_secret(
+            r#"data: {password: aHVudGVyMg==}, stringData: {name: 'pike"<é>', f: "pwd_a: herring\ndb://u:sardine@h"}"#,
+        );
         let new = with_secret(
             r#"stringData: {a: swordfish, b: "line one\nswordfish2\nport: 8080", user: postgres, tls: 'true'}"#,
         );
@@ -161,6 +184,7 @@ mod tests {
             ("aHVudGVyMg== swordfish2 c3dvcmRmaXNo, line one", "*** *** ***, ***"),
             (r#""pike\"<é>" pike&quot;&lt;é&gt;"#, r#""***" ***"#),
             ("swordfi… swordfight", "***… swordfight"),
+            ("login herring sardine", "login *** ***"),
             ("nightly sea,bass mackerel", "nightly *** ***"),
             ("port: 8080\nurl: redis://:unknown@cache\n", "port: 8080\nurl: redis://:***@cache\n"),
         ] {

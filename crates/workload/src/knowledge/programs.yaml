@@ -1,19 +1,19 @@
 # Words in settings and commands. `programs.rs` says what each list means.
 
 oneShotOptions:
-  source: general knowledge of nginx, Envoy, Fluent Bit, Filebeat and Telegraf
+  source: help texts of nginx, Envoy and Fluent Bit; docs/COMMANDS_AND_FLAGS.md of Telegraf; the book Logs and Telemetry
   items: [dry-run, exit_on_eof, once, t, test, validate]
 backgroundCommands:
   source: options of Redis, MongoDB and PostgreSQL
   items: [daemonize, fork, pg_ctl]
 entryPoints:
-  source: general knowledge of the projects' images
-  items: [curl, dockerize, k8s-wait-for, kubectl, wait-for, wait-for-it, wait4x]
+  source: entry points in curl/curl-container, jwilder/dockerize, groundnuty/k8s-wait-for, rancher/kubectl and Wait4X
+  items: [curl, dockerize, k8s-wait-for, kubectl, wait4x]
 privateRegistries:
-  source: general knowledge of the services
-  items: [.azurecr.io, .dkr.ecr., -docker.pkg.dev, .jfrog.io, .ocir.io, harbor., registry.redhat.io]
+  source: matchImages of the kubelet credential providers in cloud-provider-aws and openshift/machine-config-operator
+  items: [.azurecr.io, .dkr.ecr.]
 publicNameServers:
-  source: general knowledge of Cloudflare, Google, Quad9 and OpenDNS
+  source: docs/guides/dns/upstream-dns-providers.md in pi-hole/docs
   items: [1.0.0.1, 1.1.1.1, 8.8.4.4, 8.8.8.8, 9.9.9.9, 149.112.112.112, 208.67.220.220, 208.67.222.222]
 waitingCommands:
   source: naming convention
@@ -54,7 +54,7 @@ otherFiles:
   source: file name extensions of code, documents and keys
   items: [.crt, .css, .html, .js, .key, .lua, .md, .pem, .py, .rb, .sh, .sql, .tmpl, .txt]
 defaultCapabilities:
-  source: general knowledge of containerd
+  source: the function defaultUnixCaps of containerd
   items: [AUDIT_WRITE, CHOWN, DAC_OVERRIDE, FOWNER, FSETID, KILL, MKNOD, NET_BIND_SERVICE, NET_RAW, SETFCAP, SETGID,
     SETPCAP, SETUID, SYS_CHROOT]
 directives:

@@ -1,5 +1,6 @@
 //! Signs in the variables, arguments and mounted files of a container.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use squall_objects::ObjectId;
@@ -9,7 +10,7 @@ use crate::fact::Premise;
 use crate::knowledge::PROGRAMS;
 use crate::program::calls::addresses;
 use crate::release::View;
-use crate::settings::{Origin, Reference, Setting, file_sources};
+use crate::settings::{Origin, Reference, Setting, Settings, file_sources};
 
 /// Finds a `$(NAME)` that reaches the program as text. The sign is presumed to be fatal if the old version has a value
 /// in its place.
@@ -17,9 +18,11 @@ pub fn unexpanded_variable(new: View<'_>, old: Option<View<'_>>) -> Option<Sign>
     let (settings, before) = (new.settings(), old.map(View::settings));
     let has_new_source =
         settings.unknown_sources.iter().any(|id| before.is_none_or(|it| !it.unknown_sources.contains(id)));
-    let references = settings.unexpanded.iter().filter(|it| !has_new_source && !is_service_variable(&it.name, new));
+    let existing: BTreeSet<&Reference> = before.into_iter().flat_map(|it| &it.unexpanded).collect();
+    let links: BTreeSet<String> = linked_services(new).map(|(_, variable)| variable).collect();
+    let references = settings.unexpanded.iter().filter(|it| !has_new_source && !is_service_variable(&it.name, &links));
     let signs = references.filter_map(|reference @ Reference { name, user }| {
-        let before = before.filter(|it| !it.unexpanded.contains(reference));
+        let before = before.filter(|_| !existing.contains(&reference));
         let was_defined = before.is_some_and(|it| it.variable(name).is_some());
         let was_address =
             before.is_some_and(|it| it.variable(user).is_some_and(|value| !addresses(value, it).is_empty()));
@@ -49,8 +52,11 @@ pub fn unexpanded_variable(new: View<'_>, old: Option<View<'_>>) -> Option<Sign>
 }
 
 /// Whether a kubelet may set a variable for a Service, as it sets `DB_SERVICE_HOST` and `DB_PORT_5432_TCP` for `db`.
-fn is_service_variable(name: &str, view: View<'_>) -> bool {
-    name.contains("_SERVICE_") || linked_services(view).any(|(_, variable)| name.starts_with(&variable))
+/// The Service may be outside the manifests, but an ordinary name such as `DB_PORT` must be in `links`.
+fn is_service_variable(name: &str, links: &BTreeSet<String>) -> bool {
+    let words = Vec::from_iter(name.split('_'));
+    let is_of_port = words.windows(3).any(|it| matches!(it, ["PORT", _, "TCP" | "UDP" | "SCTP"]));
+    is_of_port || name.contains("_SERVICE_") || name == "KUBERNETES_PORT" || links.contains(name)
 }
 
 /// Returns the name of each Service for which a kubelet sets variables, and the name of its variable `NAME_PORT`.
@@ -89,20 +95,7 @@ pub fn service_link(view: View<'_>, _: Option<View<'_>>) -> Option<Sign> {
 /// Finds a heap, set by `-Xmx` of Java or `--max-old-space-size` of Node.js, that does not fit the memory limit.
 pub fn large_heap(view: View<'_>, _: Option<View<'_>>) -> Option<Sign> {
     let limit = view.memory_limit_mib()?;
-    let mebibytes = |option: &str| {
-        if let Some((_, size)) = option.replace('_', "-").split_once("max-old-space-size=") {
-            return size.parse::<u64>().ok();
-        }
-        let size = option.split_once("-Xmx")?.1.to_ascii_lowercase();
-        match size.strip_suffix('g') {
-            Some(gibibytes) => gibibytes.parse::<u64>().ok()?.checked_mul(1_024),
-            None => size.strip_suffix('m')?.parse().ok(),
-        }
-    };
-    let public = view.settings().all.iter().filter(|it| !it.is_secret() && it.origin <= Origin::Variable);
-    let mut heaps =
-        public.filter_map(|it| Some((it, format!("{}={}", it.name, it.value).split(' ').rev().find_map(mebibytes)?)));
-    let (setting, heap) = heaps.find(|(_, heap)| *heap >= limit)?;
+    let (setting, heap) = heap_size(view.settings()).filter(|(_, heap)| *heap >= limit)?;
     Concern {
         key: "heap",
         field: "",
@@ -115,6 +108,25 @@ pub fn large_heap(view: View<'_>, _: Option<View<'_>>) -> Option<Sign> {
         hint: "Keep the heap at three quarters of the limit or less.",
     }
     .about(view)
+}
+
+/// Returns the setting that decides the size of the heap, and that size in MiB.
+fn heap_size(settings: &Settings) -> Option<(&Setting, u64)> {
+    let mebibytes = |option: &str| {
+        if let Some((_, size)) = option.replace('_', "-").split_once("max-old-space-size=") {
+            return size.parse::<u64>().ok();
+        }
+        let size = option.split_once("-Xmx")?.1.to_ascii_lowercase();
+        match size.strip_suffix('g') {
+            Some(gibibytes) => gibibytes.parse::<u64>().ok()?.checked_mul(1_024),
+            None => size.strip_suffix('m')?.parse().ok(),
+        }
+    };
+    let public = settings.all.iter().filter(|it| !it.is_secret() && it.origin <= Origin::Variable);
+    let heaps =
+        public.filter_map(|it| Some((it, format!("{}={}", it.name, it.value).split(' ').rev().find_map(mebibytes)?)));
+    // The last option wins. Java reads `JAVA_TOOL_OPTIONS` first, and `_JAVA_OPTIONS` after its arguments.
+    heaps.max_by_key(|(it, _)| (it.name == "_JAVA_OPTIONS", it.name != "JAVA_TOOL_OPTIONS"))
 }
 
 /// Finds a `subPath` that a ConfigMap or Secret volume does not contain. A kubelet then mounts an empty directory.
@@ -161,4 +173,31 @@ pub fn template_error(view: View<'_>, _: Option<View<'_>>) -> Option<Sign> {
         hint: "Set the value that the template lacks, or convert it to the type that the template prints.",
     }
     .about(view)
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_api::core::v1::PodSpec;
+
+    use super::*;
+    use crate::settings::Objects;
+    use crate::site::Site;
+
+    #[test]
+    fn service_outside_the_manifests_may_set_variables() {
+        for (name, expected) in [("KUBERNETES_PORT", true), ("DB_PORT_5432_TCP_ADDR", true), ("DB_PORT", false)] {
+            assert_eq!(is_service_variable(name, &BTreeSet::new()), expected, "{name}");
+        }
+    }
+
+    #[test]
+    fn last_heap_option_wins() {
+        let site = Site::new(&ObjectId::built_in("Pod", "default", "a"), "");
+        for (name, expected) in [("JAVA_TOOL_OPTIONS", 256), ("JAVA_OPTS", 256), ("_JAVA_OPTIONS", 2_048)] {
+            let text = format!("{{name: a, args: [-Xmx4g, -Xmx256m], env: [{{name: {name}, value: -Xmx2g}}]}}");
+            let pod: PodSpec = squall_api::manifest::typed(&format!("containers: [{text}]")).unwrap();
+            let settings = Settings::read(&pod.containers[0], &pod, &site, &Objects::new());
+            assert_eq!(heap_size(&settings).unwrap().1, expected, "{name}");
+        }
+    }
 }
