@@ -10,6 +10,7 @@ use squall_manifest_files::target::{OtherVersion, Target};
 use super::availability::Availability;
 use super::cluster::placement;
 use super::cluster::shape::ClusterShape;
+use super::configuration::Configurations;
 use super::context::Context;
 use super::edge::Edge;
 use super::image_inspection::ImageSet;
@@ -17,8 +18,8 @@ use super::links::{self, Budget, Service};
 use super::manifests::Manifests;
 use super::pod_security::{self, NamespacePolicy};
 use super::profile::app::App;
-use super::profile::container_analysis::Analyzer;
-use super::profile::{apps, old_version};
+use super::profile::clues::Clues;
+use super::profile::{apps, container_analysis, old_version};
 use super::reading::{custom_validation, validation};
 use super::route_references::{self, DanglingBackend};
 use super::workload::Workload;
@@ -96,14 +97,14 @@ impl Model {
         let mut cluster = context.cluster.clone();
         let placed = placement::place(&mut manifests, &mut cluster, specs);
         let links = links::connect(&manifests, placed);
-        let references = route_references::references(&manifests, &links);
-        let apps = apps::infer(&manifests, &links, &references);
-        let edges = edge_choice::choose(&manifests, &links.services, &apps, &references, &context.edge);
+        let routes = route_references::routes(&manifests, &links);
+        let apps = apps::infer(&manifests, &links, &routes);
+        let edges = edge_choice::choose(&manifests, &links.services, &apps, &routes, &context.edge);
         Self {
             workloads: analyze(&manifests, &links.services, context.kubernetes_minor, apps, edges),
             availability: context.availability.clone(),
             pod_security: pod_security::policies(&manifests, &links.workloads, context),
-            dangling_backends: route_references::dangling(&manifests, &links, &references),
+            dangling_backends: routes.dangling,
             services: links.services,
             budgets: links.budgets,
             quota_namespaces: manifests.objects_of("ResourceQuota").map(|quota| quota.namespace.clone()).collect(),
@@ -127,7 +128,7 @@ impl Model {
         let mut changed = BTreeSet::new();
         for (index, workload) in self.workloads.iter().enumerate() {
             if workload.profile.lenient_guesses().next().is_some() && !self.is_unaffected(workload) {
-                let key = format!("{}/{}", workload.object.namespace, workload.object.name);
+                let key = workload.qualified_name();
                 context.facts.insert(key, workload.profile.strict_facts().or(workload.facts.clone()));
                 changed.insert(index);
             }
@@ -183,8 +184,11 @@ fn analyze(
     apps: Vec<App>,
     edges: Vec<Option<Edge>>,
 ) -> Vec<Workload> {
-    let mut analyzer = Analyzer::new(manifests, services, kubernetes_minor);
-    let analyses: Vec<_> = apps.iter().map(|app| analyzer.analyze(app)).collect();
-    let parts = apps.into_iter().zip(edges).zip(analyses);
-    parts.map(|((app, edge), (chain, containers))| Workload::new(app, edge, chain, containers)).collect()
+    let mut configurations = Configurations::new(manifests, Clues::merge);
+    let workload = |(app, edge): (App, Option<Edge>)| {
+        let mesh = container_analysis::injected_proxy(manifests, &app, kubernetes_minor);
+        let (chain, containers) = container_analysis::chain(&app, mesh, services, &mut configurations);
+        Workload::new(app, edge, chain, containers)
+    };
+    apps.into_iter().zip(edges).map(workload).collect()
 }

@@ -20,7 +20,7 @@ use super::profile::state;
 use super::profile::traffic::Entry;
 use super::reading::edge::EdgeObjects;
 use super::rollout::Rollout;
-use super::route_references::{FaultKind, Reference, RouteFault};
+use super::route_references::{FaultKind, Reference, RouteFault, Routes};
 
 /// The namespace label that makes the AWS Load Balancer Controller add readiness gates to new pods.
 pub const GATE_LABEL: &str = "elbv2.k8s.aws/pod-readiness-gate-inject";
@@ -32,16 +32,12 @@ pub fn choose(
     manifests: &Manifests,
     services: &[Service],
     apps: &[App],
-    references: &[Reference],
+    routes: &Routes,
     project: &Settings,
 ) -> Vec<Option<Edge>> {
-    let mut by_service: BTreeMap<usize, Vec<Reference>> = BTreeMap::new();
-    for reference in references {
-        by_service.entry(reference.service).or_default().push(reference.clone());
-    }
     let objects = EdgeObjects::new(manifests);
     let policies = Policies::new(manifests, apps);
-    let finder = Finder { manifests, services, project, references: by_service, objects, policies };
+    let finder = Finder { manifests, services, project, routes, objects, policies };
     apps.iter().map(|app| finder.edge(app)).collect()
 }
 
@@ -50,8 +46,7 @@ struct Finder<'a> {
     manifests: &'a Manifests,
     services: &'a [Service],
     project: &'a Settings,
-    /// The backends of all routes, by the index of their Service.
-    references: BTreeMap<usize, Vec<Reference>>,
+    routes: &'a Routes,
     objects: EdgeObjects<'a>,
     policies: Policies<'a>,
 }
@@ -145,7 +140,7 @@ impl Finder<'_> {
 
     /// Returns one candidate for each route to an entry, and one for the load balancer of the entry's Service.
     fn candidates(&self, workload: &App, entry: &Entry) -> Vec<Candidate<'_>> {
-        let references = self.references.get(&entry.service).into_iter().flatten();
+        let references = self.routes.backends(entry.service);
         let mut seen = BTreeSet::new();
         let routes = references
             .filter(|reference| reference.port_index.is_none_or(|index| index == entry.port_index))
@@ -160,10 +155,7 @@ impl Finder<'_> {
         // HTTP proxy does not apply to a data store either.
         let takes_project_edge = || {
             entry.is_exposed
-                && !self
-                    .manifests
-                    .apiserver_callees()
-                    .any(|callee| callee == [&service.object.namespace, &service.object.name])
+                && !self.manifests.is_called_by_apiserver(&service.object)
                 && !(state::is_data_store(workload).value && self.project.resolve().layer == Layer::Http)
         };
         let is_stated = workload.facts.edge != Settings::default() || takes_project_edge();
@@ -177,7 +169,7 @@ impl Finder<'_> {
         }
         // Mistakes in routes are reported as part of an edge. If no route leads to the entry, add an edge that gets no
         // requests and only holds the mistakes in the workload's other routes.
-        let mut others = workload.services.iter().filter_map(|index| self.references.get(index)).flatten();
+        let mut others = workload.services.iter().flat_map(|index| self.routes.backends(*index));
         if candidates.is_empty() && others.any(|reference| self.fault_kind(workload, reference).is_some()) {
             let basis = "no route leads to its entry".to_owned();
             candidates.push(Candidate {
@@ -221,7 +213,7 @@ impl Finder<'_> {
 
     /// Returns the mistakes in the routes to a workload's Services. This includes a misspelled Service name.
     fn faults(&self, workload: &App) -> Vec<RouteFault> {
-        let references = workload.services.iter().filter_map(|index| self.references.get(index)).flatten();
+        let references = workload.services.iter().flat_map(|index| self.routes.backends(*index));
         let mut seen = BTreeSet::new();
         let fault = |reference: &Reference| {
             let kind = self.fault_kind(workload, reference)?;
@@ -279,7 +271,7 @@ impl Finder<'_> {
         let answers_in = workload.facts.answers_in.unwrap_or_default();
         let needed = answers_in.max(workload.facts.traffic.longest_request.unwrap_or_default());
         let timeout = edge.profile.request_timeout.filter(|timeout| *timeout < needed)?;
-        let references = || self.references.get(&entry.service).into_iter().flatten();
+        let references = || self.routes.backends(entry.service);
         let allows_it = |reference: &Reference| {
             let own = self.candidate(workload, entry.service, Some(reference));
             own.and_then(|own| own.settings.resolve().request_timeout).is_none_or(|limit| limit >= needed)

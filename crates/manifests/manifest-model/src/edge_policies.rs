@@ -117,18 +117,7 @@ impl<'a> Policies<'a> {
     }
 
     fn view(&self, workload: &App) -> PodView {
-        PodView {
-            namespace: workload.object.namespace.clone(),
-            namespace_labels: self.namespace_labels(&workload.object.namespace).unwrap_or_default(),
-            labels: workload.template.metadata.labels.clone(),
-            address: None,
-            named_ports: PodView::named_ports_of(workload.pod()),
-        }
-    }
-
-    /// Returns the labels of a namespace; `None` if the manifests do not define it.
-    fn namespace_labels(&self, name: &str) -> Option<Labels> {
-        Some(self.manifests.namespace(name)?.content.metadata.labels.clone())
+        self.manifests.pod_view(&workload.object.namespace, &workload.template)
     }
 
     /// Returns the pods that could be the ingress controller. An unknown namespace or label is assumed to match
@@ -137,9 +126,9 @@ impl<'a> Policies<'a> {
         let peers = peers.iter().map(|(_, peer)| *peer);
         if let Some(namespace) = &edge.settings.namespace {
             let known = edge.settings.labels.clone().unwrap_or_default();
-            let defined = self.namespace_labels(namespace);
+            let defined = self.manifests.namespace(namespace).map(|object| &object.content.metadata.labels);
             let place = |peer: &PolicyPeer| {
-                let mut namespace_labels = defined.clone().unwrap_or_else(|| wanted(peer.namespace_selector.as_ref()));
+                let mut namespace_labels = defined.cloned().unwrap_or_else(|| wanted(peer.namespace_selector.as_ref()));
                 namespace_labels.remove(NAMESPACE_NAME_LABEL);
                 let labels = wanted(peer.pod_selector.as_ref()).into_iter().chain(known.clone()).collect();
                 Peer::Pod(PodView { namespace: namespace.clone(), namespace_labels, labels, ..PodView::default() })

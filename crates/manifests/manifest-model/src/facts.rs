@@ -10,7 +10,6 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::Value;
 use squall_api::manifest;
 
-pub use squall_api::names::image::PROCESS_PREFIX as PROCESS_IMAGE;
 use squall_api::names::image::process_path_and_tag;
 pub use squall_workload::behavior::{ContainerRole, ReadyWhen, Shutdown};
 

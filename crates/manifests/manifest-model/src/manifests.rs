@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use squall_api::core::v1::PodTemplateSpec;
 use squall_manifest_files::target::{Document, Location, Skipped, Target};
+use squall_network_policy::PodView;
 use squall_workload::content::details::{Content, Details};
 use squall_workload::content::webhooks::Webhook;
 use squall_workload::object::Object;
@@ -108,6 +110,24 @@ impl Manifests {
             Some([&*service.namespace, &service.name])
         });
         self.webhooks().map(|(.., webhook)| webhook.service.each_ref().map(String::as_str)).chain(apis)
+    }
+
+    /// Whether the apiserver sends requests to `service`, for an admission webhook or an aggregated API.
+    #[must_use]
+    pub fn is_called_by_apiserver(&self, service: &Object) -> bool {
+        self.apiserver_callees().any(|callee| callee == [&service.namespace, &service.name])
+    }
+
+    /// Describes the pods of a template as a NetworkPolicy sees them.
+    pub fn pod_view(&self, namespace: &str, template: &PodTemplateSpec) -> PodView {
+        let namespace_labels = self.namespace(namespace).map(|object| object.content.metadata.labels.clone());
+        PodView {
+            namespace: namespace.to_owned(),
+            namespace_labels: namespace_labels.unwrap_or_default(),
+            labels: template.metadata.labels.clone(),
+            address: None,
+            named_ports: PodView::named_ports_of(&template.spec),
+        }
     }
 
     /// Returns a Namespace, if the target defines it.

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use squall_api::core::v1::{PodTemplateSpec, Probe, ServicePort};
+use squall_api::core::v1::{Probe, ServicePort};
 use squall_api::labels::{Labels, Selector};
 use squall_lab::scenario::WorkloadKind;
 use squall_manifest_files::target::Document;
-use squall_network_policy::PodView;
 use squall_workload::object::Object;
 
 use super::assembly::{Model, Upgrade};
@@ -34,18 +33,6 @@ impl Model {
     pub fn objects_and_stand_ins(&self) -> impl Iterator<Item = &Object> {
         let custom = self.workloads.iter().filter(|workload| workload.custom.is_some());
         self.objects.iter().chain(custom.map(|workload| &workload.object))
-    }
-
-    /// Describes the pods of a template as a NetworkPolicy sees them.
-    pub fn pod_view(&self, namespace: &str, template: &PodTemplateSpec) -> PodView {
-        let namespace_labels = self.namespace(namespace).map(|object| object.content.metadata.labels.clone());
-        PodView {
-            namespace: namespace.to_owned(),
-            namespace_labels: namespace_labels.unwrap_or_default(),
-            labels: template.metadata.labels.clone(),
-            address: None,
-            named_ports: PodView::named_ports_of(&template.spec),
-        }
     }
 
     /// Returns the documents of custom kinds, except for tested workloads and their autoscalers.
@@ -89,7 +76,7 @@ impl Model {
         let index = workload.entry.as_ref()?.service;
         let service = Some(&self.services[index]).filter(|service| service.spec.publish_not_ready_addresses)?;
         let is_clustered = workload.is_back_end || workload.kind == WorkloadKind::StatefulSet;
-        Some(if service.is_headless() || is_clustered || self.is_called_by_apiserver(service) {
+        Some(if service.is_headless() || is_clustered || self.is_called_by_apiserver(&service.object) {
             UnreadyAddresses::Deliberate
         } else if workload.settings.services.contains(&index) {
             UnreadyAddresses::Mentioned
@@ -121,12 +108,6 @@ impl Model {
     #[must_use]
     pub fn namespace_of(&self, workload: &Workload) -> Option<&Object> {
         self.namespace(&workload.object.namespace)
-    }
-
-    /// Whether the apiserver sends requests to `service`, for an admission webhook or an aggregated API.
-    #[must_use]
-    pub fn is_called_by_apiserver(&self, service: &Service) -> bool {
-        self.apiserver_callees().any(|callee| callee == [&service.object.namespace, &service.object.name])
     }
 
     /// Whether `service` selects `workload` by mistake: another workload serves `port`, and `workload` evidently does

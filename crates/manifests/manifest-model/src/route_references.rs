@@ -24,6 +24,18 @@ const MAX_UNKNOWN_NAMES: usize = 100;
 /// letter on purpose, as `api` and `app` do.
 const MIN_TYPO_WORD_LEN: usize = 4;
 
+/// How traffic from outside reaches the Services.
+#[derive(Debug, Default)]
+pub struct Routes {
+    /// The backends of Ingresses, HTTPRoutes and GRPCRoutes, by the index of their Service.
+    references: BTreeMap<usize, Vec<Reference>>,
+    /// The dangling backends, one for each Service name.
+    pub dangling: Vec<DanglingBackend>,
+    /// The Services that may get requests from the apiserver or through vendor-specific routes. Each entry is a
+    /// namespace and a name.
+    pub mentioned: BTreeSet<[String; 2]>,
+}
+
 /// A route backend that refers to a Service of the target. The backend may have a mistake, such as a misspelled name.
 #[derive(Debug, Clone)]
 pub struct Reference {
@@ -133,10 +145,16 @@ impl Reference {
     }
 }
 
-/// Returns the backends that refer to Services of the target, in document order. Also includes the backends that were
-/// evidently meant to refer to such a Service.
+impl Routes {
+    /// Returns the backends that refer to a Service, or were evidently meant to, in document order.
+    pub fn backends(&self, service: usize) -> std::slice::Iter<'_, Reference> {
+        self.references.get(&service).map_or(&[][..], Vec::as_slice).iter()
+    }
+}
+
+/// Resolves the backends of all routes.
 #[must_use]
-pub fn references(manifests: &Manifests, links: &Links) -> Vec<Reference> {
+pub fn routes(manifests: &Manifests, links: &Links) -> Routes {
     let services: BTreeMap<[&str; 2], usize> = (links.services.iter().enumerate())
         .map(|(index, service)| ([&*service.object.namespace, &service.object.name], index))
         .collect();
@@ -145,7 +163,7 @@ pub fn references(manifests: &Manifests, links: &Links) -> Vec<Reference> {
         rules.iter().flat_map(|(document, rule)| rule.backends.iter().map(move |one| (*document, rule, one)));
     let routed: BTreeSet<usize> = backends.clone().filter_map(|(.., one)| services.get(&key(one)).copied()).collect();
     // Unlike `services`, `defined` includes invalid Services and Services without a selector.
-    let defined: BTreeSet<[&str; 2]> =
+    let mut defined: BTreeSet<[&str; 2]> =
         (manifests.target.documents.iter().filter(|document| document.kind() == "Service"))
             .map(|document| [document.namespace_or(&manifests.target.namespace), document.name()])
             .collect();
@@ -175,39 +193,36 @@ pub fn references(manifests: &Manifests, links: &Links) -> Vec<Reference> {
             Reference { document, rule: Rc::clone(rule), backend: backend.clone(), service: index, port_index, fault };
         (backend.weight > 0 || reference.fault.is_none()).then_some(reference)
     };
-    backends.filter_map(resolve).collect()
-}
-
-/// Returns the dangling backends, one for each Service name.
-#[must_use]
-pub fn dangling(manifests: &Manifests, links: &Links, references: &[Reference]) -> Vec<DanglingBackend> {
-    let services = manifests.target.documents.iter().filter(|document| document.kind() == "Service");
-    let mut known: BTreeSet<[String; 2]> = services
-        .map(|document| [document.namespace_or(&manifests.target.namespace), document.name()].map(str::to_owned))
-        .collect();
-    known.extend(references.iter().map(|reference| key(&reference.backend).map(str::to_owned)));
-    let routed: BTreeSet<usize> = references.iter().map(|reference| reference.service).collect();
-    let extends =
-        |long: &str, short: &str| long.ends_with(&format!("-{short}")) || long.starts_with(&format!("{short}-"));
-    let similar = |backend: &Backend| {
-        links.services.iter().enumerate().position(|(index, service)| {
-            let (name, written) = (&service.object.name, &backend.service);
-            service.object.namespace == backend.namespace
-                && !routed.contains(&index)
-                && (extends(name, written) || extends(written, name))
-        })
-    };
-    // With the AWS Load Balancer Controller, this port name marks a backend as an action instead of a Service.
-    let is_action = |backend: &Backend| matches!(&backend.port, BackendPort::Name(name) if name == "use-annotation");
-    let mut dangling = Vec::new();
-    for (document, rule) in rules(manifests) {
-        for backend in rule.backends.iter().filter(|backend| backend.weight > 0 && !is_action(backend)) {
-            if dangling.len() < MAX_UNKNOWN_NAMES && known.insert(key(backend).map(str::to_owned)) {
-                dangling.push(DanglingBackend { document, backend: backend.clone(), similar: similar(backend) });
-            }
+    let mut routes = Routes::default();
+    for (document, rule, backend) in backends.clone() {
+        let Some(reference) = resolve((document, rule, backend)) else { continue };
+        defined.insert(key(backend));
+        routes.references.entry(reference.service).or_default().push(reference);
+    }
+    for (document, _, backend) in backends {
+        // With the AWS Load Balancer Controller, this port name marks a backend as an action instead of a Service.
+        let is_action = matches!(&backend.port, BackendPort::Name(name) if name == "use-annotation");
+        if backend.weight > 0 && !is_action && routes.dangling.len() < MAX_UNKNOWN_NAMES && defined.insert(key(backend))
+        {
+            let similar = service_with_affix(links, backend, &routes);
+            routes.dangling.push(DanglingBackend { document, backend: backend.clone(), similar });
         }
     }
-    dangling
+    routes.mentioned.extend(manifests.apiserver_callees().map(|callee| callee.map(str::to_owned)));
+    routes.mentioned.extend(manifests.accepted().flat_map(|index| manifests.content(index).mentioned_services.clone()));
+    routes
+}
+
+/// Finds the Service for [`DanglingBackend::similar`].
+fn service_with_affix(links: &Links, backend: &Backend, routes: &Routes) -> Option<usize> {
+    let extends =
+        |long: &str, short: &str| long.ends_with(&format!("-{short}")) || long.starts_with(&format!("{short}-"));
+    links.services.iter().enumerate().position(|(index, service)| {
+        let (name, written) = (&service.object.name, &backend.service);
+        service.object.namespace == backend.namespace
+            && !routes.references.contains_key(&index)
+            && (extends(name, written) || extends(written, name))
+    })
 }
 
 /// Strips a kind suffix, such as `-svc`, from the name of a Service or a workload.

@@ -11,13 +11,11 @@ use super::settings;
 use super::traffic::{self, Entry};
 use crate::links::{LinkedWorkload, Links, Service};
 use crate::manifests::Manifests;
-use crate::route_references::Reference;
-use crate::routes::routes;
+use crate::route_references::Routes;
 use crate::spec::{Strategy, WorkloadSpec};
 
 /// Returns an [`App`] for each workload, based only on the manifests. No real image has been inspected yet.
-pub fn infer(manifests: &Manifests, links: &Links, references: &[Reference]) -> Vec<App> {
-    let routes = routes(manifests, references);
+pub fn infer(manifests: &Manifests, links: &Links, routes: &Routes) -> Vec<App> {
     let settings = settings::read(manifests, links);
     let dependencies = settings::dependencies(links, &settings);
     let needed: BTreeSet<usize> = dependencies.iter().flatten().copied().collect();
@@ -30,7 +28,7 @@ pub fn infer(manifests: &Manifests, links: &Links, references: &[Reference]) -> 
     let app = |(index, (settings, dependencies))| {
         let workload: &LinkedWorkload = &links.workloads[index];
         let is_needed = needed.contains(&index);
-        let candidate = traffic::entry(&links.services, workload, &intrusions[index], &routes);
+        let candidate = traffic::entry(&links.services, workload, &intrusions[index], routes);
         let has_entry = match (workload.facts.users, &candidate) {
             (Some(false), _) => Fact::stated(false, "users"),
             (_, Err(objection)) => objection.clone(),

@@ -1,10 +1,9 @@
 //! Finds the path of a request through each workload's containers (the [`Chain`]), and the facts about each container.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 
 use squall_api::core::v1::{Container, LifecycleHandler};
 use squall_api::kinds::pod_spec::is_sidecar;
-use squall_api::metav1::v1::ObjectMeta;
 use squall_workload::fact::{Evidence, Fact, Setting};
 use squall_workload::hooks::{MissingProgram, PreStop, base_name, malformed_sleep, standard_program};
 use squall_workload::knowledge::{COMMANDS, ProxyKind, proxies};
@@ -25,41 +24,14 @@ use crate::links::Service;
 use crate::manifests::Manifests;
 use crate::mesh::{self, Mesh};
 
-/// Analyzes the containers of the workloads in one set of manifests.
-pub struct Analyzer<'a> {
-    services: &'a [Service],
-    configurations: Configurations<'a, Clues>,
-    /// The metadata of each Namespace.
-    namespaces: HashMap<&'a str, &'a ObjectMeta>,
-    /// The namespaces with a LimitRange or a ResourceQuota.
-    limited: BTreeSet<&'a str>,
-    kubernetes_minor: Option<u32>,
-}
-
-impl<'a> Analyzer<'a> {
-    pub fn new(manifests: &'a Manifests, services: &'a [Service], kubernetes_minor: Option<u32>) -> Self {
-        let namespaces =
-            manifests.objects_of("Namespace").map(|object| (object.name.as_str(), &object.content.metadata));
-        let limits = manifests.objects_of("LimitRange").chain(manifests.objects_of("ResourceQuota"));
-        Self {
-            services,
-            configurations: Configurations::new(manifests, Clues::merge),
-            namespaces: namespaces.collect(),
-            limited: limits.map(|limit| limit.namespace.as_str()).collect(),
-            kubernetes_minor,
-        }
-    }
-
-    /// Returns the chain of an app, and the facts about each container in the chain.
-    pub fn analyze(&mut self, app: &'a App) -> (Chain, Vec<ContainerProfile>) {
-        let namespace = app.object.namespace.as_str();
-        let metadata = self.namespaces.get(namespace).copied();
-        // The CPU and memory of an injected mesh proxy are unknown, and invented values could violate a ResourceQuota
-        // or a LimitRange. So the proxy is not simulated in a namespace that has either.
-        let is_simulated = can_forward(app) && !self.limited.contains(namespace);
-        let mesh = mesh::find(app, metadata, self.kubernetes_minor).map(|mesh| Mesh { is_simulated, ..mesh });
-        chain(app, mesh, self.services, &mut self.configurations)
-    }
+/// Returns the proxy that a service mesh injects into the pods of an app.
+pub fn injected_proxy(manifests: &Manifests, app: &App, kubernetes_minor: Option<u32>) -> Option<Mesh> {
+    let metadata = manifests.namespace(&app.object.namespace).map(|object| &object.content.metadata);
+    let mesh = mesh::find(app, metadata, kubernetes_minor)?;
+    // The CPU and memory of an injected mesh proxy are unknown, and invented values could violate a ResourceQuota or a
+    // LimitRange. So the proxy is not simulated in a namespace that has either.
+    let mut limits = manifests.objects_of("LimitRange").chain(manifests.objects_of("ResourceQuota"));
+    Some(Mesh { is_simulated: can_forward(app) && limits.all(|it| it.namespace != app.object.namespace), ..mesh })
 }
 
 /// Whether the simulation forwards requests between the pod's containers.
@@ -76,7 +48,8 @@ fn can_forward(workload: &App) -> bool {
         && !workload.runs_images
 }
 
-fn chain(
+/// Returns the chain of an app, and the facts about each container in the chain.
+pub fn chain(
     workload: &App,
     mesh: Option<Mesh>,
     services: &[Service],
@@ -208,11 +181,11 @@ fn member(workload: &App, candidate: &Candidate<'_>, position: Position, hop: &H
     // The measurement runs the program as PID 1, and PID 1 ignores any signal without a handler. With
     // `shareProcessNamespace`, the program is not PID 1 in the user's cluster, so trust the measurement only if the
     // program exited.
-    let shutdown =
-        match image.zip(measured).filter(|(_, measured)| is_left_to_signal && (is_first_process || measured.exits)) {
-            Some((image, measured)) => measured.shutdown(&image.stop_signal, expected),
-            None => expected,
-        };
+    let trusted = measured.filter(|measured| is_left_to_signal && (is_first_process || measured.exits));
+    let shutdown = match image.zip(trusted) {
+        Some((image, measured)) => measured.shutdown(&image.stop_signal, expected),
+        None => expected,
+    };
     let is_stated = stated.is_some() && measured.is_none();
     let entry_port = workload.entry.as_ref().and_then(|entry| entry.container_port);
     Member {
@@ -228,12 +201,10 @@ fn member(workload: &App, candidate: &Candidate<'_>, position: Position, hop: &H
             && !is_real
             && !is_stated
             && known_shutdown::is_behind_shell(container, image),
-        outlasts_grace: measured.filter(|one| is_left_to_signal && (is_first_process || one.exits)).is_some_and(
-            |one| {
-                let stop = one.runs_for.saturating_add(PreStop::of(container).sleeps());
-                !one.runs_for.is_zero() && stop.as_secs() >= workload.grace_seconds().unsigned_abs()
-            },
-        ),
+        outlasts_grace: trusted.is_some_and(|one| {
+            let stop = one.runs_for.saturating_add(PreStop::of(container).sleeps());
+            !one.runs_for.is_zero() && stop.as_secs() >= workload.grace_seconds().unsigned_abs()
+        }),
         stop_signal: known_shutdown::stop_signal(image.map_or(container, |image| &image.effective)).map(str::to_owned),
         starts_in: own.starts_in.or(facts.starts_in.filter(|_| is_app)),
         has_shell: image.map(|image| image.has_sleep).or(tools.map(|tools| tools != Tools::None)),

@@ -123,16 +123,12 @@ fn workload_settings(
     settings
 }
 
+/// Returns the first Service that the command of an `exec` probe names as a host.
 fn probed_service(probe: &Probe, namespace: &str, hosts: &ServiceIndex<'_>) -> Option<usize> {
-    probed_hosts(probe).into_iter().find_map(|host| hosts.resolve(host, namespace))
-}
-
-/// Returns the possible host names in the command of an `exec` probe.
-fn probed_hosts(probe: &Probe) -> Vec<&str> {
     let command = probe.handler.exec.iter().flat_map(|exec| &exec.command);
     let words: Vec<&str> =
         command.flat_map(|word| word.split([' ', '=', '"', '\''])).filter(|word| !word.is_empty()).collect();
     let after_flag = words.windows(2).filter(|pair| COMMANDS.host_flags.contains(pair[0])).map(|pair| pair[1]);
     let in_url = words.iter().filter_map(|word| word.split_once("://")?.1.rsplit('@').next()?.split([':', '/']).next());
-    after_flag.chain(in_url).collect()
+    after_flag.chain(in_url).find_map(|host| hosts.resolve(host, namespace))
 }

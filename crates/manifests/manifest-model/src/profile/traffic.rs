@@ -9,8 +9,7 @@ use squall_workload::port_names::is_operational_port;
 
 use super::service_selection::Intrusions;
 use crate::links::{LinkedWorkload, Service};
-use crate::route_references::Reference;
-use crate::routes::Routes;
+use crate::route_references::{Reference, Routes};
 
 /// Where users reach a workload.
 #[derive(Debug, Clone, PartialEq)]
@@ -52,7 +51,7 @@ pub fn entry(
             continue;
         }
         let is_secondary = workload.rollout().is_some_and(|it| (it.stable_service() == name) != it.switches_service());
-        let references = routes.references.get(index).map_or(&[][..], Vec::as_slice);
+        let references = routes.backends(*index).as_slice();
         let is_mentioned = routes.mentioned.contains(&[service.object.namespace.clone(), service.object.name.clone()]);
         for (port_index, port) in service.spec.ports.iter().enumerate().filter(|(_, port)| port.protocol == "TCP") {
             let route = references.iter().find(|reference| reference.port_index == Some(port_index));
