@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use squall_api::core::v1::{Container, LifecycleHandler};
 use squall_sim_shell::shell::{names_shell, parse};
+pub use squall_sim_shell::tools::base_name;
 
 use crate::knowledge::COMMANDS;
 use crate::known_images;
@@ -98,7 +99,7 @@ impl PreStop {
 pub fn standard_program(hook: &LifecycleHandler) -> Option<&str> {
     let path = hook.exec.as_ref()?.command.first()?.as_str();
     let name = ["/usr/bin/", "/bin/"].into_iter().find_map(|directory| path.strip_prefix(directory)).unwrap_or(path);
-    (COMMANDS.shells.contains(name) || COMMANDS.utilities.contains(name)).then_some(name)
+    ((names_shell(name) && !name.contains('/')) || COMMANDS.utilities.contains(name)).then_some(name)
 }
 
 /// Returns the mistake in a hook's `sleep` command; `None` if no mistake is found.
@@ -169,11 +170,6 @@ pub fn exits_at_once(container: &Container) -> bool {
         }
     };
     (is_base_image || !container.command.is_empty()) && !script.is_partial && script.commands.iter().all(is_trivial)
-}
-
-/// Returns the last part of a path.
-pub fn base_name(path: &str) -> &str {
-    path.rsplit('/').next().unwrap_or_default()
 }
 
 fn is_literal(command: &Command) -> bool {

@@ -29,3 +29,5 @@ pub mod script;
 pub mod settings;
 pub mod signs;
 pub mod site;
+
+pub use squall_sim_shell::shell;

@@ -1,9 +1,6 @@
 # Programs, their options and their messages. Options are written in lower case and without separators.
 # `topics.rs` says what each list means.
 
-shells:
-  source: general knowledge
-  items: [ash, bash, dash, sh]
 utilities:
   source: general knowledge
   items: [curl, kill, pkill, rm, sleep, touch, wget]

@@ -117,8 +117,6 @@ pub struct Commands {
     pub harmless_words: Words,
     /// The values that are only placeholders for a real value.
     pub placeholder_values: Words,
-    /// The names of shells.
-    pub shells: Words,
     /// The utilities that hooks often run. An image without a shell lacks these too.
     pub utilities: Words,
     /// The commands that do nothing but print and exit.

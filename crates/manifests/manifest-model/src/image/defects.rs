@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use squall_api::core::v1::{Container, PodSpec};
 use squall_workload::knowledge::COMMANDS;
+use squall_workload::shell::parse;
+use squall_workload::shell::syntax::{CommandKind, Connector, Word};
 
 use super::files::{Files, Lookup};
 use super::first_process::{FirstProcess, inline_script};
@@ -109,13 +111,23 @@ pub fn missing_program(files: &Files<'_>, command: &[String]) -> Option<String> 
     if let Some(script) = files.script(&path) {
         return Some(script.interpreter).filter(|interpreter| files.find(interpreter) == Lookup::Missing);
     }
-    let script = inline_script(command)?.trim().trim_end_matches("|| exit 1");
-    let program = script.trim_start_matches("exec ").split_whitespace().next()?;
-    let is_decisive = !script.replace("&&", "").replace(">&", "").contains([';', '\n', '|', '&']);
+    let program = decisive_program(inline_script(command)?)?;
     let is_file = program.chars().all(|c| c.is_ascii_alphanumeric() || "/._-".contains(c))
         && !BUILTINS.split(' ').any(|builtin| builtin == program);
-    (is_decisive && is_file && files.find(program) == Lookup::Missing && !files.may_have_applet(&path, program))
-        .then(|| program.to_owned())
+    (is_file && files.find(&program) == Lookup::Missing && !files.may_have_applet(&path, &program)).then_some(program)
+}
+
+/// Returns the first program of a script, if the script fails whenever that program does.
+fn decisive_program(script: &str) -> Option<String> {
+    let list = parse(script)?;
+    let [item] = &list.items[..] else { return None };
+    let [command] = &item.first.commands[..] else { return None };
+    let CommandKind::Simple(simple) = &command.kind else { return None };
+    let may_recover = item.then.iter().any(|(connector, next)| *connector == Connector::Or && next.text != "exit 1");
+    if may_recover || item.in_background || item.first.is_negated || !simple.assignments.is_empty() {
+        return None;
+    }
+    simple.words.iter().map_while(Word::as_text).find(|word| word != "exec")
 }
 
 /// Applies the kubelet's check of `runAsNonRoot` to the user of the image.

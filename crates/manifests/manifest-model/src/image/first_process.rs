@@ -9,6 +9,7 @@ use squall_workload::ending::{Ending, Last};
 use squall_workload::hooks::base_name;
 use squall_workload::knowledge::COMMANDS;
 use squall_workload::script::{Command, STREAM};
+use squall_workload::shell::names_shell;
 
 use super::files::{Files, Lookup};
 use crate::reading::package;
@@ -65,7 +66,7 @@ pub fn find(files: &Files<'_>, line: &[String]) -> FirstProcess {
 /// Returns the script of a command line such as `sh -ec SCRIPT`.
 pub fn inline_script(line: &[String]) -> Option<&str> {
     let (shell, rest) = line.split_first()?;
-    let (flags, operands) = split_flags(rest).filter(|_| COMMANDS.shells.contains(base_name(shell)))?;
+    let (flags, operands) = split_flags(rest).filter(|_| names_shell(shell))?;
     operands.first().filter(|_| flags.contains('c')).map(String::as_str)
 }
 
@@ -94,7 +95,7 @@ fn follow(files: &Files<'_>, line: &[String], depth: usize) -> Option<FirstProce
                 _ => FirstProcess::Program(line.to_vec()),
             })
         }
-        name if COMMANDS.shells.contains(name) => {
+        name if names_shell(name) => {
             let (flags, operands) = split_flags(rest)?;
             let (operand, arguments) = operands.split_first()?;
             if flags.contains('c') {
@@ -103,7 +104,7 @@ fn follow(files: &Files<'_>, line: &[String], depth: usize) -> Option<FirstProce
             }
             run(files, &Invocation { shell: &path, file: Some(operand), text: &files.text(operand)?, arguments }, depth)
         }
-        _ => match files.script(&path).filter(|script| COMMANDS.shells.contains(base_name(&script.interpreter))) {
+        _ => match files.script(&path).filter(|script| names_shell(&script.interpreter)) {
             Some(script) => {
                 let Lookup::Found(shell) = files.find(&script.interpreter) else { return None };
                 let file = path.to_str();

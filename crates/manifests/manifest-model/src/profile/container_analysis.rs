@@ -6,9 +6,10 @@ use squall_api::core::v1::{Container, LifecycleHandler};
 use squall_api::kinds::pod_spec::is_sidecar;
 use squall_workload::fact::{Evidence, Fact, Setting};
 use squall_workload::hooks::{MissingProgram, PreStop, base_name, malformed_sleep, standard_program};
-use squall_workload::knowledge::{COMMANDS, ProxyKind, proxies};
+use squall_workload::knowledge::{ProxyKind, proxies};
 use squall_workload::known_images::{self, Tools, is_database_proxy};
 use squall_workload::probes::{probe_port, probes};
+use squall_workload::shell::names_shell;
 
 use super::app::App;
 use super::clues::Clues;
@@ -224,7 +225,7 @@ fn tools(workload: &App, container: &Container) -> Option<Fact<Tools>> {
     let used: Vec<&str> = container.command.first().into_iter().chain(probed).map(|path| base_name(path)).collect();
     let of_image = known_images::tools(&container.image);
     let lacks_only_bash = of_image.as_ref().is_some_and(|fact| fact.value == Tools::WithoutBash);
-    let shell = used.into_iter().find(|name| *name == "bash" || (!lacks_only_bash && COMMANDS.shells.contains(name)));
+    let shell = used.into_iter().find(|name| *name == "bash" || (!lacks_only_bash && names_shell(name)));
     shell.map(|shell| Fact::declared(Tools::Shell, format!("its command or a probe runs {shell}"))).or(of_image)
 }
 

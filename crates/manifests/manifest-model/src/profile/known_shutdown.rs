@@ -10,6 +10,7 @@ use squall_workload::hooks::base_name;
 use squall_workload::knowledge::{COMMANDS, DEFAULT_SIGNAL, Known, Shell};
 use squall_workload::known_images;
 use squall_workload::known_images::repository_name;
+use squall_workload::shell::inline_script;
 
 use super::clues::Clues;
 use crate::facts::Shutdown;
@@ -271,16 +272,15 @@ fn launch(container: &Container, in_sh: LastCommand) -> Launch {
     let line: Vec<&str> = container.command.iter().chain(&container.args).map(String::as_str).collect();
     let runs_arguments = known_images::find(&container.image).map(Known::runs_arguments);
     let has_command = !container.command.is_empty();
-    match line.as_slice() {
-        [] => Launch::EntryPoint,
-        [first, ..] if !has_command && (first.starts_with('-') || runs_arguments == Some(false)) => Launch::EntryPoint,
-        [shell, flags @ .., script]
-            if COMMANDS.shells.contains(base_name(shell))
-                && flags.last().is_some_and(|flag| flag.starts_with('-') && flag.contains('c')) =>
-        {
+    match (line.as_slice(), inline_script(&line)) {
+        ([], _) => Launch::EntryPoint,
+        ([first, ..], _) if !has_command && (first.starts_with('-') || runs_arguments == Some(false)) => {
+            Launch::EntryPoint
+        }
+        ([shell, ..], Some(script)) if script.arguments.is_empty() => {
             let last_command =
                 if ["ash", "bash"].contains(&base_name(shell)) { LastCommand::ReplacesShell } else { in_sh };
-            match script_launch(script, last_command) {
+            match script_launch(script.text, last_command) {
                 // The image's entry point is unknown, and may be an init process. In that case the shell is not PID 1,
                 // and exits on the signal.
                 Launch::DeafShell | Launch::UnknownShell if !has_command && runs_arguments.is_none() => Launch::Script,
@@ -289,7 +289,7 @@ fn launch(container: &Container, in_sh: LastCommand) -> Launch {
                 launch => launch,
             }
         }
-        words => program(words),
+        (words, _) => program(words),
     }
 }
 

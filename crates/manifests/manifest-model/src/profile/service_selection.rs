@@ -12,6 +12,7 @@ use squall_workload::object::Object;
 use squall_workload::port_names::is_operational_port;
 
 use super::settings::Settings;
+use crate::configuration::operands;
 use crate::links::{LinkedWorkload, Links, Service};
 use crate::manifests::Manifests;
 use crate::route_references::name_stem;
@@ -121,17 +122,15 @@ fn shared_port(service: &Service, port: &ServicePort) -> Option<i32> {
 /// Whether the name or the command of `workload` has a word such as `worker`. A word is ignored if `server` or the
 /// Service's name has it too.
 fn is_worker_of(workload: &LinkedWorkload, server: &LinkedWorkload, service: &Service) -> bool {
-    let mut words_of_worker = NAMES.workers.iter().filter(|word| has_word(workload, word));
-    words_of_worker.any(|word| !has_word(server, word) && !words(&service.object.name).any(|one| one == word))
+    let mut own = worker_words(workload).into_iter();
+    own.any(|word| !worker_words(server).contains(&word) && !words(&service.object.name).any(|one| one == word))
 }
 
-/// Whether `word` is in the name or the command of `workload`. Options are skipped, so `--workers 4` does not mark a
-/// worker.
-fn has_word(workload: &LinkedWorkload, word: &str) -> bool {
-    let container = &workload.pod().containers[0];
-    let arguments = container.command.iter().chain(&container.args).flat_map(|text| text.split_whitespace());
-    let arguments = arguments.filter(|argument| !argument.starts_with('-'));
-    arguments.chain([workload.object.name.as_str()]).flat_map(words).any(|one| one == word)
+/// Returns the words that mark a worker in the name or the command of `workload`. The option `--workers 4` does not.
+fn worker_words(workload: &LinkedWorkload) -> BTreeSet<String> {
+    let operands = operands(&workload.pod().containers[0]);
+    let all = operands.iter().chain([&workload.object.name]).map(String::as_str).flat_map(words);
+    all.filter(|word| NAMES.workers.contains(word)).map(str::to_owned).collect()
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {

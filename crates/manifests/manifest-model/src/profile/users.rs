@@ -2,6 +2,7 @@
 
 use squall_api::core::v1::Container;
 use squall_workload::fact::{Evidence, Fact, Setting};
+use squall_workload::hooks::base_name;
 use squall_workload::knowledge::NAMES;
 use squall_workload::known_images;
 use squall_workload::known_images::repository_name;
@@ -9,6 +10,7 @@ use squall_workload::probes::{probe_port, probes};
 
 use super::app::App;
 use super::traffic::Entry;
+use crate::configuration::operands;
 
 /// Returns whether a Service of the workload carries user traffic.
 pub fn has_users(workload: &App) -> Fact<bool> {
@@ -86,10 +88,9 @@ fn image_serves(workload: &App, container: &Container, port: i32) -> bool {
 
 /// Returns the word that identifies a worker's command, as in `sidekiq`, `bin/worker.js` or `queue:work`. A worker
 /// listens on no port.
-fn worker_word(container: &Container) -> Option<&str> {
-    let arguments = container.command.iter().chain(&container.args).flat_map(|text| text.split_whitespace());
-    let programs = arguments.filter(|argument| !argument.starts_with('-')).filter_map(|path| path.rsplit('/').next());
-    let mut words = programs.filter_map(|program| program.split(['.', ':']).next());
+fn worker_word(container: &Container) -> Option<String> {
+    let operands = operands(container);
+    let mut words = operands.iter().filter_map(|path| base_name(path).split(['.', ':']).next());
     // A server may run its migrations first, so a migration command does not mark a worker.
-    words.find(|word| NAMES.workers.contains(word) && !word.starts_with("migrat"))
+    words.find(|word| NAMES.workers.contains(word) && !word.starts_with("migrat")).map(str::to_owned)
 }
