@@ -46,6 +46,12 @@ pub enum Change {
 }
 
 impl Change {
+    /// Returns the change that sets a field of the first or only document.
+    #[must_use]
+    pub fn set(pointer: &str, value: Value) -> Self {
+        Self::Set { document: 0, pointer: pointer.to_owned(), value }
+    }
+
     /// If the change sets a workload's grace period, returns the document's index and the period in seconds.
     #[must_use]
     pub fn grace_period(&self) -> Option<(usize, u64)> {

@@ -7,9 +7,9 @@ use crate::target::Document;
 const HELM_HOOK: &str = "helm.sh/hook";
 const HELM_WEIGHT: &str = "helm.sh/hook-weight";
 const HELM_DELETE_POLICY: &str = "helm.sh/hook-delete-policy";
-const ARGO_HOOK: &str = "argocd.argoproj.io/hook";
-const ARGO_WAVE: &str = "argocd.argoproj.io/sync-wave";
-const ARGO_OPTIONS: &str = "argocd.argoproj.io/sync-options";
+pub(crate) const ARGO_HOOK: &str = "argocd.argoproj.io/hook";
+pub(crate) const ARGO_WAVE: &str = "argocd.argoproj.io/sync-wave";
+pub(crate) const ARGO_OPTIONS: &str = "argocd.argoproj.io/sync-options";
 const ARGO_DELETE_POLICY: &str = "argocd.argoproj.io/hook-delete-policy";
 
 /// A step of an upgrade. Steps run in ascending order: by phase, and then by wave.

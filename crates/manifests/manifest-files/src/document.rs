@@ -77,6 +77,12 @@ impl Document {
         Self { json, file: file.to_owned(), position, duplicate_key, ..Self::default() }
     }
 
+    /// Returns the object as it is written, with its placeholders and template expressions.
+    #[must_use]
+    pub fn written(&self) -> &Value {
+        self.symbolic.as_ref().unwrap_or(&self.json)
+    }
+
     /// Returns the change, if any, that makes the object's Flux or Argo CD owner delete the object.
     #[must_use]
     pub fn deletion(&self) -> Option<&Deletion> {
@@ -129,7 +135,7 @@ impl Document {
     /// Returns the object's `kind`.
     #[must_use]
     pub fn kind(&self) -> &str {
-        self.text("/kind")
+        self.json["kind"].as_str().unwrap_or_default()
     }
 
     /// Returns the API group of the object; empty for the core group.

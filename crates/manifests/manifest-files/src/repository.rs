@@ -1,6 +1,8 @@
 //! Makes paths relative to the root of the repository. Such paths do not depend on the working directory.
 
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
+
+use crate::boundary::clean;
 
 /// The repository that contains a working directory.
 #[derive(Debug, Clone, Default)]
@@ -27,13 +29,7 @@ impl Repository {
     /// Makes `path` relative to the root. A path outside the repository is made absolute instead.
     #[must_use]
     pub fn relative(&self, path: &str) -> String {
-        let mut absolute = PathBuf::new();
-        for component in self.working_directory.join(path).components() {
-            match component {
-                Component::ParentDir => drop(absolute.pop()),
-                other => absolute.push(other),
-            }
-        }
+        let absolute = clean(&self.working_directory.join(path));
         let relative = absolute.strip_prefix(&self.root).unwrap_or(&absolute).to_string_lossy();
         if relative.is_empty() { ".".to_owned() } else { relative.into_owned() }
     }

@@ -91,7 +91,7 @@ impl Files {
         let path = Path::new(&document.file);
         ensure!(path.is_file(), "cannot edit {}: it is not a file", document.file);
         let file = self.open(path)?;
-        let written = document.symbolic.as_ref().unwrap_or(&document.json);
+        let written = document.written();
         let index = file.content.objects.iter().rposition(|object| object == written);
         Ok((file, index.with_context(|| format!("cannot edit {}: {CHANGED}", document.file))?))
     }

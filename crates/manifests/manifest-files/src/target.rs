@@ -1,7 +1,7 @@
 //! A *target* is a set of documents that are tested together. They come from one chart, one kustomize overlay or one
 //! group of plain manifests.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -144,13 +144,13 @@ impl Target {
         self.edit_documents(|documents| drop(documents.splice(0..0, added.iter().cloned())));
     }
 
-    /// Moves the documents with the given indexes to [`Self::delegated`].
-    pub fn delegate(&mut self, indexes: &HashSet<usize>) {
-        let moved = self.documents.iter().enumerate().filter(|(index, _)| indexes.contains(index));
-        self.delegated.extend(moved.map(|(_, document)| document.clone()));
+    /// Moves the selected documents to [`Self::delegated`].
+    pub fn delegate(&mut self, is_selected: impl Fn(&Document) -> bool) {
+        let selected: Vec<bool> = self.documents.iter().map(&is_selected).collect();
+        self.delegated.extend(self.documents.iter().filter(|document| is_selected(document)).cloned());
         self.edit_documents(|documents| {
-            let kept = documents.drain(..).enumerate().filter(|(index, _)| !indexes.contains(index));
-            *documents = kept.map(|(_, document)| document).collect();
+            let mut selected = selected.iter();
+            documents.retain(|_| selected.next() != Some(&true));
         });
     }
 

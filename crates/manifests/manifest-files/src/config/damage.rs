@@ -8,7 +8,7 @@ use super::syntax::{self, GENERAL_FLAWS, TEMPLATE_FLAWS};
 use super::texts::{self, Shape, Text, Texts, code_lines, unquoted};
 
 /// The longest text that is examined.
-const MAX_TEXT_LEN: usize = 256 << 10;
+pub const MAX_TEXT_LEN: usize = 256 << 10;
 /// The maximum number of settings per file that [`is_shifted`] compares.
 const MAX_COMPARED: usize = 500;
 /// The maximum nesting depth of embedded files, such as JSON inside a YAML file inside a ConfigMap.

@@ -2,11 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use super::damage::MAX_TEXT_LEN;
 use super::syntax;
 use super::texts::{self, code_lines, is_name, unquoted};
-
-/// The longest text that is examined.
-const MAX_TEXT_LEN: usize = 256 << 10;
 
 /// Returns the values in a text, keyed by name. If the whole text is a single value, its name is the empty string.
 #[must_use]

@@ -26,7 +26,7 @@ pub fn boundary(working_directory: &Path, named: &NamedPaths) -> Boundary {
 /// reported in [`Target::errors`](crate::target::Target::errors) instead.
 pub async fn discover(requests: &[Request], role: Role) -> anyhow::Result<Discovery> {
     let workspace = Workspace::default();
-    let mut version = Version::list(requests).await?;
+    let mut version = Version::list(requests, str::to_owned).await?;
     version.render(role, &workspace).await?;
     for round in 0..rounds::MAX_ROUNDS {
         if !rounds::advance(round, &mut [&mut version], &resolve, &workspace).await? {

@@ -79,8 +79,7 @@ impl Job {
     /// Returns the files that define the job's source, such as `Chart.yaml`.
     pub fn definitions(&self) -> Vec<PathBuf> {
         let mut files = match &self.source {
-            Source::Chart(chart) if chart.path.is_dir() => vec![chart.path.join(helm::CHART_FILE)],
-            Source::Chart(chart) => vec![chart.path.clone()],
+            Source::Chart(chart) => vec![helm::definition_file(&chart.path)],
             Source::Overlay(overlay) => overlay.listed_files().cloned().collect(),
             Source::Release(release) => {
                 let files = release.installation.iter().flat_map(|it| &it.files);

@@ -48,7 +48,7 @@ mod workspace;
 pub(crate) mod tests;
 
 pub use discovery::{boundary, discover};
-pub use helm::{ChartParts, ChartRenderer, check_values_source};
+pub use helm::{ChartParts, check_values_source};
 pub use kustomize::OverlayFiles;
 pub use old::{OldTree, OldVersion, compare, running};
 pub use paths::shorten;

@@ -4,7 +4,7 @@ use std::path::{Component, Path, PathBuf};
 
 use squall_objects::escape::shell_word;
 
-use crate::target::Location;
+use crate::target::{Location, Skipped};
 
 /// Returns the shortest spelling of a path. The working directory is `.`.
 pub fn normalize(path: &Path) -> PathBuf {
@@ -63,6 +63,11 @@ pub fn display(path: &Path) -> String {
 /// Returns the location of a file as a whole.
 pub fn first_line(path: &Path) -> Location {
     Location { file: display(path), line: 1 }
+}
+
+/// Reports a path as not tested. `kind` says what is at the path, such as `directory`.
+pub fn skipped(kind: &str, path: &Path, reason: String) -> Skipped {
+    Skipped { what: format!("{kind} {}", path.display()), location: first_line(path), reason }
 }
 
 /// Returns a path that a program cannot mistake for an option, a URL or the name of a repository.

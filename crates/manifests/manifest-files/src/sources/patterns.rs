@@ -59,17 +59,21 @@ pub fn is_pattern(path: &str) -> bool {
     path.contains(['*', '?', '['])
 }
 
+/// Visits everything below a directory in the order of the names, except `node_modules` and what `boundary` forbids.
+pub fn walk(directory: &Path, boundary: &Boundary) -> ignore::Walk {
+    let boundary = boundary.clone();
+    let mut walk = ignore::WalkBuilder::new(directory);
+    walk.standard_filters(false).sort_by_file_name(Ord::cmp);
+    walk.filter_entry(move |entry| entry.file_name() != "node_modules" && boundary.permits(entry.path())).build()
+}
+
 /// Returns the sorted relative paths of the permitted files below a directory.
 pub fn files_below(directory: &Path, boundary: &Boundary) -> Result<Vec<PathBuf>, String> {
     let mut files = Vec::new();
     if !directory.is_dir() || !boundary.permits(directory) {
         return Ok(files);
     }
-    let boundary = boundary.clone();
-    let mut walk = ignore::WalkBuilder::new(directory);
-    walk.standard_filters(false).sort_by_file_name(Ord::cmp);
-    walk.filter_entry(move |entry| entry.file_name() != "node_modules" && boundary.permits(entry.path()));
-    for (count, entry) in walk.build().enumerate() {
+    for (count, entry) in walk(directory, boundary).enumerate() {
         let path = entry.map_err(|error| format!("listing files: {error}"))?.into_path();
         if count == MAX_ENTRIES {
             return Err(format!("{} has more than {MAX_ENTRIES} files", directory.display()));

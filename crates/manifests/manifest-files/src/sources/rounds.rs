@@ -184,10 +184,9 @@ fn drop_built_inputs(versions: &mut [&mut Version], canonical: Canonical<'_>) {
 async fn expand_sets(version: &mut Version, workspace: &Workspace) {
     let mut sets: Vec<(String, String, Document)> = Vec::new();
     for target in &mut version.targets {
-        let own = || target.documents.iter().enumerate().filter(|(_, it)| gitops::is_application_set(it));
-        sets.extend(own().map(|(_, set)| (target.name.clone(), target.namespace.clone(), set.clone())));
-        let indexes = own().map(|(index, _)| index).collect();
-        target.delegate(&indexes);
+        let own = target.documents.iter().filter(|it| gitops::is_application_set(it));
+        sets.extend(own.map(|set| (target.name.clone(), target.namespace.clone(), set.clone())));
+        target.delegate(gitops::is_application_set);
     }
     // Skip a set that was already expanded. A set may deploy itself through a generated Application, and would then be
     // expanded in every round.

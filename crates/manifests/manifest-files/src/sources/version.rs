@@ -80,13 +80,8 @@ pub struct Origin {
 }
 
 impl Version {
-    /// Lists the targets of the requests, without rendering anything.
-    pub async fn list(requests: &[Request]) -> anyhow::Result<Self> {
-        Self::list_renamed(requests, str::to_owned).await
-    }
-
-    /// Like [`Self::list`], but each target gets the name that `rename` returns for its path.
-    pub async fn list_renamed(requests: &[Request], rename: impl Fn(&str) -> String) -> anyhow::Result<Self> {
+    /// Lists the targets of the requests, without rendering anything. `rename` turns a target's path into its name.
+    pub async fn list(requests: &[Request], rename: impl Fn(&str) -> String) -> anyhow::Result<Self> {
         let mut version = Self::default();
         for request in requests {
             let request = Arc::new(request.clone());

@@ -47,6 +47,11 @@ pub struct Found {
     pub left_out: FileUses,
 }
 
+/// Returns whether a path stands for standard input or a URL.
+pub fn is_stream(path: &Path) -> bool {
+    path.to_str().is_some_and(|text| text == STDIN || download::is_url(text))
+}
+
 /// Fails if `boundary` forbids reading from `path`, which can also be a URL.
 pub fn check_source(path: &Path, boundary: &Boundary) -> anyhow::Result<()> {
     if path.to_str().is_some_and(download::is_url) {
@@ -104,7 +109,7 @@ struct Pending {
 impl Walker<'_> {
     /// Handles a path that the user named. A file is recorded, and a directory is returned so that it can be walked.
     fn add_named(&mut self, path: &Path) -> anyhow::Result<Option<Entry>> {
-        if path.to_str().is_some_and(|text| text == STDIN || download::is_url(text)) {
+        if is_stream(path) {
             self.add_file(Entry { path: path.to_owned(), real: path.to_owned(), is_named: true });
             return Ok(None);
         }
@@ -250,8 +255,7 @@ impl Walker<'_> {
         let is_usual = entry.real.is_dir() || appearance::has_manifest_extension(&entry.path);
         match entry.path.is_symlink().then(|| self.request.boundary.check(&entry.path)) {
             Some(Err(outside)) => {
-                let (what, location) = (format!("link {}", entry.path.display()), paths::first_line(&entry.path));
-                self.found.skipped.extend(is_usual.then(|| Skipped { what, location, reason: outside.to_string() }));
+                self.found.skipped.extend(is_usual.then(|| paths::skipped("link", &entry.path, outside.to_string())));
                 false
             }
             _ => is_usual || appearance::describes_objects(&entry.path, &appearance::sample(&entry.path)),
@@ -274,11 +278,11 @@ impl Walker<'_> {
         let mut entries: Vec<fs::DirEntry> = match fs::read_dir(directory) {
             Ok(entries) => entries.flatten().take(MAX_ENTRIES + 1).collect(),
             Err(error) => {
-                self.found.skipped.push(Skipped {
-                    what: format!("directory {}", directory.display()),
-                    location: paths::first_line(directory),
-                    reason: format!("it cannot be listed: {error}"),
-                });
+                self.found.skipped.push(paths::skipped(
+                    "directory",
+                    directory,
+                    format!("it cannot be listed: {error}"),
+                ));
                 Vec::new()
             }
         };

@@ -71,10 +71,7 @@ impl YamlText {
         if self.objects.is_empty() && changes.iter().any(|change| change.document().is_some()) {
             return self.add(without_empty_value(&text), &change::applied(&json!({}), changes));
         }
-        changes.iter().try_fold(text, |text, change| match change {
-            Change::Add(object) => self.add(text, object),
-            Change::Set { .. } | Change::Remove { .. } | Change::Move { .. } => Ok(text),
-        })
+        changes.iter().filter_map(Change::added).try_fold(text, |text, object| self.add(text, object))
     }
 
     /// Appends an object to the edited text.
@@ -123,7 +120,7 @@ impl Draft {
             let old = &documents[*document].json;
             let item = format!("{from}/{index}");
             let value = old.pointer(&item).cloned().unwrap_or_default();
-            let copy = Change::Set { document: 0, pointer: format!("{to}/-"), value };
+            let copy = Change::set(&format!("{to}/-"), value);
             self.rewrite(*document, old, &change::applied(old, &[copy]));
             self.edit(*document, |editor| editor.copy_text(&item, to));
             self.edit(*document, |editor| editor.remove(&item));

@@ -67,7 +67,6 @@ impl<'a> Overlay<'a> {
     }
 
     fn additions(&self, fixes: &[usize]) -> Additions {
-        let set = |pointer: &str, value| Change::Set { document: 0, pointer: pointer.to_owned(), value };
         let mut additions = Additions::default();
         let mut by_document: BTreeMap<usize, Vec<Change>> = BTreeMap::new();
         let all = self.object_changes(fixes);
@@ -81,10 +80,11 @@ impl<'a> Overlay<'a> {
                 object["metadata"]["name"] = self.own_name(&object).into();
                 let name = self.file_name(&object);
                 additions.resources.insert(self.sources.file.with_file_name(&name), object);
-                additions.changes.push(set("/resources/-", name.into()));
+                additions.changes.push(Change::set("/resources/-", name.into()));
             }
         }
-        let patches = by_document.iter().map(|(document, changes)| set("/patches/-", self.patch(*document, changes)));
+        let patches =
+            by_document.iter().map(|(document, changes)| Change::set("/patches/-", self.patch(*document, changes)));
         additions.changes.extend(patches);
         additions
     }
@@ -94,18 +94,18 @@ impl<'a> Overlay<'a> {
     fn replicas_entry(&self, change: &Change) -> Option<Change> {
         let Change::Set { document, pointer, value } = change else { return None };
         let document = &self.target.documents[*document];
-        let names = [document.name(), self.own_name(written(document))];
+        let names = [document.name(), self.own_name(document.written())];
         let mut entries = items(&self.sources.kustomization, "/replicas").enumerate();
         let (index, entry) =
             entries.rfind(|(_, entry)| pointer == "/spec/replicas" && names.contains(&text(entry, "/name")))?;
         let value = json!({"name": entry["name"], "count": value});
-        Some(Change::Set { document: 0, pointer: format!("/replicas/{index}"), value })
+        Some(Change::set(&format!("/replicas/{index}"), value))
     }
 
     /// Converts one object's changes to an entry for the kustomization's `patches` list.
     fn patch(&self, index: usize, changes: &[Change]) -> Value {
         let document = &self.target.documents[index];
-        let object = written(document);
+        let object = document.written();
         let name = self.own_name(object);
         // kustomize reads the `target.name` of a patch as a regular expression.
         let escape = |c: char| if ".${}".contains(c) { format!("[{c}]") } else { c.to_string() };
@@ -143,7 +143,7 @@ impl<'a> Overlay<'a> {
     async fn build(&self, fixes: &[usize], files: &mut Files) -> Result<()> {
         let rewrites = rewrites(&self.changes(fixes, files)?)?;
         let texts = rewrites.into_iter().map(|rewrite| (rewrite.file.real.clone(), rewrite.text)).collect();
-        let mut original = Original::new(self.target.documents.iter().map(written));
+        let mut original = Original::new(self.target.documents.iter().map(Document::written));
         let rendering = original.pair(self.sources.build_with(&texts).await?);
         let changes = self.object_changes(fixes);
         if original.side_effect(&changes, &changes, &rendering).is_some() {
@@ -163,11 +163,7 @@ impl Translator for Overlay<'_> {
         // Show only the new or changed items of each list.
         let as_item = |change: &Change| {
             let Change::Set { pointer, value, .. } = change else { return None };
-            Some(Change::Set {
-                document: 0,
-                pointer: format!("{}/-", pointer.rsplit_once('/')?.0),
-                value: value.clone(),
-            })
+            Some(Change::set(&format!("{}/-", pointer.rsplit_once('/')?.0), value.clone()))
         };
         let shown: Vec<Change> = changes.iter().filter_map(as_item).collect();
         let verb = if shown == changes { "add to" } else { "set in" };
@@ -207,13 +203,13 @@ impl Translator for Overlay<'_> {
             let file = files.open(Path::new(&document.file)).ok()?;
             // Overlays may add a prefix and a suffix to the name, so search by substring. A later kustomize build
             // checks that the right object was edited.
-            let name = text(written(document), "/metadata/name");
+            let name = text(document.written(), "/metadata/name");
             let objects = file.content.objects.iter().enumerate();
             let similar =
                 objects.filter(|(_, it)| it["kind"] == document.kind() && name.contains(text(it, "/metadata/name")));
             let (index, source) = similar.max_by_key(|(_, it)| text(it, "/metadata/name").len())?;
             let change = match change.added() {
-                Some(object) => Change::Add(for_base(object, written(document), source)),
+                Some(object) => Change::Add(for_base(object, document.written(), source)),
                 None => change.for_document(index),
             };
             Some(FileChanges { file, changes: vec![change] })
@@ -261,15 +257,10 @@ fn for_base(object: &Value, built: &Value, source: &Value) -> Value {
     let copied = ["/metadata/name", "/metadata/namespace", "/metadata/labels", "/spec/selector"].into_iter();
     let copied = copied.filter(|field| object.pointer(field) == built.pointer(field));
     let restore = |field: &str| match source.pointer(field) {
-        Some(value) => Change::Set { document: 0, pointer: field.to_owned(), value: value.clone() },
+        Some(value) => Change::set(field, value.clone()),
         None => Change::Remove { document: 0, pointer: field.to_owned() },
     };
     change::applied(object, &Vec::from_iter(copied.map(restore)))
-}
-
-/// Returns an object as kustomize prints it.
-fn written(document: &Document) -> &Value {
-    document.symbolic.as_ref().unwrap_or(&document.json)
 }
 
 /// Whether a strategic merge patch can express `changes`.

@@ -9,7 +9,7 @@ use squall_manifest_model::{
 use squall_objects::ObjectId;
 
 use super::argo;
-use super::references::{AUTOMATIC, References, collect_references};
+use super::references::{AUTOMATIC, References, references_of};
 use super::size::tested_replicas;
 use super::timing::{self, MAX_DELAY_SECONDS};
 
@@ -68,9 +68,7 @@ pub fn limits_for_real_containers(model: &Model, workload: &Workload) -> Vec<Str
 /// manifests lack.
 #[must_use]
 pub fn placeholders(model: &Model, object: &Object) -> Vec<String> {
-    let mut references = References::new();
-    collect_references(&object.json, &mut references);
-    model.objects.iter().for_each(|object| drop(references.remove(&ObjectId::of(&object.json, &object.namespace))));
+    let references = undefined_references(model, [object]);
     let values = references.iter().flat_map(|(id, keys)| {
         [id.to_string()].into_iter().chain(keys.iter().map(move |key| format!("the key {key} of {id}")))
     });
@@ -79,10 +77,15 @@ pub fn placeholders(model: &Model, object: &Object) -> Vec<String> {
 
 /// Returns the objects that are referenced by `workloads` but missing from the manifests.
 fn missing_objects(model: &Model, workloads: &[Workload]) -> References {
-    let mut references = References::new();
-    workloads.iter().for_each(|workload| collect_references(&workload.object.json, &mut references));
-    model.objects.iter().for_each(|object| drop(references.remove(&ObjectId::of(&object.json, &object.namespace))));
+    let mut references = undefined_references(model, workloads.iter().map(|workload| &workload.object));
     references.retain(|reference, _| !AUTOMATIC.contains(&[&reference.kind, &reference.name]));
+    references
+}
+
+/// Returns what the pods of `users` need and the manifests do not define.
+fn undefined_references<'a>(model: &Model, users: impl IntoIterator<Item = &'a Object>) -> References {
+    let mut references = references_of(users.into_iter().map(|user| &user.json));
+    model.objects.iter().for_each(|object| drop(references.remove(&ObjectId::of(&object.json, &object.namespace))));
     references
 }
 

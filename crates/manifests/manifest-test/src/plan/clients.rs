@@ -171,7 +171,7 @@ fn final_steps(workload: &Workload, check: Check) -> Vec<Step> {
     let condition = rolled_out(workload, Some(images::for_check(workload, check)));
     let finished = Step::Await(Await { condition, within: RESPONSE_MARGIN, optional: false, fail_fast: false });
     let gone = Condition::Gone { image: images::name(workload, images::CURRENT) };
-    vec![finished, wait(gone, grace_period(workload).min(MAX_DELAY) + LOAD_TIMEOUT), aftermath]
+    vec![finished, wait(gone, timing::seconds(workload.grace_seconds()).min(MAX_DELAY) + LOAD_TIMEOUT), aftermath]
 }
 
 /// Returns the load of a client; `None` if the workload has no such client in the check.
@@ -308,12 +308,8 @@ fn held(load: Load, hold: Duration) -> Load {
 /// The simulation shortens a long grace period to [`MAX_DELAY`]. The request's duration is shortened by the same
 /// amount, and then capped slightly above [`MAX_DELAY`].
 fn simulated_hold(workload: &Workload, time: Duration) -> Duration {
-    let skipped = grace_period(workload).saturating_sub(MAX_DELAY);
+    let skipped = timing::seconds(workload.grace_seconds()).saturating_sub(MAX_DELAY);
     time.saturating_sub(skipped).clamp(KEPT_HOLD, MAX_DELAY + FREQUENT_LONG_REQUEST)
-}
-
-fn grace_period(workload: &Workload) -> Duration {
-    Duration::from_secs(workload.grace_seconds().max(0).unsigned_abs())
 }
 
 fn warm_up_timeout(workload: &Workload) -> Duration {

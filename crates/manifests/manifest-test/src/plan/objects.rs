@@ -13,7 +13,7 @@ use squall_objects::ObjectId;
 
 use super::batch::Batch;
 use super::neighbors::may_avoid_each_other;
-use super::references::{AUTOMATIC, PROGRAM_KINDS, References, collect_references, stub, with_keys_if_empty};
+use super::references::{AUTOMATIC, PROGRAM_KINDS, references_of, stub, with_keys_if_empty};
 use super::secrets::NeededSecrets;
 use super::size::{self, tested_replicas};
 use super::tasks::{self, Task};
@@ -148,12 +148,8 @@ pub fn append(files: &mut BTreeMap<String, String>, name: String, object: &Value
 /// Returns the objects that must exist before the workloads, including the claims and classes in `storage`.
 pub fn supporting_objects(model: &Model, batch: &Batch, workloads: &[Value], storage: Vec<Value>) -> Vec<Value> {
     let has_programs = model.has_real_containers();
-    let mut references = References::new();
     let jobs = model.objects.iter().filter(|object| has_programs && PROGRAM_KINDS.contains(&object.kind_name()));
-    workloads
-        .iter()
-        .chain(jobs.map(|object| &object.json))
-        .for_each(|object| collect_references(object, &mut references));
+    let mut references = references_of(workloads.iter().chain(jobs.map(|object| &object.json)));
     let namespaces: BTreeSet<&str> =
         batch.workloads(model).map(|workload| workload.object.namespace.as_str()).collect();
     let is_only_batch = batch.observed.len() == model.workloads.len() || model.runs_images();

@@ -22,20 +22,24 @@ pub const PLACEHOLDER: &str = "assumed";
 /// The objects that pods refer to, each with the data keys that the pods need from it.
 pub type References = BTreeMap<ObjectId, BTreeSet<String>>;
 
-/// Adds to `references` everything that the pods of `object` need in order to start. `object` must be valid.
-pub fn collect_references(object: &Value, references: &mut References) {
-    let pointer = match object["kind"].as_str() {
-        Some("Pod") => "/spec",
-        Some("CronJob") => "/spec/jobTemplate/spec/template/spec",
-        _ => "/spec/template/spec",
-    };
-    let Some(Ok(spec)) = object.pointer(pointer).map(PodSpec::deserialize) else { return };
-    for reference in pod_references(&spec) {
-        if !reference.is_optional && !matches!(reference.usage, Usage::ImagePull | Usage::Mount { .. }) {
-            let keys = references.entry(reference.object(manifest::meta(object, "namespace"))).or_default();
-            keys.extend(reference.key.map(str::to_owned));
+/// Returns the objects and keys without which the pods of `objects` cannot start. The objects must be valid.
+pub fn references_of<'a>(objects: impl IntoIterator<Item = &'a Value>) -> References {
+    let mut references = References::new();
+    for object in objects {
+        let pointer = match object["kind"].as_str() {
+            Some("Pod") => "/spec",
+            Some("CronJob") => "/spec/jobTemplate/spec/template/spec",
+            _ => "/spec/template/spec",
+        };
+        let Some(Ok(spec)) = object.pointer(pointer).map(PodSpec::deserialize) else { continue };
+        for reference in pod_references(&spec) {
+            if !reference.is_optional && !matches!(reference.usage, Usage::ImagePull | Usage::Mount { .. }) {
+                let keys = references.entry(reference.object(manifest::meta(object, "namespace"))).or_default();
+                keys.extend(reference.key.map(str::to_owned));
+            }
         }
     }
+    references
 }
 
 /// Returns a minimal object that satisfies a reference.

@@ -21,7 +21,7 @@ use super::neighbors::{matches, may_avoid_each_other};
 use super::objects::{self, CONFIGURATION_KINDS, ClusterManifests};
 use super::placement::room_resource;
 use super::rates::rate;
-use super::references::{References, collect_references};
+use super::references::references_of;
 use super::setup::Setup;
 use crate::check::Check;
 
@@ -177,10 +177,8 @@ fn objects_shape(workload: &Workload, mut objects: Vec<Value>, images: &[&str]) 
 
 /// Returns whether `objects` contain every ConfigMap key and Secret key that the workload's pods require.
 fn has_configuration(workload: &Value, objects: &[Value]) -> bool {
-    let mut references = References::new();
-    collect_references(workload, &mut references);
     let by_id: BTreeMap<ObjectId, &Value> = objects.iter().map(|object| (ObjectId::of(object, ""), object)).collect();
-    references.iter().all(|(id, keys)| {
+    references_of([workload]).iter().all(|(id, keys)| {
         let has_key = |key: &String| {
             by_id.get(id).is_some_and(|object| ["data", "stringData"].iter().any(|field| !object[field][key].is_null()))
         };

@@ -163,7 +163,8 @@ fn toleration(workload: &Workload) -> Duration {
     workload.dead_node_toleration().map_or(DEFAULT_TOLERATION, |(_, count)| count.map_or(Duration::MAX, seconds))
 }
 
-fn seconds(count: i64) -> Duration {
+/// Converts a number of seconds from a manifest. A negative number counts as zero.
+pub fn seconds(count: i64) -> Duration {
     Duration::from_secs(count.max(0).unsigned_abs())
 }
 

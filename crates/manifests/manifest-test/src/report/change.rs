@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use squall_manifest_files::target::{Document, Skipped};
+use squall_manifest_files::target::{Document, OtherVersion, Skipped};
 use squall_manifest_model::{Model, Strategy};
 use squall_objects::ObjectId;
 use squall_objects::escape::visible;
@@ -27,8 +27,9 @@ pub fn change_report(outcome: &Outcome, skipped_inputs: &[Skipped]) -> Option<Ch
         let qualified = |name: &dyn std::fmt::Display| visible(&format!("{}: {name}", model.target.name));
         let unaffected = model.workloads.iter().filter(|workload| model.is_unaffected(workload));
         report.unchanged.extend(unaffected.map(|workload| qualified(&workload.title)));
-        untested.extend(changed_but_skipped(model).into_iter().cloned().chain(unfinished(target)));
-        let Some(transition) = Transition::of(model) else { continue };
+        let transition = Transition::of(model);
+        untested.extend(changed_but_skipped(model, transition.as_ref()).into_iter().cloned().chain(unfinished(target)));
+        let Some(transition) = transition else { continue };
         let changed = changed_objects(&transition).filter(|_| !base.is_cluster);
         report.objects.extend(changed.map(|item| qualified(&item.key)));
         report.removed.extend(removed_workloads(&transition).map(|item| visible(&item.key.to_string())));
@@ -76,10 +77,9 @@ fn removed_workloads<'t, 'a>(transition: &'t Transition<'a>) -> impl Iterator<It
 }
 
 /// Returns the skipped workloads that the change affects. Jobs and pods are left out, as they have no rollout to test.
-fn changed_but_skipped(model: &Model) -> Vec<&Skipped> {
-    let transition = Transition::of(model);
+fn changed_but_skipped<'a>(model: &'a Model, transition: Option<&Transition<'_>>) -> Vec<&'a Skipped> {
     let has_changed = |document: &Document| {
-        let Some(Transition { old, new, .. }) = &transition else { return true };
+        let Some(Transition { old, new, .. }) = transition else { return true };
         let differs = |key: &ObjectId| !is_unchanged(old.get(key), new.get(key));
         let item = new.items().find(|item| std::ptr::eq(item.document, document));
         item.is_some_and(|item| differs(&item.key) || item.needs().iter().any(|need| differs(&need.object)))
@@ -135,8 +135,9 @@ pub fn untested_changes(outcome: &Outcome) -> Vec<String> {
 /// Describes each workload whose upgrade was not simulated. A new workload has no upgrade, so it is left out.
 pub fn untested_upgrades(target: &TargetOutcome, checks: &[Check]) -> Vec<String> {
     let model = &target.model;
-    let transition = Transition::of(model).filter(|one| !one.is_version_bump && checks.contains(&Check::Upgrade));
-    let Some(transition) = transition else { return Vec::new() };
+    let is_version_bump = matches!(model.target.other_version, Some(OtherVersion::Next(_)));
+    let is_expected = !is_version_bump && checks.contains(&Check::Upgrade);
+    let Some(transition) = is_expected.then_some(model).and_then(Transition::of) else { return Vec::new() };
     let sentences = model.workloads.iter().enumerate().filter_map(|(index, workload)| {
         if model.is_unaffected(workload) || target.behaviors[index].observations.contains_key(&Check::Upgrade) {
             return None;

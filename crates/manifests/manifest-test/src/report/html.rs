@@ -52,7 +52,7 @@ fn finding(entry: &Entry<'_>, pictures: &Markup) -> Markup {
             div.problem {
                 h3 { span.badge { (finding.label()) } " " (prose(&finding.message)) }
                 p.meta { code { (entry.location()) } " " (entry.subject) }
-                @if let Some(impact) = &entry.impact { p.impact { (prose(impact)) } }
+                @if let Some(impact) = &finding.impact.sentence { p.impact { (prose(impact)) } }
                 @if let Some(reason) = &finding.reason { p { "Ignored: " (reason) } }
                 (snippet(&entry.details()))
                 @if !entry.others.is_empty() { p { b { "Also in: " } (entry.others.join(", ")) } }

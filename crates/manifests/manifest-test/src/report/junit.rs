@@ -6,7 +6,7 @@ use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 use squall_lab::report::junit::{non_success, to_xml};
 
 use super::containers;
-use super::data::{FindingReport, Report, Verdict};
+use super::data::{FindingReport, Report, Verdict, WorkloadReport};
 use super::text::explanation;
 
 /// Returns the report as JUnit XML.
@@ -20,11 +20,8 @@ pub fn junit(report: &Report) -> String {
         if report.targets.len() > 1 { format!("{target}: {title}") } else { title.to_owned() }
     };
     for workload in &report.workloads {
-        let is_own = |finding: &&FindingReport| {
-            finding.target == workload.target && finding.workload.as_ref() == Some(&workload.title)
-        };
         let workload_findings: Vec<&FindingReport> =
-            report.findings.iter().filter(is_own).filter(|finding| finding.is_open()).collect();
+            report.findings.iter().filter(|finding| finding.is_open() && is_about(finding, workload)).collect();
         let class = class(&workload.target, &workload.title);
         for row in &workload.rows {
             let findings: Vec<&FindingReport> =
@@ -41,12 +38,7 @@ pub fn junit(report: &Report) -> String {
             .collect();
         suite.add_test_cases((!others.is_empty()).then(|| findings_case(&class, "works", &others)));
     }
-    let is_listed = |finding: &FindingReport| {
-        report
-            .workloads
-            .iter()
-            .any(|workload| finding.target == workload.target && finding.workload.as_ref() == Some(&workload.title))
-    };
+    let is_listed = |finding: &FindingReport| report.workloads.iter().any(|workload| is_about(finding, workload));
     for finding in report.findings.iter().filter(|finding| finding.is_open() && !is_listed(finding)) {
         suite.add_test_case(findings_case("manifests", &format!("{}:{}", finding.file, finding.line), &[finding]));
     }
@@ -62,6 +54,10 @@ pub fn junit(report: &Report) -> String {
         suite.add_test_case(case("squall", "machine", non_success(NonSuccessKind::Error, &report.sentence, &body)));
     }
     to_xml(suite)
+}
+
+fn is_about(finding: &FindingReport, workload: &WorkloadReport) -> bool {
+    finding.target == workload.target && finding.workload.as_ref() == Some(&workload.title)
 }
 
 /// Returns a test case that fails if any of the findings fails the test. Advice goes to `system-out`.

@@ -12,12 +12,6 @@ const MAX_DETAILED_BYTES: usize = 35_000;
 /// The space that each collapsed section leaves free for each section after it.
 const RESERVED_BYTES: usize = 2_000;
 
-/// A collapsed list.
-struct Section {
-    title: &'static str,
-    items: Vec<String>,
-}
-
 /// Returns the report as Markdown that fits in a GitHub comment. All text from manifests is escaped.
 #[must_use]
 pub fn markdown(report: &Report) -> String {
@@ -42,7 +36,7 @@ pub fn markdown(report: &Report) -> String {
     }
 
     let sections = sections(report, &review, remaining);
-    for (later, Section { title, items }) in (0..sections.len()).rev().zip(sections) {
+    for (later, (title, items)) in (0..sections.len()).rev().zip(sections) {
         page.push_str(&format!("<details><summary>{title} ({})</summary>\n\n", items.len()));
         push_items(&mut page, &items, MAX_BYTES - later * RESERVED_BYTES);
         page.push_str("\n</details>\n");
@@ -61,34 +55,23 @@ fn header(report: &Report) -> String {
     paragraphs([verdict].into_iter().chain(base))
 }
 
-/// Returns the sections that have items. `remaining` has one line for each new finding that is not shown in full.
-fn sections(report: &Report, review: &Review<'_>, remaining: Vec<String>) -> Vec<Section> {
+/// Returns the title and the items of each collapsed section that is not empty. `remaining` has one line for each new
+/// finding that is not shown in full.
+fn sections(report: &Report, review: &Review<'_>, remaining: Vec<String>) -> Vec<(&'static str, Vec<String>)> {
     let unchanged = report.change.iter().flat_map(|change| &change.unchanged);
-    let untested = report.untested.iter().map(|text| format!("- Not tested: {}\n", inline(text)));
-    let remarks = review.remarks.iter().map(|text| format!("- {}\n", inline(text)));
+    let list =
+        |label: &str, texts: &[String]| Vec::from_iter(texts.iter().map(|text| format!("- {label}{}\n", inline(text))));
     let mut sections = vec![
-        Section { title: "More findings", items: remaining },
-        Section {
-            title: "Already there before this change",
-            items: review.existing.iter().map(finding_line).collect(),
-        },
-        Section { title: "Accepted findings", items: review.accepted.iter().map(finding_line).collect() },
-        Section {
-            title: "Real and simulated containers",
-            items: review.containers.iter().map(|text| format!("- {}\n", inline(text))).collect(),
-        },
-        Section { title: "Not tested", items: untested.collect() },
-        Section {
-            title: "Unchanged, so not tested",
-            items: unchanged.map(|name| format!("- {}\n", code(name))).collect(),
-        },
-        Section {
-            title: "Checks by workload",
-            items: report.workloads.iter().map(|one| workload(report, one)).collect(),
-        },
-        Section { title: "Method, assumptions and notes", items: remarks.collect() },
+        ("More findings", remaining),
+        ("Already there before this change", review.existing.iter().map(finding_line).collect()),
+        ("Accepted findings", review.accepted.iter().map(finding_line).collect()),
+        ("Real and simulated containers", list("", &review.containers)),
+        ("Not tested", list("Not tested: ", &report.untested)),
+        ("Unchanged, so not tested", unchanged.map(|name| format!("- {}\n", code(name))).collect()),
+        ("Checks by workload", report.workloads.iter().map(|one| workload(report, one)).collect()),
+        ("Method, assumptions and notes", list("", &review.remarks)),
     ];
-    sections.retain(|section| !section.items.is_empty());
+    sections.retain(|(_, items)| !items.is_empty());
     sections
 }
 
@@ -111,7 +94,7 @@ fn finding(entry: &Entry<'_>) -> String {
         format!("{mark} **{}** {}", finding.label(), inline(&finding.message)),
         format!("{} {}", code(&entry.location()), inline(&entry.subject)),
     ];
-    lines.extend(entry.impact.iter().map(|impact| format!("**Impact:** {}.", inline(impact))));
+    lines.extend(finding.impact.sentence.iter().map(|impact| format!("**Impact:** {}.", inline(impact))));
     lines.extend((!entry.others.is_empty()).then(|| format!("**Also in:** {}.", inline(&entry.others.join(", ")))));
     let mut blocks = vec![lines.join("<br>"), snippet(&entry.details())];
     if let Some(fix) = &finding.fix {

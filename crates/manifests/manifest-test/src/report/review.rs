@@ -31,8 +31,6 @@ pub struct Entry<'a> {
     pub finding: &'a FindingReport,
     /// The object's name. The name of its chart or overlay may follow, unless the file's path already shows it.
     pub subject: String,
-    /// Who is affected, and for how long.
-    pub impact: Option<String>,
     /// The other workloads or objects that have the same problem.
     pub others: Vec<String>,
     /// What follows from the problem, one sentence each.
@@ -75,7 +73,6 @@ impl<'a> Review<'a> {
                 } else {
                     report.with_target(&finding.object, &finding.target)
                 },
-                impact: finding.impact.sentence.clone(),
                 others: Vec::new(),
                 consequences: Vec::new(),
                 accepting_line: None,

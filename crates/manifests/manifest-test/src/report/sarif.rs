@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 use squall_manifest_files::repository::Repository;
 
-use super::data::{FindingReport, FindingStatus, Report, Verdict};
+use super::data::{FindingReport, Report, Verdict};
 use super::repository_files::{RepositoryFiles, Source};
 use super::text::explanation;
 use crate::finding::Severity;
@@ -34,8 +34,7 @@ pub fn sarif(report: &Report, repository: &Repository) -> Value {
         result["partialFingerprints"] = json!({"squall/v1": finding.id});
         result
     };
-    let is_open = |finding: &&FindingReport| finding.status == FindingStatus::New && finding.severity != Severity::Note;
-    let findings = report.findings.iter().filter(is_open).map(finding_result);
+    let findings = report.findings.iter().filter(|finding| finding.is_open()).map(finding_result);
     let skipped = report.skipped.iter().map(|skipped| {
         let text = format!("{} was not tested: {}", skipped.what, skipped.reason);
         result(NOT_TESTED, "note", &text, Source { file: &skipped.file, line: skipped.line, target: None }, &files)
@@ -121,7 +120,7 @@ mod tests {
     use std::os::unix::fs::symlink;
 
     use super::*;
-    use crate::report::{ChangeReport, SkippedReport};
+    use crate::report::{ChangeReport, FindingStatus, SkippedReport};
 
     fn finding(file: &str, target: &str, status: FindingStatus) -> FindingReport {
         FindingReport {

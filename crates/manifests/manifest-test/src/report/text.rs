@@ -74,7 +74,7 @@ fn findings(page: &mut Page, findings: &[&FindingReport]) {
 }
 
 /// Returns the remarks that apply to the whole test, each with its label.
-pub fn footnotes(report: &Report) -> impl Iterator<Item = (&'static str, &String)> {
+fn footnotes(report: &Report) -> impl Iterator<Item = (&'static str, &String)> {
     let lists = [
         ("NOT TESTED", &report.untested),
         ("NO EFFECT", &report.no_effect),

@@ -4,7 +4,6 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use serde_json::Value;
 use squall_api::manifest;
 
 use super::helmfile;
@@ -102,7 +101,7 @@ impl Generator {
                 document.regenerated = helm::differing_keys(document, &again);
             }
             if document.json != again.json {
-                fix_random_values(&mut document.json, &again.json);
+                helm::for_changed_strings(&mut document.json, &again.json, &mut |text, again| Some(fixed(text, again)));
                 let assumption = format!("the random values of {} stay the same", document.title());
                 target.assumptions.extend(document.regenerated.is_empty().then_some(assumption));
             }
@@ -166,17 +165,9 @@ impl Generator {
     }
 }
 
-/// Replaces the random parts of strings by [`FIXED_VALUE`], so that they do not count as changes. `again` is the output
+/// Replaces the random end of a string by [`FIXED_VALUE`], so that it does not count as a change. `again` is the output
 /// of a second run, and shows which parts are random.
-fn fix_random_values(value: &mut Value, again: &Value) {
-    match (value, again) {
-        (Value::Object(fields), _) => fields.iter_mut().for_each(|(key, it)| fix_random_values(it, &again[key])),
-        (Value::Array(items), _) => items.iter_mut().enumerate().for_each(|(at, it)| fix_random_values(it, &again[at])),
-        (Value::String(text), Value::String(again)) if text != again => {
-            let same =
-                text.split_inclusive('-').zip(again.split_inclusive('-')).take_while(|(one, other)| one == other);
-            *text = same.map(|(word, _)| word).chain([FIXED_VALUE]).collect();
-        }
-        _ => {}
-    }
+fn fixed(text: &str, again: &str) -> String {
+    let same = text.split_inclusive('-').zip(again.split_inclusive('-')).take_while(|(one, other)| one == other);
+    same.map(|(word, _)| word).chain([FIXED_VALUE]).collect()
 }

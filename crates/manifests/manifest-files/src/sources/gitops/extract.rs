@@ -24,9 +24,7 @@ pub fn take_releases(targets: &mut [Target], requests: &HashMap<String, Arc<Requ
     let releases = read_releases(targets, requests);
     for target in targets {
         let own: HashSet<_> = releases.iter().filter(|it| it.parent == target.name).map(|it| &it.object.json).collect();
-        let taken = target.documents.iter().enumerate().filter(|(_, document)| own.contains(&document.json));
-        let taken = taken.map(|(index, _)| index).collect();
-        target.delegate(&taken);
+        target.delegate(|document| own.contains(&document.json));
     }
     releases
 }

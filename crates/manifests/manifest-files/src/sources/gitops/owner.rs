@@ -6,11 +6,10 @@ use serde_json::Value;
 use super::application_set::is_application_set;
 use super::synced::is_sync;
 use super::{argo, flux};
+use crate::deploy_order::ARGO_OPTIONS;
 use crate::deploy_tool::DeployTool;
 use crate::sources::workload::items;
 use crate::target::Document;
-
-const ARGO_OPTIONS: &str = "argocd.argoproj.io/sync-options";
 
 /// The kind of an owner.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

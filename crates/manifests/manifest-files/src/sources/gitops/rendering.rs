@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, bail, ensure};
-use squall_api::manifest;
 
 use super::release::{ChartSource, Installation, Release, Values, scalar, skipped};
 use crate::sources::contents::Contents;
@@ -112,7 +111,7 @@ fn write_values(installation: &Installation, chart: &Path, directory: &Path) -> 
 /// Returns whether a failure to render would also happen in the cluster. Some charts fail only in Squall, because they
 /// need a value or an API that only the cluster has.
 fn is_fault_of_manifests(message: &str, release: &Release, installation: &Installation) -> bool {
-    let original = release.object.symbolic.as_ref().unwrap_or(&release.object.json);
+    let original = release.object.written();
     let has_all_values = installation.assumptions.is_empty() && !original.to_string().contains("${");
     has_all_values && (release.local_chart().is_some() || helm::violates_schema(message))
 }
@@ -131,8 +130,7 @@ fn locate_at(object: &Document, target: &mut Target) {
 }
 
 fn version_of(archive: &Path) -> Option<String> {
-    let definition = Contents::read_copy(archive).ok()?.files.remove(Path::new(helm::CHART_FILE))?;
-    scalar(&manifest::parse(str::from_utf8(&definition).ok()?).ok()?["version"])
+    scalar(&helm::parsed(&Contents::read_copy(archive).ok()?, helm::CHART_FILE)["version"])
 }
 
 /// Returns whether a PodDisruptionBudget or an autoscaler selects a workload in `target`.

@@ -205,7 +205,7 @@ fn variables(object: &Document, scope: &Scope<'_>, assumptions: &mut Vec<String>
     let settings = &object.json["spec"]["postBuild"];
     let mut variables = BTreeMap::new();
     for reference in items(settings, "/substituteFrom") {
-        let is_readable = |source: &&Document| source.symbolic.as_ref().unwrap_or(&source.json).get("sops").is_none();
+        let is_readable = |source: &&Document| source.written().get("sops").is_none();
         match flux::find(reference, object, scope).ok().filter(is_readable) {
             Some(source) => {
                 let entries = ["data", "stringData"].iter().filter_map(|it| source.json[it].as_object()).flatten();

@@ -10,14 +10,14 @@ use squall_objects::ObjectId;
 use super::argo;
 use super::scope::Roots;
 use super::synced::is_sync;
+use crate::deploy_order::{ARGO_HOOK, ARGO_OPTIONS, ARGO_WAVE};
 use crate::deploy_tool::DeployTool;
 use crate::sources::request::Request;
 use crate::sources::{paths, workload};
 use crate::target::{Document, Input, Skipped, Target, TargetKind};
 
 /// The annotations that only Argo CD reads.
-const ARGO_ANNOTATIONS: [&str; 3] =
-    ["argocd.argoproj.io/sync-options", "argocd.argoproj.io/sync-wave", "argocd.argoproj.io/hook"];
+const ARGO_ANNOTATIONS: [&str; 3] = [ARGO_OPTIONS, ARGO_WAVE, ARGO_HOOK];
 /// The fields of a Flux `Kustomization` that modify the applied manifests.
 const FLUX_MODIFIERS: [&str; 8] =
     ["patches", "images", "components", "postBuild", "namePrefix", "nameSuffix", "commonMetadata", "targetNamespace"];
@@ -58,9 +58,7 @@ pub fn infer_tools(
     let mut tools = HashMap::new();
     for target in targets.iter_mut() {
         let Some(request) = requests.get(&target.name) else { continue };
-        let mut taken = HashSet::new();
-        for (index, document) in target.documents.iter().enumerate().filter(|(_, document)| is_sync(document)) {
-            taken.insert(index);
+        for document in target.documents.iter().filter(|document| is_sync(document)) {
             if built.contains(&(target.name.clone(), document.id(""))) {
                 continue;
             }
@@ -72,7 +70,7 @@ pub fn infer_tools(
             }
             tools.extend(synced.into_iter().map(|directory| (directory.path, directory.tool)));
         }
-        target.delegate(&taken);
+        target.delegate(is_sync);
     }
     for (target, directory) in targets.iter_mut().zip(&directories) {
         if !matches!(target.kind, TargetKind::Chart { .. }) && target.customization.is_none() && !target.tool.is_helm()
@@ -122,14 +120,11 @@ fn has_argo_annotation(document: &Document) -> bool {
 fn synced_directories(document: &Document, request: &Request) -> Vec<SyncedDirectory> {
     let resolve = |path: &str| Roots::of(request).directory(path).map(|path| paths::absolute(&path));
     if argo::is_application(document) {
+        let tool = DeployTool::of_application(document);
         let directories = argo::sources(document).iter().filter_map(|source| {
             let is_pinned = source["targetRevision"].as_str().is_some_and(argo::is_pinned);
             let is_verbatim = !is_pinned && source.get("kustomize").is_none();
-            Some(SyncedDirectory {
-                path: resolve(source["path"].as_str()?)?,
-                tool: DeployTool::of_application(document),
-                is_verbatim,
-            })
+            Some(SyncedDirectory { path: resolve(source["path"].as_str()?)?, tool, is_verbatim })
         });
         return directories.collect();
     }

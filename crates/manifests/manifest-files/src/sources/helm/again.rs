@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::path::PathBuf;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use serde_json::Value;
 use squall_api::manifest;
 use squall_client::files;
@@ -11,20 +11,13 @@ use squall_client::files;
 use super::origin::SOURCE_MARKER;
 use super::{command, hooks};
 use crate::sources::request::Request;
-use crate::sources::tool::Outcome;
 use crate::target::{ChartInput, Document, HelmOptions, Target};
 
-/// A chart and the Helm options of its test.
-pub struct ChartRenderer<'a> {
-    pub input: &'a ChartInput,
-    pub target: &'a Target,
-}
-
-impl ChartRenderer<'_> {
+impl ChartInput {
     /// Returns the contents of the user's local values files. Later ones take precedence.
     pub fn user_values(&self) -> Result<Vec<Value>> {
         let mut layers = Vec::new();
-        for file in self.input.options.values_files().iter().filter(|file| file.is_file()) {
+        for file in self.options.values_files().iter().filter(|file| file.is_file()) {
             let documents = manifest::documents(&files::text(file)?).map_err(anyhow::Error::msg);
             layers.extend(documents.with_context(|| format!("reading {}", file.display()))?);
         }
@@ -36,22 +29,23 @@ impl ChartRenderer<'_> {
     ///
     /// [`Document::file`] is set to the template's path in the chart. CustomResourceDefinitions are left out, because
     /// parsing them would take most of the time.
-    pub async fn render(&self, values: &Value, set: Vec<String>) -> Result<Result<Vec<Document>, String>> {
-        let is_unchanged = values.as_object().is_some_and(|values| values.is_empty()) && set == self.input.options.set;
-        if let Some(output) = self.input.stable_output.as_ref().filter(|_| is_unchanged) {
+    pub async fn render(
+        &self,
+        target: &Target,
+        values: &Value,
+        set: Vec<String>,
+    ) -> Result<Result<Vec<Document>, String>> {
+        let is_unchanged = values.as_object().is_some_and(|values| values.is_empty()) && set == self.options.set;
+        if let Some(output) = self.stable_output.as_ref().filter(|_| is_unchanged) {
             return Ok(documents(output));
         }
         let mut file = tempfile::Builder::new().prefix("squall-values-").tempfile().context("writing a values file")?;
         file.write_all(manifest::to_yaml(values).as_bytes()).context("writing a values file")?;
-        let mut helm = HelmOptions { set, ..self.input.options.clone() };
+        let mut helm = HelmOptions { set, ..self.options.clone() };
         helm.values.push(file.path().to_owned());
-        let request = Request::repeating(self.target, helm);
-        match command::template(&self.input.copy, command::release(&request.helm), &request).run().await {
-            Outcome::Failed(message) => Ok(Err(message)),
-            Outcome::Succeeded(output) => Ok(documents(&output)),
-            Outcome::Aborted(reason) => bail!(reason),
-            Outcome::NotInstalled => bail!("helm is not installed"),
-        }
+        let request = Request::repeating(target, helm);
+        let output = command::template(&self.copy, command::release(&request.helm), &request).result().await?;
+        Ok(output.and_then(|output| documents(&output)))
     }
 }
 

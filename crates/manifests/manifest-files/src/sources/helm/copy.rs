@@ -23,6 +23,11 @@ pub struct ChartCopy {
     pub is_library: bool,
 }
 
+/// Returns the `Chart.yaml` of a chart directory. For a packaged chart, returns the archive.
+pub fn definition_file(chart: &Path) -> PathBuf {
+    if chart.is_dir() { chart.join(CHART_FILE) } else { chart.to_owned() }
+}
+
 impl ChartCopy {
     /// Copies a chart into an empty directory.
     pub fn make(chart: &Path, request: &Request, directory: &Path) -> anyhow::Result<Self> {

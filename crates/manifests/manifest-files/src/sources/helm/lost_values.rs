@@ -10,15 +10,15 @@ use std::path::PathBuf;
 use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
 use squall_collections::Order;
-use squall_objects::pointer::{escape, field_path, segments, unescape};
+use squall_objects::pointer::{escape, field_path, segments};
 
 use super::copy::CHART_FILE;
 use super::{circumstances, command, output, upgrade, volatile};
+use crate::change::{Change, applied};
 use crate::config;
 use crate::sources::contents::Contents;
 use crate::sources::identity::have_same_objects;
 use crate::sources::request::Request;
-use crate::sources::tool::Outcome;
 use crate::sources::workspace::Workspace;
 use crate::target::{ChartInput, HelmOptions, Input, LostValue, Target};
 
@@ -74,12 +74,12 @@ pub async fn find(new: &Target, old: &Target, workspace: &Workspace) -> Result<V
     for (pointer, value) in candidates.into_iter().take(MAX_TRIED) {
         // If a value equals the new default, removing it has no effect even in a chart that reads it. So also try
         // changing the value.
-        let is_ignored = after.render(&replaced(&values, &pointer, None)).await? == output
-            && after.render(&replaced(&values, &pointer, Some(other_than(value)))).await? == output;
+        let removal = [Change::Remove { document: 0, pointer: pointer.clone() }];
+        let replacement = [Change::set(&pointer, other_than(value))];
+        let is_ignored = after.render(&applied(&values, &removal)).await? == output
+            && after.render(&applied(&values, &replacement)).await? == output;
         let object = losing_object(value, &before, &after).filter(|_| !is_ignored && values == old_values);
-        if (is_ignored || object.is_some())
-            && before.render(&replaced(&old_values, &pointer, None)).await? != old_output
-        {
+        if (is_ignored || object.is_some()) && before.render(&applied(&old_values, &removal)).await? != old_output {
             lost.push(LostValue { path: field_path(&pointer), object, location: upgrade::definition(input) });
         }
     }
@@ -117,12 +117,7 @@ impl Chart {
     /// Returns `None` if the chart rejects the values.
     async fn render(&self, values: &Value) -> Result<Option<String>> {
         std::fs::write(&self.values_file, values.to_string()).context("writing a values file")?;
-        match command::template(&self.directory, command::release(&self.request.helm), &self.request).run().await {
-            Outcome::Succeeded(output) => Ok(Some(output)),
-            Outcome::Failed(_) => Ok(None),
-            Outcome::Aborted(reason) => bail!(reason),
-            Outcome::NotInstalled => bail!("helm is not installed"),
-        }
+        Ok(command::template(&self.directory, command::release(&self.request.helm), &self.request).result().await?.ok())
     }
 }
 
@@ -177,16 +172,4 @@ fn other_than(value: &Value) -> Value {
         // Do not use an empty string, because the chart would fall back to its default.
         _ => json!(if *value == "other" { "another" } else { "other" }),
     }
-}
-
-/// Returns `values` with the field at `pointer` set to `value`, or removed if `value` is `None`.
-fn replaced(values: &Value, pointer: &str, value: Option<Value>) -> Value {
-    let mut values = values.clone();
-    if let Some((parent, key)) = pointer.rsplit_once('/')
-        && let Some(Value::Object(fields)) = values.pointer_mut(parent)
-    {
-        fields.remove(&unescape(key));
-        fields.extend(value.map(|value| (unescape(key), value)));
-    }
-    values
 }

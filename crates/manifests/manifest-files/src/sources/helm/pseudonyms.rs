@@ -27,7 +27,8 @@ pub fn assign(documents: &mut [Document], again: &[Document], revision: u32) {
     }
 }
 
-fn for_changed_strings(value: &mut Value, again: &Value, replace: &mut dyn FnMut(&str, &str) -> Option<String>) {
+/// Calls `replace` for each string that differs in `again`, a second rendering of `value`.
+pub fn for_changed_strings(value: &mut Value, again: &Value, replace: &mut dyn FnMut(&str, &str) -> Option<String>) {
     match (value, again) {
         (Value::Object(fields), _) => {
             fields.iter_mut().for_each(|(name, field)| for_changed_strings(field, &again[name], replace));

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use futures_util::future::OptionFuture;
 
-use super::copy::{CHART_FILE, ChartCopy};
+use super::copy::{CHART_FILE, ChartCopy, definition_file};
 use super::origin::Origins;
 use super::{
     command, extra_values, failure, hooks, next, output, pseudonyms, release, schema, upgrade, version, volatile,
@@ -36,7 +36,7 @@ pub fn is_archive(file: &Path) -> bool {
 /// Renders a chart.
 pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Workspace) -> anyhow::Result<Rendered> {
     let name = paths::display(&chart.path);
-    let definition = if chart.path.is_dir() { chart.path.join(CHART_FILE) } else { chart.path.clone() };
+    let definition = definition_file(&chart.path);
     let location = paths::first_line(&definition);
     let skipped = |reason: String| Skipped { what: format!("chart {name}"), location: location.clone(), reason };
     let mut target = Target {
@@ -83,14 +83,13 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
     target.tool = tool;
     let renderings = renderings?;
     let stable_output = copy.unpacked.as_ref().ok().and_then(|contents| renderings.stable_output(contents, &request));
-    let Renderings { outcome, marked, installation } = renderings;
     // A chart that fails without values may be working as intended. So skip such a chart if Squall found it by
     // searching a directory.
-    let missing = extra_values::missing(&chart.path, copy.unpacked.as_ref().ok(), &request.helm, &outcome);
+    let missing = extra_values::missing(&chart.path, copy.unpacked.as_ref().ok(), &request.helm, &renderings.outcome);
     if let Some(reason) = missing.filter(|_| !chart.is_named) {
         return Ok(Rendered::Skipped(skipped(reason.replace(&*copy.path.to_string_lossy(), &name))));
     }
-    request.helm.is_upgrade = installation.is_some();
+    request.helm.is_upgrade = renderings.installation.is_some();
     target.input = Input::Chart(Box::new(ChartInput {
         path: chart.path.clone(),
         copy: copy.path.clone(),
@@ -101,10 +100,9 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
         stable_output,
     }));
     let mut origins = Origins::new(chart.path.clone(), definition, request.boundary.clone());
-    Ok(match outcome {
-        Outcome::Succeeded(output) => {
-            let outputs = Outputs { main: output, marked, installation };
-            let mut target = background::run(move || outputs.read_into(target, origins, role)).await?;
+    Ok(match renderings.outcome {
+        Outcome::Succeeded(_) => {
+            let mut target = background::run(move || renderings.read_into(target, origins, role)).await?;
             if given.tool.is_none() && target.documents.iter().any(is_hook_only_for_argo) {
                 let request = Request { tool: Some(DeployTool::ARGOCD), ..given.clone() };
                 return Box::pin(render(chart, &request, role, workspace)).await;
@@ -204,19 +202,11 @@ impl Renderings {
         let unmarked = self.marked.as_ref()?.replace(release::MARKER, command::release(&request.helm));
         volatile::has_none(contents, output, &unmarked).then(|| output.as_str().into())
     }
-}
 
-/// The [`Renderings`] of a chart after Helm has succeeded.
-struct Outputs {
-    main: String,
-    marked: Option<String>,
-    installation: Option<String>,
-}
-
-impl Outputs {
     /// Adds the rendered objects to a target.
     fn read_into(self, mut target: Target, mut origins: Origins, role: Role) -> Target {
-        origins.read(&self.main, &mut target);
+        let Outcome::Succeeded(output) = &self.outcome else { return target };
+        origins.read(output, &mut target);
         if let Some(marked) = self.marked {
             release::add_expressions(&mut target.documents, &marked);
         }

@@ -286,9 +286,6 @@ impl Upgrade<'_> {
 
 /// Returns where a chart or its release is defined.
 pub fn definition(input: &ChartInput) -> Location {
-    match &input.release_object {
-        _ if input.path.is_dir() => paths::first_line(&input.path.join(copy::CHART_FILE)),
-        Some(object) => object.location(""),
-        None => paths::first_line(&input.path),
-    }
+    let release = input.release_object.as_ref().filter(|_| !input.path.is_dir());
+    release.map_or_else(|| paths::first_line(&copy::definition_file(&input.path)), |object| object.location(""))
 }

@@ -17,7 +17,7 @@ use super::file::{FILE_NAMES, Kustomization};
 use crate::boundary::{self, Boundary, Outside};
 use crate::sources::tool::{Invocation, Network, Outcome, Tool};
 use crate::sources::workspace::Workspace;
-use crate::sources::{background, paths};
+use crate::sources::{background, paths, patterns};
 
 /// The commands that build a kustomization. They are tried in order.
 const BUILDERS: [(Tool, &str); 2] = [(Tool::Kustomize, "build"), (Tool::Kubectl, "kustomize")];
@@ -67,11 +67,7 @@ impl Inputs {
     }
 
     fn add_files_below(&mut self, directory: &Path) {
-        let boundary = self.boundary.clone();
-        let mut walk = ignore::WalkBuilder::new(directory);
-        walk.standard_filters(false).sort_by_file_name(Ord::cmp);
-        walk.filter_entry(move |entry| entry.file_name() != "node_modules" && boundary.permits(entry.path()));
-        for entry in walk.build().flatten().take(MAX_UNLISTED_ENTRIES) {
+        for entry in patterns::walk(directory, &self.boundary).flatten().take(MAX_UNLISTED_ENTRIES) {
             let real = boundary::resolve(entry.path());
             if real.metadata().is_ok_and(|file| file.is_file() && file.len() <= MAX_UNLISTED_BYTES) {
                 self.links.extend(entry.path_is_symlink().then(|| (entry.path().to_owned(), real.clone())));

@@ -10,6 +10,7 @@ use squall_client::files;
 
 use crate::boundary::{self, Boundary, Outside};
 use crate::customization::Customization;
+use crate::sources::entry::Entry;
 use crate::sources::workload::items;
 use crate::sources::{paths, separators, template};
 use crate::target::{Document, Location, ReadError};
@@ -33,20 +34,12 @@ pub struct Kustomization {
     pub json: Value,
     /// The Flux or Argo CD settings that were merged into `json`.
     pub customization: Option<Arc<Customization>>,
-    /// Whether it has `kind: Component`. A component takes effect only when another kustomization includes it.
-    pub is_component: bool,
     /// Whether the file looks like an unrendered template: it contains `{{` and is not valid YAML.
     pub is_template: bool,
     /// Whether it configures plugins, which may read any file below its directory.
     pub has_plugins: bool,
-    /// The `namePrefix`.
-    pub prefix: String,
-    /// The `nameSuffix`.
-    pub suffix: String,
-    /// The `namespace`.
-    pub namespace: String,
     /// The directories that it includes.
-    pub directories: Vec<Directory>,
+    pub directories: Vec<Entry>,
     /// The canonical paths of all files that the kustomization lists.
     pub inputs: Vec<PathBuf>,
     /// The absolute paths of the entries that are commented out, such as `# - web.yaml`.
@@ -65,15 +58,6 @@ pub struct Kustomization {
     pub merged_objects: Vec<ReadError>,
 }
 
-/// An included directory.
-#[derive(Debug, Clone)]
-pub struct Directory {
-    /// The normalized path.
-    pub path: PathBuf,
-    /// The absolute path with symbolic links resolved.
-    pub real: PathBuf,
-}
-
 /// Returns the kustomization file of a directory.
 pub fn file_in(directory: &Path) -> Option<PathBuf> {
     let file = FILE_NAMES.iter().map(|name| directory.join(name)).find(|file| file.is_file())?;
@@ -87,7 +71,7 @@ pub fn file_in(directory: &Path) -> Option<PathBuf> {
 
 /// Returns the canonical paths of the files that a directory's kustomization lists; empty if it has no kustomization.
 pub fn inputs_of(directory: &Path, boundary: &Boundary) -> Vec<PathBuf> {
-    Kustomization::read(directory, boundary).map(|kustomization| kustomization.inputs).unwrap_or_default()
+    Kustomization::read(directory, None, boundary).map(|kustomization| kustomization.inputs).unwrap_or_default()
 }
 
 /// Returns `directory` and the directories of its direct and indirect bases. `directory` is a canonical path. Symbolic
@@ -97,7 +81,9 @@ pub fn bases_of(directory: &Path) -> Vec<PathBuf> {
     let mut next = 0;
     while let Some(directory) = found.get(next).cloned() {
         next += 1;
-        let Some(own) = Kustomization::read(&directory, &Boundary::default().with([&directory])) else { continue };
+        let Some(own) = Kustomization::read(&directory, None, &Boundary::default().with([&directory])) else {
+            continue;
+        };
         for Outside { path } in own.refused {
             if boundary::resolve(&path) == path && file_in(&path).is_some() && !found.contains(&path) {
                 found.push(path);
@@ -115,21 +101,22 @@ fn disabled_entry(line: &str) -> Option<&str> {
 
 /// Reads one kustomization.
 struct Reader<'a> {
-    directory: Directory,
+    directory: Entry,
     boundary: &'a Boundary,
     result: Kustomization,
 }
 
 impl Kustomization {
-    /// Reads the kustomization in a directory. Missing inputs are skipped, because kustomize reports them.
-    pub fn read(directory: &Path, boundary: &Boundary) -> Option<Self> {
-        Self::read_with(directory, None, boundary)
+    /// Returns a top-level string field, such as `namePrefix`. It is empty if the field is not set.
+    pub fn text(&self, field: &str) -> &str {
+        self.json[field].as_str().unwrap_or_default()
     }
 
-    /// Like [`Self::read`], but applies the settings of Flux or Argo CD. With such settings, the directory needs no
-    /// kustomization file.
-    pub fn read_with(directory: &Path, customization: Option<Arc<Customization>>, boundary: &Boundary) -> Option<Self> {
-        let directory = Directory { path: directory.to_owned(), real: boundary.check(directory).ok()? };
+    /// Reads the kustomization in a directory. Missing inputs are skipped, because kustomize reports them.
+    ///
+    /// With a `customization` of Flux or Argo CD, the directory needs no kustomization file.
+    pub fn read(directory: &Path, customization: Option<Arc<Customization>>, boundary: &Boundary) -> Option<Self> {
+        let directory = Entry { path: directory.to_owned(), real: boundary.check(directory).ok()?, is_named: false };
         let existing = file_in(&directory.path);
         let file = existing.clone().or_else(|| customization.is_some().then(|| directory.path.join(FILE_NAMES[0])))?;
         let mut reader = Reader { directory, boundary, result: Self { file: file.clone(), ..Self::default() } };
@@ -149,16 +136,7 @@ impl Kustomization {
         reader.add_entries(&config.json);
         reader.result.objects.extend(generated_objects(&config));
         let has = |field: &&str| config.json.as_object().is_some_and(|all| all.keys().any(|it| is_key(it, &[field])));
-        Some(Self {
-            is_component: config.kind() == "Component",
-            has_plugins: PLUGIN_FIELDS.iter().any(has),
-            prefix: config.text("/namePrefix").to_owned(),
-            suffix: config.text("/nameSuffix").to_owned(),
-            namespace: config.text("/namespace").to_owned(),
-            json: config.json,
-            customization,
-            ..reader.result
-        })
+        Some(Self { has_plugins: PLUGIN_FIELDS.iter().any(has), json: config.json, customization, ..reader.result })
     }
 }
 
@@ -194,7 +172,7 @@ impl Reader<'_> {
         let path = Some(paths::normalize(&self.directory.path.join(entry)));
         let path = path.filter(|path| boundary::resolve(path) == real).unwrap_or(listed);
         if real.is_dir() {
-            self.result.directories.push(Directory { path, real });
+            self.result.directories.push(Entry { path, real, is_named: false });
             return None;
         }
         real.is_file().then(|| self.result.inputs.push(real)).map(|()| path)

@@ -67,9 +67,9 @@ pub fn assign(overlay: &Overlay, documents: &mut [Document]) {
 fn inclusions<'a>(graph: &'a Graph, root: &'a Kustomization) -> Vec<Inclusion<'a>> {
     let include = |kustomization: &'a Kustomization, parent: &Inclusion<'a>| Inclusion {
         kustomization,
-        prefix: format!("{}{}", parent.prefix, kustomization.prefix),
-        suffix: format!("{}{}", kustomization.suffix, parent.suffix),
-        namespace: if parent.namespace.is_empty() { &kustomization.namespace } else { parent.namespace },
+        prefix: format!("{}{}", parent.prefix, kustomization.text("namePrefix")),
+        suffix: format!("{}{}", kustomization.text("nameSuffix"), parent.suffix),
+        namespace: if parent.namespace.is_empty() { kustomization.text("namespace") } else { parent.namespace },
     };
     let top = Inclusion { kustomization: root, prefix: String::new(), suffix: String::new(), namespace: "" };
     let mut pending = vec![include(root, &top)];

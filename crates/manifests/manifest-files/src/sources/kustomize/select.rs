@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::copy::Inputs;
-use super::file::{Directory, Kustomization};
+use super::file::Kustomization;
 use crate::boundary::{self, Boundary};
 use crate::customization::Customization;
 use crate::files::{FileUse, FileUses};
@@ -92,12 +92,13 @@ impl Selection {
 
 /// Chooses the kustomizations to test. `found` lists the directories with a kustomization file.
 pub fn select(found: &[Entry], boundary: &Boundary) -> Selection {
-    let directory = |entry: &Entry| Directory { path: entry.path.clone(), real: entry.real.clone() };
-    let graph = Arc::new(Graph::read(found.iter().rev().map(directory).collect(), boundary));
+    let graph = Arc::new(Graph::read(found.iter().rev().cloned().collect(), boundary));
     let disabled = graph.disabled();
     let is_disabled = |entry: &Entry| !entry.is_named && entry.real.ancestors().any(|it| disabled.contains(it));
+    // A component takes effect only when another kustomization includes it.
     let is_deployable = |entry: &&Entry| {
-        !is_disabled(entry) && graph.get(&entry.real).is_some_and(|it| !it.is_component && !it.is_template)
+        !is_disabled(entry)
+            && graph.get(&entry.real).is_some_and(|it| it.text("kind") != "Component" && !it.is_template)
     };
     let deployable = || found.iter().filter(is_deployable);
     let children = deployable().filter_map(|entry| graph.get(&entry.real)).flat_map(|it| &it.directories);
@@ -162,11 +163,11 @@ fn skipped(entry: &Entry, kustomization: &Kustomization) -> Option<Skipped> {
 
 impl Graph {
     /// Reads the kustomizations in `pending`, and all kustomizations that they include. The last entry is read first.
-    pub fn read(mut pending: Vec<Directory>, boundary: &Boundary) -> Self {
+    pub fn read(mut pending: Vec<Entry>, boundary: &Boundary) -> Self {
         let mut graph = Self::default();
-        while let Some(Directory { path, real }) = pending.pop() {
+        while let Some(Entry { path, real, .. }) = pending.pop() {
             if !graph.0.contains_key(&real)
-                && let Some(kustomization) = Kustomization::read(&path, boundary)
+                && let Some(kustomization) = Kustomization::read(&path, None, boundary)
             {
                 pending.extend(kustomization.directories.iter().cloned());
                 graph.0.insert(real, kustomization);
@@ -177,7 +178,7 @@ impl Graph {
 
     /// Reads one kustomization with the settings of Flux or Argo CD, and all kustomizations that it includes.
     pub fn read_with(directory: &Path, customization: Option<Arc<Customization>>, boundary: &Boundary) -> Self {
-        let Some(root) = Kustomization::read_with(directory, customization, boundary) else { return Self::default() };
+        let Some(root) = Kustomization::read(directory, customization, boundary) else { return Self::default() };
         let mut graph = Self::read(root.directories.clone(), boundary);
         graph.0.insert(boundary::resolve(directory), root);
         graph

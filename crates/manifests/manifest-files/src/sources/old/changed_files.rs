@@ -1,33 +1,16 @@
 //! Decides how the test covers each changed file: the file is read by a [target](crate::target), has no effect, or
 //! stays untested.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 use super::dependencies;
-use super::tree::OldTree;
+use super::rendering::Comparison;
 use crate::boundary::{self, PROJECT_FILE};
 use crate::files::{FileUse, FileUses};
 use crate::sources::request::Request;
 use crate::sources::{appearance, gitops, helm, kustomize, paths};
-use crate::target::{Input, Skipped, Target};
-
-/// How the old and the new version of the manifests use their files.
-pub struct Uses<'a> {
-    pub tree: &'a OldTree,
-    pub new: &'a FileUses,
-    pub old: &'a FileUses,
-    /// The paths and options for the search of the new version.
-    pub requests: &'a [Request],
-    /// The paths and options from the old `squall.yaml`. The paths point into the new version.
-    pub earlier_requests: &'a [Request],
-    /// The targets of the new version.
-    pub targets: &'a [Target],
-    /// The local charts of the new version.
-    pub charts: &'a [PathBuf],
-    /// The directory of each helmfile and of each command that generates manifests, by the name of its target.
-    pub generators: &'a HashMap<String, PathBuf>,
-}
+use crate::target::{Input, Skipped};
 
 /// The changed files.
 #[derive(Default)]
@@ -38,18 +21,18 @@ pub struct ChangedFiles {
     pub untested: Vec<Skipped>,
 }
 
-impl Uses<'_> {
+impl Comparison {
     /// Returns how the test covers each changed file.
-    pub fn of_changed_files(&self) -> ChangedFiles {
+    pub fn changed_files(&self) -> ChangedFiles {
         let mut changed = ChangedFiles::default();
         let files = self.changed_paths();
         self.add_outdated_subcharts(&files, &mut changed);
-        let skipped = self.new.iter().filter(|(_, usage)| matches!(usage, FileUse::Skipped(_)));
+        let skipped = self.new.files.iter().filter(|(_, usage)| matches!(usage, FileUse::Skipped(_)));
         let skipped_directories: HashSet<&Path> = skipped.filter_map(|(file, _)| file.parent()).collect();
         for file in files {
             let old = self.tree.to_old(&file);
-            let known = self.new.of(&file).or_else(|| self.old.of(old.as_ref()?));
-            let generators = || self.generators.iter().filter(|(_, directory)| file.starts_with(directory));
+            let known = self.new.files.of(&file).or_else(|| self.old.files.of(old.as_ref()?));
+            let generators = || self.new.generators.iter().filter(|(_, directory)| file.starts_with(directory));
             let usage = match known {
                 Some(FileUse::Read(names)) if self.has_unused_values(&file, &names) => {
                     FileUse::LeftOut("no tested target uses these values; give them in squall.yaml or with --values")
@@ -75,8 +58,8 @@ impl Uses<'_> {
     /// Returns the absolute paths of the changed files in the new version.
     fn changed_paths(&self) -> Vec<PathBuf> {
         let candidates: HashSet<PathBuf> = self.tree.touched.clone().unwrap_or_else(|| {
-            let old = self.old.iter().map(|(file, _)| paths::absolute(&self.tree.to_new(file)));
-            self.new.iter().map(|(file, _)| file.clone()).chain(old).collect()
+            let old = self.old.files.iter().map(|(file, _)| paths::absolute(&self.tree.to_new(file)));
+            self.new.files.iter().map(|(file, _)| file.clone()).chain(old).collect()
         });
         let mut changed: Vec<PathBuf> = candidates.into_iter().filter(|file| self.tree.has_changed(file)).collect();
         changed.sort();
@@ -85,7 +68,7 @@ impl Uses<'_> {
 
     /// Reports each chart whose `charts/` directory lacks the changes to a `file://` dependency.
     fn add_outdated_subcharts(&self, files: &[PathBuf], changed: &mut ChangedFiles) {
-        for chart in self.charts {
+        for chart in &self.charts {
             for dependency in dependencies::local(chart, &self.tree.boundary) {
                 let touched: Vec<&PathBuf> = files.iter().filter(|file| file.starts_with(&dependency.source)).collect();
                 if touched.is_empty() {
@@ -112,7 +95,7 @@ impl Uses<'_> {
     /// `readers` passes it to Helm.
     fn has_unused_values(&self, file: &Path, readers: &BTreeSet<String>) -> bool {
         readers.iter().all(|name| {
-            let input = self.targets.iter().find(|target| target.name == *name).map(|target| &target.input);
+            let input = self.new.targets.iter().find(|target| target.name == *name).map(|target| &target.input);
             let Some(Input::Chart(chart)) = input else { return false };
             chart.release_object.is_none()
                 && file.strip_prefix(paths::absolute(&chart.path)).is_ok_and(helm::is_extra_values)
@@ -127,7 +110,7 @@ impl Uses<'_> {
         let is_unknown_definition = |directory: &Path| {
             let definition = kustomize::file_in(directory).unwrap_or_else(|| directory.join(helm::CHART_FILE));
             let original = paths::absolute(&self.tree.to_new(&definition));
-            definition.is_file() && self.new.of(&original).or(self.old.of(&definition)).is_none()
+            definition.is_file() && self.new.files.of(&original).or(self.old.files.of(&definition)).is_none()
         };
         // git reports a directory only for a submodule, which is empty unless it is checked out.
         let is_missing_submodule = || !file.is_symlink() && file.read_dir().is_ok_and(|mut it| it.next().is_none());
@@ -140,7 +123,7 @@ impl Uses<'_> {
     /// Classifies a file that no target reads, although [`Self::may_be_input`] is true for it.
     fn unread(&self, file: &Path, untested: &mut Vec<Skipped>) -> FileUse {
         let is_covered = |requests: &[Request]| requests.iter().any(|request| request.covers(file));
-        let reason = match (is_covered(self.requests), is_covered(self.earlier_requests)) {
+        let reason = match (is_covered(&self.requests), is_covered(&self.earlier_requests)) {
             (false, false) => return FileUse::LeftOut("it is excluded, or outside the tested paths"),
             (false, true) => format!("it changes, and the same change to {PROJECT_FILE} takes it out of the test"),
             (true, _) if file.symlink_metadata().is_err() => {
@@ -153,11 +136,8 @@ impl Uses<'_> {
                 "it changes, but the search for manifests does not reach it; name it, or exclude it".to_owned()
             }
         };
-        let path = paths::shorten(&boundary::clean(file));
-        let skipped = Skipped { what: format!("file {}", path.display()), location: paths::first_line(&path), reason };
-        let usage = FileUse::Skipped(skipped.reason.clone());
-        untested.push(skipped);
-        usage
+        untested.push(paths::skipped("file", &paths::shorten(&boundary::clean(file)), reason.clone()));
+        FileUse::Skipped(reason)
     }
 }
 

@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use anyhow::{Context, anyhow, ensure};
 
-use super::changed_files::Uses;
 use super::ownership::Consequences;
 use super::pairing::{self, Pair, Previous, gaps};
 use super::rendering::Comparison;
@@ -43,33 +42,24 @@ pub async fn compare(mut requests: Vec<Request>, old: OldVersion) -> anyhow::Res
     for request in requests.iter_mut().filter(|_| !tree.is_revision()) {
         request.is_new |= matches!(&request.paths[..], [path] if helm::is_chart(path) || helm::is_archive(path));
     }
-    let new = Version::list(&requests).await?;
+    let new = Version::list(&requests, str::to_owned).await?;
     let has_chart = new.jobs.iter().any(|job| matches!(job.source, Source::Chart(_)));
     ensure!(has_chart || !tree.is_same_files(), "--from-values and --from-set need a chart, and none was found");
-    let old = Version::list_renamed(&old, |name| paths::display(&tree.to_new(Path::new(name)))).await;
+    let old = Version::list(&old, |name| paths::display(&tree.to_new(Path::new(name)))).await;
     let old = old.map_err(|error| anyhow!(tree.describe(&format!("{error:#}")))).context("reading the old version")?;
     let mut comparison = Comparison::render_both(new, old, tree).await?;
-    comparison.account_for_files(&requests, &earlier_requests);
+    (comparison.requests, comparison.earlier_requests) = (requests, earlier_requests);
+    comparison.account_for_files();
     Ok(comparison.finish().await)
 }
 
 impl Comparison {
     /// Keeps only the changed files in the new version's `files` and `skipped`.
-    fn account_for_files(&mut self, requests: &[Request], earlier_requests: &[Request]) {
+    fn account_for_files(&mut self) {
         self.new.record_targets();
         self.old.record_targets();
-        let Self { new, old, tree, charts, .. } = self;
-        let uses = Uses {
-            tree,
-            new: &new.files,
-            old: &old.files,
-            requests,
-            earlier_requests,
-            charts,
-            generators: &new.generators,
-            targets: &new.targets,
-        };
-        let changed = uses.of_changed_files();
+        let changed = self.changed_files();
+        let Self { new, tree, .. } = self;
         let is_changed = |skipped: &Skipped| {
             // A skipped kustomization is also reported when a file that it lists has changed.
             let file = Path::new(&skipped.location.file);
@@ -89,12 +79,12 @@ impl Comparison {
         self.assign_tools();
         self.base.tolerated.extend(removals::untested(&self.new, &self.old, &self.tree));
         lasting_errors::set_aside(&mut self.new, &mut self.old, &self.tree);
-        Consequences::of(&self.old, &self.new, &gaps(&self.new), &self.tree).mark(&mut self.old.targets);
-        let new = pairing::Side { gaps: gaps(&self.new), targets: std::mem::take(&mut self.new.targets) };
-        let old = pairing::Side { gaps: gaps(&self.old), targets: std::mem::take(&mut self.old.targets) };
+        Consequences::of(&self.old, &self.new, &self.tree).mark(&mut self.old.targets);
+        let (new, old) = (&mut self.new, &mut self.old);
+        let is_single = |version: &Version| version.targets.len() == 1 && gaps(version).is_empty();
         let is_named_pair = self.tree.export.is_none() && self.base.unchanged.is_empty();
-        let mut pairs = match is_named_pair && new.is_single() && old.is_single() {
-            true => new.targets.into_iter().zip(old.targets).map(|(new, old)| Pair::of(new, old)).collect(),
+        let mut pairs = match is_named_pair && is_single(new) && is_single(old) {
+            true => vec![Pair::of(new.targets.remove(0), old.targets.remove(0))],
             false => pairing::pair(new, old, |file| self.tree.to_new(Path::new(file))),
         };
         pairs::complete(&mut pairs, &self.new, &self.tree).await;

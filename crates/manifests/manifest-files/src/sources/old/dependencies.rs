@@ -52,11 +52,9 @@ pub fn local(chart: &Path, boundary: &Boundary) -> Vec<LocalDependency> {
 }
 
 /// Adds the missing subcharts to a chart that was exported from the old revision.
-pub async fn restore(chart: &Path, request: &Request, tree: &OldTree) -> anyhow::Result<()> {
-    restore_once(chart, request, tree, &mut HashSet::new()).await
-}
-
-async fn restore_once(
+///
+/// `visited` holds the charts that were already restored, because local dependencies can form a cycle.
+pub async fn restore(
     chart: &Path,
     request: &Request,
     tree: &OldTree,
@@ -74,7 +72,7 @@ async fn restore_once(
         let local = dependency.repository.strip_prefix("file://").map(|path| paths::normalize(&chart.join(path)));
         let local = local.filter(|path| tree.export.as_ref().is_some_and(|export| path.starts_with(export)));
         if let Some(local) = &local {
-            Box::pin(restore_once(local, request, tree, visited)).await?;
+            Box::pin(restore(local, request, tree, visited)).await?;
             is_unchanged &= have_same_files(local, &tree.to_new(local), boundary);
         }
         let available = subcharts(&current, &dependency.name, boundary);

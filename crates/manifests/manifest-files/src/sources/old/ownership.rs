@@ -11,7 +11,7 @@ use std::sync::Arc;
 use squall_collections::Order;
 use squall_objects::ObjectId;
 
-use super::pairing::{Gaps, TargetKey, gap_around};
+use super::pairing::{TargetKey, gap_around, gaps};
 use super::tree::OldTree;
 use crate::boundary;
 use crate::sources::gitops::{self, OwnerKind};
@@ -53,10 +53,11 @@ struct Member<'a> {
 }
 
 impl Consequences {
-    /// Compares the owners of two versions. `gaps` lists the new targets that could not be read completely.
-    pub fn of(old: &Version, new: &Version, gaps: &Gaps, tree: &OldTree) -> Self {
+    /// Compares the owners of two versions. Leaves out the targets whose new version cannot be read completely.
+    pub fn of(old: &Version, new: &Version, tree: &OldTree) -> Self {
+        let gaps = gaps(new);
         let mut before = owners(old, tree);
-        before.retain(|owner| gap_around(owner.object.target, gaps).is_none());
+        before.retain(|owner| gap_around(owner.object.target, &gaps).is_none());
         let after = owners(new, tree);
         let successors = successors(&before, &after);
         let mut result = Self::default();
@@ -131,8 +132,7 @@ impl Consequences {
 impl Owner<'_> {
     fn removal(&self, is_automatic: bool, tree: &OldTree) -> Arc<Deletion> {
         let title = self.object.document.title();
-        let mut location = self.object.document.location("/metadata/name");
-        location.file = tree.describe(&location.file);
+        let location = tree.locate(&self.object.document.location("/metadata/name"));
         let protection = format!("{title} {}", self.kind.orphaning());
         Arc::new(Deletion { cause: format!("removing or renaming {title}"), location, protection, is_automatic })
     }

@@ -26,14 +26,6 @@ pub struct TargetKey {
 /// The *gaps* of a version: the targets that cannot be read completely, each with the reason.
 pub type Gaps = BTreeMap<TargetKey, String>;
 
-/// One version of all targets.
-pub struct Side {
-    /// The targets, including those with errors.
-    pub targets: Vec<Target>,
-    /// The targets that are missing or incomplete.
-    pub gaps: Gaps,
-}
-
 /// A new target and what it replaces. The new target has no documents if the change removes it.
 pub struct Pair {
     /// The new version.
@@ -66,13 +58,6 @@ impl TargetKey {
     }
 }
 
-impl Side {
-    /// Returns whether the version is exactly one complete target.
-    pub fn is_single(&self) -> bool {
-        self.targets.len() == 1 && self.gaps.is_empty()
-    }
-}
-
 impl Pair {
     /// Pairs two targets.
     pub fn of(new: Target, old: Target) -> Self {
@@ -91,17 +76,19 @@ pub fn gaps(version: &Version) -> Gaps {
     all.map(|(name, location, why)| (TargetKey::of(name), format!("{location}: {}", why.replace('\n', " ")))).collect()
 }
 
-/// Pairs the targets of two versions. `to_new` returns the path that an old file would have in the new version.
-pub fn pair(new: Side, old: Side, to_new: impl Fn(&str) -> PathBuf) -> Vec<Pair> {
-    let targets = rejoin(new.targets, &old.targets, to_new);
+/// Takes the targets out of two versions, and pairs them. `to_new` returns the path that an old file would have in the
+/// new version.
+pub fn pair(new: &mut Version, old: &mut Version, to_new: impl Fn(&str) -> PathBuf) -> Vec<Pair> {
+    let (new_gaps, old_gaps) = (gaps(new), gaps(old));
+    let targets = rejoin(std::mem::take(&mut new.targets), &old.targets, to_new);
     let partners = find_partners(&targets, &old.targets);
-    let mut remaining: Vec<Option<Target>> = old.targets.into_iter().map(Some).collect();
+    let mut remaining: Vec<Option<Target>> = old.targets.drain(..).map(Some).collect();
     let mut pairs = Vec::new();
     for (target, partner) in targets.into_iter().zip(partners) {
         let partner = partner.and_then(|index| remaining[index].take());
         let gap = match &partner {
-            Some(partner) => old.gaps.get(&TargetKey::of(&partner.name)),
-            None => gap_around(&target, &old.gaps),
+            Some(partner) => old_gaps.get(&TargetKey::of(&partner.name)),
+            None => gap_around(&target, &old_gaps),
         };
         let previous = match gap {
             _ if !target.errors.is_empty() => Previous::NotCompared(partner.map(Box::new)),
@@ -110,7 +97,7 @@ pub fn pair(new: Side, old: Side, to_new: impl Fn(&str) -> PathBuf) -> Vec<Pair>
         };
         pairs.push(Pair { new: target, previous });
     }
-    for removed in remaining.into_iter().flatten().filter(|target| gap_around(target, &new.gaps).is_none()) {
+    for removed in remaining.into_iter().flatten().filter(|target| gap_around(target, &new_gaps).is_none()) {
         pairs.push(Pair::of(without_documents(&removed), Target { errors: Vec::new(), ..removed }));
     }
     follow_moved_objects(&mut pairs);

@@ -19,7 +19,7 @@ pub fn reject_empty_chart(Pair { new, previous }: &mut Pair) {
     else {
         return;
     };
-    let definition = if chart.path.is_dir() { chart.path.join(helm::CHART_FILE) } else { chart.path.clone() };
+    let definition = helm::definition_file(&chart.path);
     new.errors.push(ReadError {
         location: chart.release_object.as_ref().map_or_else(|| paths::first_line(&definition), |it| it.location("")),
         message: format!(
@@ -33,8 +33,7 @@ pub fn reject_empty_chart(Pair { new, previous }: &mut Pair) {
 /// Returns two kinds of untested changes: the removal of an unreadable manifest, and any change to a sync object.
 pub fn untested(new: &Version, old: &Version, tree: &OldTree) -> Vec<Skipped> {
     let removal = |it: &Skipped| {
-        let mut location = it.location.clone();
-        location.file = tree.describe(&location.file);
+        let location = tree.locate(&it.location);
         let reason = format!("the old version cannot be read: {}", tree.describe(&it.reason));
         Skipped { what: format!("the removal of {}", tree.describe(&it.what)), location, reason }
     };
@@ -47,8 +46,7 @@ pub fn untested(new: &Version, old: &Version, tree: &OldTree) -> Vec<Skipped> {
 
     let (before, after) = (syncs(old), syncs(new));
     let skip = |change: &str, document: &Document| {
-        let mut location = document.location("");
-        location.file = tree.describe(&location.file);
+        let location = tree.locate(&document.location(""));
         let reason = "Squall tests the files in the work tree, not which of them a cluster gets".to_owned();
         Skipped { what: format!("{change} {}", document.title()), location, reason }
     };

@@ -18,13 +18,18 @@ use crate::boundary;
 use crate::files::{FileUse, FileUses};
 use crate::sources::identity::have_same_objects;
 use crate::sources::job::{Job, Source};
-use crate::sources::request::Role;
+use crate::sources::request::{Request, Role};
 use crate::sources::version::Version;
 use crate::sources::{gitops, helm, paths, rounds, surroundings};
 use crate::target::{Skipped, Target};
 
 /// Both versions. The old [targets](crate::target) are named after the paths that they would have in the new version.
+#[derive(Default)]
 pub struct Comparison {
+    /// The paths and options for the search of the new version.
+    pub requests: Vec<Request>,
+    /// The paths and options from the old `squall.yaml`. The paths point into the new version.
+    pub earlier_requests: Vec<Request>,
     pub new: Version,
     pub old: Version,
     pub tree: OldTree,
@@ -48,7 +53,7 @@ impl Comparison {
     pub async fn render_both(new: Version, old: Version, tree: OldTree) -> anyhow::Result<Self> {
         let values = new.jobs.iter().filter_map(|job| Some((job.name.clone(), values_files(job)?))).collect();
         let base = Base { name: tree.name.clone(), ..Base::default() };
-        let mut comparison = Self { new, old, tree, values, base, identical: Vec::new(), charts: Vec::new() };
+        let mut comparison = Self { new, old, tree, values, base, ..Self::default() };
         comparison.render().await?;
         comparison.check_named_old_version()?;
         for round in 0..rounds::MAX_ROUNDS {
@@ -72,7 +77,7 @@ impl Comparison {
             return Ok(());
         }
         self.charts.extend(self.new.jobs.iter().filter_map(Job::local_chart).map(Path::to_owned));
-        if self.tree.export.is_some() {
+        if self.tree.is_revision() {
             self.restore_dependencies().await;
         }
         self.set_identical_jobs_aside();
@@ -89,7 +94,7 @@ impl Comparison {
     async fn restore_dependencies(&mut self) {
         for job in std::mem::take(&mut self.old.jobs) {
             if let Some(chart) = job.local_chart()
-                && let Err(error) = dependencies::restore(chart, &job.request, &self.tree).await
+                && let Err(error) = dependencies::restore(chart, &job.request, &self.tree, &mut HashSet::new()).await
             {
                 let location = paths::first_line(&chart.join(helm::CHART_FILE));
                 let skipped = Skipped { what: job.name.clone(), location, reason: format!("{error:#}") };
@@ -142,7 +147,7 @@ impl Comparison {
 
     /// Renders the jobs in `identical` whose objects may lose their Flux or Argo CD owner.
     async fn render_disowned(&mut self) -> anyhow::Result<()> {
-        let affected = Consequences::of(&self.old, &self.new, &gaps(&self.new), &self.tree);
+        let affected = Consequences::of(&self.old, &self.new, &self.tree);
         let is_affected = |it: &IdenticalJob| match &it.job.source {
             Source::Overlay(overlay) => {
                 boundary::resolve(&overlay.path).ancestors().any(|it| affected.directories.contains(it))
@@ -203,10 +208,7 @@ impl Comparison {
     /// Fails if `--from` names nothing usable. A broken git revision is tolerated, because the change may repair it.
     fn check_named_old_version(&self) -> anyhow::Result<()> {
         let has_identical = !self.identical.is_empty() || !self.base.unchanged.is_empty();
-        if self.tree.export.is_some()
-            || has_identical
-            || !self.new.generators.is_empty()
-            || !self.old.postponed.is_empty()
+        if self.tree.is_revision() || has_identical || !self.new.generators.is_empty() || !self.old.postponed.is_empty()
         {
             return Ok(());
         }

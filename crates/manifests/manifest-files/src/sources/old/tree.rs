@@ -10,9 +10,10 @@ use super::moves;
 use crate::boundary::{self, Boundary};
 use crate::sources::git::Git;
 use crate::sources::request::Request;
-use crate::sources::walk::STDIN;
+use crate::sources::walk::{STDIN, is_stream};
 use crate::sources::workspace::Workspace;
-use crate::sources::{appearance, download, kustomize, paths};
+use crate::sources::{appearance, kustomize, paths};
+use crate::target::Location;
 
 /// Where Python, cdk8s and Tanka keep the libraries of a project.
 const LIBRARY_DIRECTORIES: [&str; 3] = [".venv", "imports", "vendor"];
@@ -241,6 +242,11 @@ impl OldTree {
         text.replace(&format!("{export}/"), &format!("{}:", self.name)).replace(&*export, &self.name)
     }
 
+    /// Applies [`Self::describe`] to the file of a location.
+    pub(super) fn locate(&self, location: &Location) -> Location {
+        Location { file: self.describe(&location.file), line: location.line }
+    }
+
     /// Returns whether a file was added, changed or deleted. `file` is a path in the new version.
     pub(super) fn has_changed(&self, file: &Path) -> bool {
         let Some(old) = self.to_old(file) else { return true };
@@ -267,10 +273,6 @@ impl OldTree {
 /// Joins two paths. Unlike `Path::join`, adds no trailing slash for an empty `rest`.
 fn join(start: &Path, rest: &Path) -> PathBuf {
     if rest.as_os_str().is_empty() { start.to_owned() } else { start.join(rest) }
-}
-
-fn is_stream(path: &Path) -> bool {
-    path.to_str().is_some_and(|text| text == STDIN || download::is_url(text))
 }
 
 fn is_present(path: &Path) -> bool {

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::change::escape;
 use crate::target::Document;
 
 /// The fields that hold free text or a script. In these fields, `${VAR}` is valid and often meant for a shell.
@@ -145,8 +146,7 @@ impl<'a> Search<'a, '_> {
             Value::Object(fields) => {
                 for (key, field) in fields {
                     self.keys.push(key);
-                    self.pointer.push('/');
-                    self.pointer.push_str(&key.replace('~', "~0").replace('/', "~1"));
+                    self.pointer.extend(["/", escape(key).as_str()]);
                     self.visit(field);
                     self.pointer.truncate(length);
                     self.keys.pop();

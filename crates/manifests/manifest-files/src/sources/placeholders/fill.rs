@@ -51,6 +51,9 @@ impl Assumed {
 pub fn fill(documents: &mut [Document], request: &Request) -> Assumed {
     let mut assumed = Assumed::default();
     for document in documents {
+        if document.json.get("sops").is_none() && field::containing(document, "$").is_empty() {
+            continue;
+        }
         let original = document.json.clone();
         assumed.has_encrypted_values |= sops::replace_encrypted_values(document);
         let fields = field::containing(document, "$");

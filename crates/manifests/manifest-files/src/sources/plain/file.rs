@@ -49,8 +49,7 @@ pub fn read(entry: &Entry, request: &Request) -> Content {
     if (entry.is_named || generator::is_helmfile(&entry.path))
         && appearance::is_helmfile_text(&appearance::sample(&entry.path))
     {
-        let (location, reason) = (paths::first_line(&entry.path), generator::NOT_ALLOWED.to_owned());
-        return Content::Skipped(Skipped { what: format!("helmfile {file}"), location, reason });
+        return Content::Skipped(paths::skipped("helmfile", &entry.path, generator::NOT_ALLOWED.to_owned()));
     }
     if !entry.is_named && !appearance::has_manifest_extension(&entry.path) {
         return unrendered(file, &appearance::sample(&entry.path));
@@ -107,11 +106,7 @@ fn unreadable(entry: &Entry, file: String, error: &io::Error) -> Content {
     } else if is_bad_content {
         Content::Other
     } else {
-        Content::Skipped(Skipped {
-            what: format!("file {file}"),
-            location: paths::first_line(&entry.path),
-            reason: message,
-        })
+        Content::Skipped(paths::skipped("file", &entry.path, message))
     }
 }
 

@@ -221,14 +221,13 @@ impl<'a> Linker<'a> {
         }
     }
 
+    fn link(&self, consumer: usize, provider: usize) -> Link {
+        Link { distance: self.distance(consumer, provider), consumer, provider, is_shared: false }
+    }
+
     fn join(&mut self, consumer: usize, provider: Option<usize>) {
         if let Some(provider) = provider.filter(|provider| *provider != consumer) {
-            self.links.insert(Link {
-                distance: self.distance(consumer, provider),
-                consumer,
-                provider,
-                is_shared: false,
-            });
+            self.links.insert(self.link(consumer, provider));
         }
     }
 
@@ -239,12 +238,7 @@ impl<'a> Linker<'a> {
 
     fn share(&mut self, consumer: usize, providers: &[usize]) {
         if let Some(&provider) = providers.first() {
-            self.links.insert(Link {
-                distance: self.distance(consumer, provider),
-                consumer,
-                provider,
-                is_shared: true,
-            });
+            self.links.insert(Link { is_shared: true, ..self.link(consumer, provider) });
         }
     }
 }

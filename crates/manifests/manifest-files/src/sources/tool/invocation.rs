@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use anyhow::bail;
+use anyhow::{anyhow, bail};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, stream};
 use tokio::io::{AsyncRead, AsyncReadExt};
@@ -83,12 +83,16 @@ impl Invocation {
 
     /// Runs the tool, and returns its standard output. Any failure becomes an error with a one-line message.
     pub async fn output(self) -> anyhow::Result<String> {
+        self.result().await?.map_err(|message| anyhow!(message.trim_start_matches("Error: ").replace('\n', " ")))
+    }
+
+    /// Runs the program. The inner error is its own message. The outer error says why it did not run to its end.
+    pub async fn result(self) -> anyhow::Result<Result<String, String>> {
         let program = self.tool.name();
         match self.run().await {
-            Outcome::Succeeded(output) => Ok(output),
-            Outcome::Failed(reason) | Outcome::Aborted(reason) => {
-                bail!(reason.trim_start_matches("Error: ").replace('\n', " "))
-            }
+            Outcome::Succeeded(output) => Ok(Ok(output)),
+            Outcome::Failed(message) => Ok(Err(message)),
+            Outcome::Aborted(reason) => bail!(reason),
             Outcome::NotInstalled => bail!("{program} is not installed"),
         }
     }

@@ -243,7 +243,7 @@ impl<'a> Slot<'a> {
     }
 
     fn set(&self, inner: &str, value: Value) -> Change {
-        Change::Set { document: 0, pointer: format!("{}{inner}", self.pointer), value }
+        Change::set(&format!("{}{inner}", self.pointer), value)
     }
 
     fn remove(&self, inner: &str) -> Change {

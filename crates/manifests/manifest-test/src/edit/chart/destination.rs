@@ -97,7 +97,7 @@ impl<'a> Destination<'a> {
     ) -> Result<FileChanges> {
         ensure!(!release.is_from_application_set(), "an ApplicationSet generates it; set the values in the template");
         let file = files.open(Path::new(&release.file))?;
-        let tested = release.symbolic.as_ref().unwrap_or(&release.json);
+        let tested = release.written();
         let is_same = |object: &Value| {
             object["metadata"]["name"] == tested["metadata"]["name"] && object["spec"] == tested["spec"]
         };
@@ -118,7 +118,6 @@ impl<'a> Destination<'a> {
 
     /// Returns the changes that merge `new` into the value `old` at `pointer`.
     fn assignments(&self, old: &Value, new: &Value, pointer: &str) -> Result<Vec<Change>> {
-        let set = |value: &Value| Change::Set { document: 0, pointer: pointer.to_owned(), value: value.clone() };
         match (old, new) {
             (Value::Object(_) | Value::Null, Value::Object(fields)) if !fields.is_empty() => {
                 let field = |(name, field): (&String, &Value)| {
@@ -137,7 +136,7 @@ impl<'a> Destination<'a> {
                 let replaces_variable =
                     differences(old, new).iter().filter_map(|it| old.pointer(&it.pointer)).any(is_variable);
                 ensure!(!replaces_variable, "the value comes from a variable; change the variable");
-                Ok(vec![set(new)])
+                Ok(vec![Change::set(pointer, new.clone())])
             }
         }
     }

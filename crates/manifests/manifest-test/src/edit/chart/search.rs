@@ -7,7 +7,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use serde_json::{Value, json};
 use squall_manifest_files::change::{self, Change};
 use squall_manifest_files::inline_yaml::to_inline_yaml;
-use squall_manifest_files::sources::{ChartParts, ChartRenderer};
+use squall_manifest_files::sources::ChartParts;
 use squall_manifest_files::target::{ChartInput, Document, Target};
 
 use super::candidates::{Candidate, EVICTION_POLICY, Goal, candidates};
@@ -69,15 +69,15 @@ struct Task<'a> {
 impl<'a> Search<'a> {
     /// Reads a chart, and renders it again with unchanged values to learn which fields are random.
     pub async fn new(target: &'a Target, input: &'a ChartInput, fixes: &[VerifiedFix<'_>]) -> Result<Self> {
-        let renderer = ChartRenderer { input, target };
         let settings = settings::parse(&input.options.set);
         let mut user_values = json!({});
-        renderer.user_values()?.iter().for_each(|layer| merge(&mut user_values, layer));
+        input.user_values()?.iter().for_each(|layer| merge(&mut user_values, layer));
         let user_values =
             change::applied(&user_values, &settings.iter().filter_map(Setting::change).collect::<Vec<_>>());
         let catalog = Catalog::new(&ChartParts::read(&input.copy).context("reading the chart")?, &user_values);
 
-        let documents = renderer.render(&json!({}), input.options.set.clone()).await?.map_err(anyhow::Error::msg)?;
+        let documents =
+            input.render(target, &json!({}), input.options.set.clone()).await?.map_err(anyhow::Error::msg)?;
         let templates = documents.iter().map(|it| (it.title(), it.file.clone())).collect();
         let mut original = Original::new(target.documents.iter().map(|document| &document.json));
         let unchanged = original.pair(documents.into_iter().map(|document| document.json).collect());
@@ -167,7 +167,7 @@ impl<'a> Search<'a> {
             let object = &change::applied(object, earlier.iter().filter(|other| other.document() == Some(index)));
             candidates(&self.catalog, Goal { change, document, object, template })
         };
-        let general = propose(symbolic, document.symbolic.as_ref().unwrap_or(&document.json));
+        let general = propose(symbolic, document.written());
         let mut specific = propose(change, &document.json);
         specific.retain(|candidate| !general.contains(candidate));
         let caveat = "it contains the made-up release name; run the test with --release NAME";
@@ -251,7 +251,7 @@ impl<'a> Search<'a> {
         let kept = self.settings.iter().filter(|setting| overrides.pointer(&setting.pointer).is_none());
         let kept = kept.map(|setting| setting.text.to_owned()).collect();
         self.runs += 1;
-        let documents = ChartRenderer { input: self.input, target: self.target }.render(&overrides, kept).await?;
+        let documents = self.input.render(self.target, &overrides, kept).await?;
         let rendering =
             documents.map(|documents| Rc::new(self.original.pair(documents.into_iter().map(|it| it.json).collect())));
         self.cache.push_front((overrides, rendering.clone()));

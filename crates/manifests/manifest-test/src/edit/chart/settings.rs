@@ -19,7 +19,7 @@ impl Setting<'_> {
         let text =
             self.text.get(self.key.len() + 1..).filter(|text| !text.starts_with('{') && !self.key.contains('['))?;
         let value = text.parse::<Value>().unwrap_or_else(|_| text.into());
-        Some(Change::Set { document: 0, pointer: self.pointer.clone(), value })
+        Some(Change::set(&self.pointer, value))
     }
 }
 

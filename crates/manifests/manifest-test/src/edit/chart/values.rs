@@ -40,12 +40,11 @@ pub struct Chart<'a> {
 impl<'a> Chart<'a> {
     /// Searches for the chart values that produce each fix.
     pub async fn search(model: &'a Model, input: &'a ChartInput, fixes: &'a [VerifiedFix<'a>], files: &Files) -> Self {
-        let destination = Destination::of(input, files);
         let mut chart = Self {
             target: &model.target,
             fixes,
             plain: Plain::new(model, fixes),
-            destination,
+            destination: Destination::of(input, files),
             defaults: Destination::defaults(input, files),
             shared: Vec::new(),
             search: None,
