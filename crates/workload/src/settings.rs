@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use squall_api::core::v1::{Container, KeyToPath, PodSpec, VolumeSource};
+use squall_api::core::v1::{Container, EnvVarSource, KeyToPath, PodSpec, VolumeSource};
 use squall_objects::ObjectId;
 use squall_objects::pointer::escape;
 use squall_objects::variables::expand_with;
@@ -151,10 +151,7 @@ impl Settings {
             let (value, source) = match &variable.value_from {
                 None => self.expand(&variable.value, &variable.name),
                 Some(from) => {
-                    let map =
-                        from.config_map_key_ref.iter().map(|it| ("ConfigMap", &it.local_object_reference, &it.key));
-                    let secret = from.secret_key_ref.iter().map(|it| ("Secret", &it.local_object_reference, &it.key));
-                    let entry = map.chain(secret).next().map(|(kind, object, key)| (id(kind, &object.name), key));
+                    let entry = variable_source(from, &site.object.namespace);
                     let value = entry.as_ref().and_then(|(id, key)| objects.get(id)?.content.data().get(key)?.text());
                     let is_namespace = from.field_ref.as_ref().is_some_and(|it| it.field_path == "metadata.namespace");
                     let otherwise = if is_namespace { namespace } else { UNKNOWN };
@@ -341,6 +338,13 @@ fn entry_site(id: &ObjectId, object: &Object, key: &str) -> Site {
     Site::new(id, format!("/{}/{}", object.content.data().get(key).map_or("data", |entry| entry.field), escape(key)))
 }
 
+/// Returns the ConfigMap or the Secret, and the key, from which a variable gets its value.
+pub fn variable_source<'a>(from: &'a EnvVarSource, namespace: &str) -> Option<(ObjectId, &'a String)> {
+    let map = from.config_map_key_ref.iter().map(|it| ("ConfigMap", &it.local_object_reference, &it.key));
+    let secret = from.secret_key_ref.iter().map(|it| ("Secret", &it.local_object_reference, &it.key));
+    map.chain(secret).next().map(|(kind, object, key)| (ObjectId::built_in(kind, namespace, &object.name), key))
+}
+
 /// Returns the kind, the name and the selected entries of each ConfigMap and Secret in a volume.
 pub fn file_sources(volume: &VolumeSource) -> Vec<(&'static str, &str, &[KeyToPath])> {
     let mut all = Vec::new();
@@ -354,7 +358,7 @@ pub fn file_sources(volume: &VolumeSource) -> Vec<(&'static str, &str, &[KeyToPa
 }
 
 /// Splits `DB_HOST`, `db-host`, `dbHost` and `PGHOST` into two words each.
-fn words(name: &str) -> Vec<String> {
+pub fn words(name: &str) -> Vec<String> {
     let mut spaced = String::new();
     for c in name.chars() {
         spaced.extend((c.is_ascii_uppercase() && spaced.ends_with(char::is_lowercase)).then_some(' '));

@@ -1,6 +1,6 @@
 //! Indexes the objects of one version of the manifests by their identity in a cluster.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::ops::Deref;
 
 use squall_api::core::v1::Container;
@@ -11,7 +11,7 @@ use squall_manifest_model::{Content, Data, Details, Model, Object, Pods, Service
 use squall_objects::ObjectId;
 pub use squall_objects::ObjectId as Key;
 use squall_workload::release::Member;
-use squall_workload::settings::Objects;
+use squall_workload::settings::{Objects, Settings};
 use squall_workload::site::Site;
 
 use super::needs::{self, Need};
@@ -147,19 +147,19 @@ impl<'a> Release<'a> {
         Member::read_all(&pods.template.spec, &site, 0, &self.inputs(item))
     }
 
-    /// Returns the commands of an object's containers, followed by the contents of the ConfigMaps that they use. A
-    /// ConfigMap may hold a script.
-    pub fn scripts(&self, item: &Item<'_>) -> String {
-        let maps: BTreeSet<_> = item.needs().into_iter().map(|it| it.object).filter(|it| it.is("ConfigMap")).collect();
-        let files = maps.iter().filter_map(|key| self.get(key)).flat_map(|map| map.data().texts());
-        let commands = item.containers().map(|it| [&it.command[..], &it.args].concat().join(" "));
-        commands.chain(files.map(|(_, text)| text.into_owned())).map(|text| text + "\n").collect()
-    }
-
-    /// Returns the [scripts](Self::scripts) of an object and the values of its environment variables.
+    /// Returns the texts in which the containers of an object may name another object: their command lines, variables
+    /// and mounted files. The values of Secrets are left out.
     pub fn instructions(&self, item: &Item<'_>) -> String {
-        let variables = item.containers().flat_map(|it| &it.env).map(|it| it.value.as_str());
-        self.scripts(item) + &Vec::from_iter(variables).join("\n")
+        let Some(pods) = item.pods() else { return String::new() };
+        let (mut objects, mut texts) = (self.inputs(item), Vec::<String>::new());
+        objects.retain(|id, _| id.is("ConfigMap"));
+        for container in item.containers() {
+            let settings = Settings::unsplit(container, &pods.template.spec, &item.key, &objects);
+            texts.extend(settings.all.iter().map(|variable| variable.text().to_owned()));
+            texts.extend(settings.files.keys().filter_map(|path| settings.file(path, &objects)));
+            texts.extend(settings.line);
+        }
+        texts.join("\n")
     }
 
     /// Whether this release's RBAC rules let the pods of `item` change the ConfigMap or Secret `object`.

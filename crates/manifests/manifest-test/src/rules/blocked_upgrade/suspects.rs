@@ -200,8 +200,10 @@ fn late_permission(transition: &Transition<'_>, hook: &Item<'_>) -> Option<Suspi
     let tool = transition.tool;
     let account = &hook.pods()?.template.spec.service_account_name;
     let stage = tool.stage(hook)?;
-    let script = transition.new.scripts(hook);
-    let is_changed = transition.counterpart(hook).is_none_or(|old| transition.old.scripts(old) != script);
+    let is_changed = transition.counterpart(hook).is_none_or(|old| {
+        old.containers().map(|it| (&it.command, &it.args)).ne(hook.containers().map(|it| (&it.command, &it.args)))
+            || words_run(&transition.old, old) != words_run(&transition.new, hook)
+    });
     let is_late = |item: &&Item<'_>| {
         let old = transition.old.get(&item.key).filter(|old| tool.leaves_in_place(old));
         let grants_more = match (old.map(|old| &old.content.details), &item.content.details) {

@@ -11,12 +11,13 @@ use squall_api::core::v1::EnvVar;
 use squall_collections::Order;
 use squall_manifest_files::config;
 use squall_manifest_model::knowledge::COMMANDS;
+use squall_workload::settings::{variable_source, words};
 
 use super::declaration::RULE;
 use crate::finding::Finding;
 use crate::rules::upgrade_case::UpgradeCase;
 use crate::upgrade::Transition;
-use crate::upgrade::release::{Item, Key, Release};
+use crate::upgrade::release::{Item, Release};
 
 /// The maximum number of changes that the finding lists.
 const MAX_LISTED: usize = 10;
@@ -206,23 +207,15 @@ fn value_of(release: &Release<'_>, item: &Item<'_>, variable: &EnvVar) -> Option
         let is_random = item.regenerated_texts.iter().any(|path| path.contains(&format!("[{}]", variable.name)));
         return (!is_random).then(|| variable.value.clone());
     };
-    let secret = source.secret_key_ref.as_ref().map(|it| ("Secret", &it.local_object_reference.name, &it.key));
-    let map = source.config_map_key_ref.as_ref().map(|it| ("ConfigMap", &it.local_object_reference.name, &it.key));
-    let (kind, name, key) = secret.or(map)?;
-    let object =
-        release.get(&Key::built_in(kind, &item.key.namespace, name)).filter(|it| !it.regenerated.contains(key))?;
+    let (id, key) = variable_source(source, &item.key.namespace)?;
+    let object = release.get(&id).filter(|it| !it.regenerated.contains(key))?;
     Some(object.data().get(key)?.text()?.into_owned())
 }
 
 impl Setting {
     /// Splits the name into lower-case words. For example, `dataDir` and `DATA_DIR` give the same words.
     fn words(&self) -> Vec<String> {
-        let mut spaced = String::new();
-        for character in self.name.chars() {
-            spaced.extend((character.is_uppercase() && spaced.ends_with(char::is_lowercase)).then_some(' '));
-            spaced.push(character);
-        }
-        spaced.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty()).map(str::to_lowercase).collect()
+        words(&self.name.replace(char::is_numeric, " "))
     }
 
     fn has_word(&self, matches: impl Fn(&str) -> bool) -> bool {

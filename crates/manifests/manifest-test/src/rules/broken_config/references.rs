@@ -1,8 +1,10 @@
 //! Finds a new reference in a file to a variable that its pods lack, and variables that a container defines twice.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use squall_manifest_files::config::Damage;
+use squall_workload::release::Member;
 
 use crate::upgrade::{Item, Transition};
 
@@ -35,15 +37,12 @@ fn undefined_variable(transition: &Transition<'_>, new: &Item<'_>) -> Option<Dam
     let before = transition.counterpart(new).filter(|old| !old.data().is_empty())?.data();
     let reads_it = |item: &&Item<'_>| item.needs().iter().any(|need| need.object == new.key);
     let readers = Some(Vec::from_iter(transition.new.items().filter(reads_it))).filter(|all| !all.is_empty())?;
-    let mut defined = BTreeSet::from(["HOME", "HOSTNAME"]);
-    let scripts: String = readers.iter().map(|reader| transition.new.scripts(reader)).collect();
-    defined.extend(scripts.split_whitespace().filter_map(|word| Some(word.split_once('=')?.0)));
-    for reader in readers {
-        defined.extend(reader.containers().flat_map(|it| &it.env).map(|it| it.name.as_str()));
-        for need in reader.needs().iter().filter(|need| need.pointer.contains("/envFrom")) {
-            defined.extend(transition.new.get(&need.object)?.data().keys());
-        }
+    let mut imports = readers.iter().flat_map(|it| it.needs()).filter(|need| need.pointer.contains("/envFrom"));
+    if imports.any(|need| transition.new.get(&need.object).is_none()) {
+        return None;
     }
+    let members = LazyCell::new(|| Vec::from_iter(readers.iter().flat_map(|it| transition.new.members(it))));
+    let is_defined = |name: &str| ["HOME", "HOSTNAME"].contains(&name) || members.iter().any(|it| may_set(it, name));
     // Skip scripts, because they also use the variables of their image. Skip JSON, because dashboards define their own
     // variables.
     let mut files = new
@@ -53,10 +52,16 @@ fn undefined_variable(transition: &Transition<'_>, new: &Item<'_>) -> Option<Dam
     files.find_map(|(key, text)| {
         let old = before.get(key)?.text()?;
         let known = BTreeSet::from_iter(references(&old));
-        let name = references(&text).find(|name| !defined.contains(name) && !known.contains(name))?;
+        let name = references(&text).find(|name| !known.contains(name) && !is_defined(name))?;
         let problem = format!("refers to the variable {name}, which its pods do not get");
         Some(Damage { pointer: new.data_pointer(key), subject: format!("`{key}`"), problem })
     })
+}
+
+/// Whether a setting or a script of a container may define the variable `name`.
+fn may_set(member: &Member<'_>, name: &str) -> bool {
+    let Member { script, settings, .. } = member;
+    script.is_partial || script.assigned.contains(name) || settings.all.iter().any(|it| it.name == name)
 }
 
 fn references(text: &str) -> impl Iterator<Item = &str> {

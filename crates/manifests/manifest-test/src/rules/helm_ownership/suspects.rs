@@ -100,6 +100,9 @@ fn implied_objects(release: &Release<'_>) -> BTreeMap<Key, String> {
 fn creating_task<'r>(release: &'r Release<'_>, object: &Item<'_>) -> Option<&'r Item<'r>> {
     let command = format!("create {}", object.key.kind.to_lowercase());
     let creates = |line: &str| line.contains(&command) && mentions(line, &object.key.name);
-    let has_command = |task: &Item<'_>| release.scripts(task).replace("\\\n", " ").lines().any(creates);
+    let has_command = |task: &Item<'_>| {
+        let members = release.members(task);
+        members.iter().flat_map(|it| it.script.programs()).any(|it| !it.prints() && creates(&it.words.join(" ")))
+    };
     release.items().find(|item| item.is_task() && (has_command(item) || release.seems_to_create(item, &object.key)))
 }
