@@ -6,13 +6,9 @@ fn main() -> ExitCode {
     squall_lite::main(squall_ctl::main, simulator)
 }
 
-/// Hosts the simulation of an application, or any simulation of [`squall_lite::simulator`].
+/// Hosts a simulation, whose scenario may have the step `application`.
 fn simulator() -> ExitCode {
     squall_ctl::EXTENSION.install();
-    match std::env::args_os().nth(1) {
-        Some(argument) if argument == squall_application::JOB_ARGUMENT => {
-            squall_lite::simulate(|_, request, _| squall_application::simulate(request))
-        }
-        _ => squall_lite::simulator(),
-    }
+    squall_application::install_driver();
+    squall_lite::simulator()
 }

@@ -30,8 +30,6 @@ pub struct Script {
     pub is_partial: bool,
     /// Whether a command runs in the background.
     pub has_background: bool,
-    /// Whether there is an `if`, a `case` or a `||`.
-    pub has_branch: bool,
     /// Whether a loop or a wait may give up after some time.
     pub may_give_up: bool,
     /// The variables that a shell expands without a default.
@@ -267,7 +265,6 @@ impl Reader<'_> {
             self.script.has_background |= item.in_background;
             let last_or = item.then.iter().rposition(|(connector, _)| *connector == Connector::Or);
             let has_alternative = last_or.is_some();
-            self.script.has_branch |= has_alternative;
             let place =
                 if item.in_background { Place { is_awaited: false, scope: Scope::Subshell, ..place } } else { place };
             self.pipeline(&item.first, Place { is_conditional: place.is_conditional || has_alternative, ..place });
@@ -305,7 +302,6 @@ impl Reader<'_> {
     }
 
     fn command(&mut self, kind: &CommandKind, redirects: &[String], place: Place) {
-        self.script.has_branch |= matches!(kind, CommandKind::If { .. } | CommandKind::Case { .. });
         let branch = place.in_branch();
         match kind {
             CommandKind::Simple(simple) => {

@@ -49,14 +49,11 @@ pub fn main(cli: Main, simulator: Main) -> ExitCode {
 /// Hosts a simulation of a scenario, or of a fix that `squall why` tries.
 pub fn simulator() -> ExitCode {
     match std::env::args_os().nth(1) {
-        Some(argument) if argument == squall_remedy::TRIAL_ARGUMENT => simulate(squall_remedy::trial_job),
+        Some(argument) if argument == squall_remedy::TRIAL_ARGUMENT => {
+            simulator::host(simulated_program, squall_entropy::seed_this_thread, squall_remedy::trial_job)
+        }
         _ => simulator::main(simulated_program, squall_entropy::seed_this_thread),
     }
-}
-
-/// Hosts a simulation that runs this job.
-pub fn simulate(job: simulator::Job) -> ExitCode {
-    simulator::host(simulated_program, squall_entropy::seed_this_thread, job)
 }
 
 /// Returns the entry point of the simulated program with this name.

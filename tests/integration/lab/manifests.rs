@@ -342,7 +342,7 @@ async fn workload_that_cannot_start_is_diagnosed_and_others_are_tested() {
 }
 
 #[tokio::test]
-async fn timeline_of_a_broken_call_shows_the_requests_of_its_callers() {
+async fn broken_call_has_a_timeline_a_replay_and_a_scenario() {
     let _serial = SERIAL.lock().await;
     let app = |name: &str, url: &str| {
         let text = "---
@@ -354,7 +354,7 @@ async fn timeline_of_a_broken_call_shows_the_requests_of_its_callers() {
         text.replace("NAME", name).replace('@', url)
     };
     let dir = tempfile::tempdir().unwrap();
-    for (file, url) in [("old.yaml", "http://cart:80"), ("new.yaml", "http://cart:81")] {
+    for (file, url) in [("old.yaml", "http://cart:80"), ("new.yaml", "http://cart:81"), ("good.yaml", "http://cart")] {
         let text = [app("web", "http://checkout"), app("checkout", url), app("cart", "")].concat();
         std::fs::write(dir.path().join(file), text).unwrap();
     }
@@ -362,9 +362,14 @@ async fn timeline_of_a_broken_call_shows_the_requests_of_its_callers() {
     let output = ctl.run("test new.yaml --from old.yaml --only application --report out.html").await.unwrap();
     assert_eq!(output.code, 1, "{output:?}");
     let page = std::fs::read_to_string(dir.path().join("out.html")).unwrap();
-    for name in ["checkout", "web"] {
-        let lane = page.split_once(&format!("<b>requests to {name}</b>")).unwrap().1.split("</svg>").next().unwrap();
-        assert!(lane.split_once("served").unwrap().1.contains("failed"), "{lane}");
+    let run = page.split_once("href=\"#run-").unwrap().1.split('"').next().unwrap();
+    assert!(page.contains(&format!("id=\"run-{run}\"")), "{page}");
+    let (journal, _) = output.stderr.split_once(" ui ").unwrap().1.split_once(" --revision ").unwrap();
+    assert!(std::fs::read_dir(journal).unwrap().count() > 0, "{output:?}");
+    for (version, code) in [("new", 1), ("good", 0)] {
+        let export = format!("test {version}.yaml --from old.yaml --only application --export {version}");
+        let printed = ctl.succeed(&export).await.unwrap().stdout;
+        let output = ctl.run(printed.trim().split_once(' ').unwrap().1).await.unwrap();
+        assert_eq!((output.code, output.stdout.contains("cannot reach cart:81")), (code, code == 1), "{output:?}");
     }
-    assert!(!page.contains("<b>requests to cart</b>"));
 }

@@ -6,8 +6,6 @@ use squall_workload::fact::Premise;
 use squall_workload::signs::Sign;
 use squall_workload::site::Site;
 
-use crate::timeline::Timeline;
-
 /// A requirement that the application does not meet, such as "pods start" or "data survives".
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Failure {
@@ -32,14 +30,16 @@ pub struct Failure {
     pub is_about_secret: bool,
     /// The first event that showed the failure.
     pub event: Event,
+    /// When a simulation showed the failure, in milliseconds since the Unix epoch.
+    pub time_ms: i64,
+    /// The revision of the store at that time; `None` if the failure needs no simulation.
+    pub revision: Option<u64>,
     /// The subject's dependencies (workloads and Jobs) that did not work.
     pub depends_on: Vec<ObjectId>,
     /// The address that the subject cannot reach, in a form that is safe to print.
     pub unreachable: Option<String>,
     /// The names of the workloads that call the subject, directly or not.
     pub callers: Vec<String>,
-    /// What happened to the subject, its dependencies and its callers during the event.
-    pub timeline: Timeline,
 }
 
 /// A requirement that an application must meet.
@@ -55,8 +55,6 @@ pub enum Outcome {
     NeedsNothingNew,
     /// The pods lose no setting or access that they have in the old version.
     LosesNothing,
-    /// A drain does not interrupt the callers of a workload. This is only information.
-    SurvivesDrain,
 }
 
 /// An event that affects the whole application. The variants are in the order in which they run.
@@ -107,10 +105,11 @@ impl Failure {
             is_temporary: false,
             is_about_secret: false,
             event: Event::Deploy,
+            time_ms: 0,
+            revision: None,
             depends_on: Vec::new(),
             unreachable: None,
             callers: Vec::new(),
-            timeline: Timeline::default(),
         }
     }
 
@@ -130,6 +129,20 @@ impl Failure {
 
     pub(crate) fn resting_on(self, premise: Premise) -> Self {
         Self { premise, ..self }
+    }
+
+    /// Says what fails, and when.
+    #[must_use]
+    pub fn sentence(&self) -> String {
+        let when = match self.event {
+            Event::Restart if self.outcome == Outcome::PodsStart => "at the next restart, ",
+            Event::Drain => "when nodes are drained, ",
+            Event::ColdStart => "after all pods were down, ",
+            Event::NewCluster => "in a new cluster, ",
+            Event::Rollback => "after a rollback, ",
+            Event::Deploy | Event::Restart => "",
+        };
+        format!("{when}{}", self.message)
     }
 
     /// Returns whether `other` is the same failure, possibly from another run.

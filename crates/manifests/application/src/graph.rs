@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use squall_objects::ObjectId;
 
-use crate::failure::{Failure, Outcome};
+use crate::failure::Failure;
 use crate::plan::Plan;
 
 /// One end of a call.
@@ -39,7 +39,7 @@ impl Plan {
         for (caller, address) in calls.chain(entries).filter(|(caller, _)| !caller.is("Service")) {
             found.extend(self.workloads_at(&address.host, caller).into_iter().map(|callee| ((caller, callee), None)));
         }
-        for failure in failures.iter().filter(|failure| failure.outcome != Outcome::SurvivesDrain) {
+        for failure in failures {
             let callees = self.callees_of(failure).into_iter();
             found.extend(callees.map(|callee| ((&failure.subject, callee), Some(failure.message.clone()))));
         }

@@ -8,10 +8,10 @@
 //! - [`Versions`] holds the [workload model](squall_workload) of the old and the new manifests.
 //! - [`signs`] finds the failures that need no simulation.
 //! - `planning` turns both versions into a [`Plan`], the input of the simulation. `plan` defines its types.
-//! - `simulation` runs inside the simulator. It deploys the plan to a cluster, and returns each [`Failure`].
+//! - `simulation` is a step of a scenario. It deploys the plan to the lab's cluster, and returns each [`Failure`].
 //! - [`cause`] splits a change into parts, and finds a minimal set of parts that still causes a failure.
 //!
-//! Everything except `simulation` is pure. The caller starts the simulator, and reports the failures.
+//! Everything except `simulation` is pure. The caller runs the scenario, and reports the failures.
 
 pub mod cause;
 mod failure;
@@ -20,12 +20,10 @@ mod plan;
 mod planning;
 pub mod signs;
 mod simulation;
-mod timeline;
 
 pub use failure::{Event, Failure, Gap, Outcome};
 pub use graph::{Connection, Peer};
-pub use plan::Plan;
+pub use plan::{NODES, Plan};
 pub use planning::cilium::enforces_cilium_policies;
-pub use planning::{Neighbors, Surroundings, Versions};
-pub use simulation::{JOB_ARGUMENT, Response, simulate};
-pub use timeline::{Lane, LaneState, Timeline};
+pub use planning::{Neighbors, Versions};
+pub use simulation::{Observation, install_driver};

@@ -36,6 +36,8 @@ pub struct Plan {
     pub(crate) events: Vec<Event>,
     /// Whether the deploy tool always waits for workloads before its next step. Helm does so only with `--wait`.
     pub(crate) always_waits: bool,
+    /// The workloads and Jobs that nothing waits for, and about which nothing is reported.
+    pub(crate) left_out: BTreeSet<ObjectId>,
 }
 
 /// One version of an application.
@@ -143,7 +145,7 @@ pub struct Permission {
 }
 
 /// What the manifests say about a Service.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Service {
     pub tcp_ports: Vec<u16>,
     pub other_ports: Vec<u16>,
@@ -165,9 +167,6 @@ pub struct Entry {
     pub address: Address,
     /// The labels of the pods that may get the request.
     pub subset: Labels,
-    /// The name and the site of the container that serves `address`. It is set only if the `rollout` check sends no
-    /// requests to that container. The simulation then watches for failed requests while that container restarts.
-    pub unwatched: Option<(String, Site)>,
 }
 
 impl Plan {
@@ -185,11 +184,6 @@ impl Plan {
     /// Returns the names of the workloads in the new version that call `id`, directly or indirectly.
     #[must_use]
     pub fn callers(&self, id: &ObjectId) -> Vec<String> {
-        self.with_callers(id).iter().skip(1).map(|id| id.name.clone()).collect()
-    }
-
-    /// Returns `id`, followed by the workloads that call it directly or indirectly.
-    pub(crate) fn with_callers<'a>(&'a self, id: &'a ObjectId) -> Vec<&'a ObjectId> {
         let mut found = vec![id];
         let mut next = 0;
         while let Some(callee) = found.get(next).copied() {
@@ -198,7 +192,7 @@ impl Plan {
             found.extend(Vec::from_iter(workloads.map(Component::id).filter(|id| !found.contains(id))));
             next += 1;
         }
-        found
+        found.iter().skip(1).map(|id| id.name.clone()).collect()
     }
 }
 

@@ -108,12 +108,6 @@ impl Document {
         self.json.pointer(pointer).is_some_and(|value| !value.is_null())
     }
 
-    /// Whether the field at `pointer` is written without a value. A patch deletes such a field.
-    #[must_use]
-    pub fn is_null(&self, pointer: &str) -> bool {
-        self.json.pointer(pointer).is_some_and(Value::is_null)
-    }
-
     /// Returns the whole number at a JSON pointer.
     #[must_use]
     pub fn number(&self, pointer: &str) -> Option<i64> {

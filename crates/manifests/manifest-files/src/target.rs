@@ -56,9 +56,6 @@ pub struct Target {
     pub refusal: Option<Refusal>,
     /// The user's values that have an effect in the old version of the chart, but not in this version.
     pub lost_values: Vec<LostValue>,
-    /// Whether the user switches to another version of the chart, but keeps the same Helm values. Every difference
-    /// between the versions then comes from the chart. This is false if the tested commits edit the chart itself.
-    pub keeps_values: bool,
     /// Whether the chart calls Helm's `lookup` function for something that only the user's cluster knows.
     pub has_unknown_lookups: bool,
     /// The Secrets whose values were substituted into the documents. These Secrets belong to other targets.

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use squall_application::{Connection, Event, Failure, Gap, Neighbors, Plan, Surroundings, Versions};
+use squall_application::{Connection, Event, Failure, Gap, Neighbors, Plan, Versions};
 use squall_manifest_model::{Context, Model};
 use squall_objects::ObjectId;
 
@@ -23,6 +23,10 @@ pub struct ApplicationResult {
     pub callers: BTreeMap<ObjectId, Vec<String>>,
     /// What was not tested, although the test could have found a problem in it.
     pub gaps: Vec<Gap>,
+    /// The objects that the simulation left out, because a rule had already found them broken.
+    pub left_out: BTreeMap<ObjectId, Rule>,
+    /// The number of the run; `None` if nothing was simulated.
+    pub run: Option<usize>,
 }
 
 /// A failure, and whether the old version or the change under test causes it.
@@ -65,11 +69,33 @@ pub fn events(checks: &[Check]) -> Vec<Event> {
     all.into_iter().filter(|event| checks.contains(&check_of(*event))).collect()
 }
 
+/// Returns whether `checks` simulate `plan`. Real containers already run together in every check.
+pub fn is_simulated(model: &Model, plan: &Plan, checks: &[Check]) -> bool {
+    let is_selected = checks.iter().any(|check| check.is_of_application());
+    is_selected
+        && !model.has_real_containers()
+        && (plan.needs_run() || checks.iter().all(|check| check.is_of_application()))
+}
+
+/// Returns the plan with which `checks` run all workloads of a target together; `None` if they need no such run.
+///
+/// # Errors
+/// If the target exceeds a limit.
+pub fn plan(
+    model: &Model,
+    checks: &[Check],
+    context: &Context,
+    neighbors: &Neighbors,
+) -> anyhow::Result<Option<crate::plan::Plan>> {
+    let versions = Versions::read(model, old_version(model), context, neighbors).map_err(anyhow::Error::msg)?;
+    let plan = Plan::new(&versions, &events(checks));
+    is_simulated(model, &plan, checks).then(|| crate::plan::Plan::of_application(&plan)).transpose()
+}
+
 /// Describes what each container of a target does in the checks. If the target is too large to simulate, says which
 /// limit it exceeds.
 #[must_use]
 pub fn describe(model: &Model, context: &Context) -> Vec<String> {
-    let surroundings = Surroundings { context, neighbors: &Neighbors::default(), events: &[] };
-    Versions::read(model, old_version(model), surroundings)
+    Versions::read(model, old_version(model), context, &Neighbors::default())
         .map_or_else(|limit| vec![limit], |it| Plan::new(&it, &[]).describe())
 }

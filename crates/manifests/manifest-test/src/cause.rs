@@ -46,7 +46,9 @@ impl Cause {
         // Show only simple values. Redaction cannot recognize a credential that is apart from its name.
         let is_shown = |text: &String| {
             !text.contains(['@', '?', '=', '{'])
-                && !format!("{subject} {text}").split([' ', ':', '"', ']']).any(is_credential_name)
+                && !format!("{subject} {text}")
+                    .split([' ', ':', '"', ']'])
+                    .any(|word| [word, word.trim_end_matches(['s', 'S'])].into_iter().any(is_credential_name))
                 && text.len() <= MAX_VALUE_LEN
         };
         let change = match (&before, &after) {

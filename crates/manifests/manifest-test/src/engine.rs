@@ -3,6 +3,7 @@
 //! `confirmation` later repeats some checks and tries some fixes with real containers.
 
 mod applications;
+mod causes;
 mod confirmation;
 mod fixes;
 mod guesses;
@@ -12,7 +13,7 @@ mod split;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use futures_util::future::{LocalBoxFuture, join, join_all};
+use futures_util::future::{LocalBoxFuture, join_all};
 use squall_lab::runner::Backend;
 use squall_manifest_files::base::Base;
 use squall_manifest_files::files::FileUses;
@@ -20,7 +21,7 @@ use squall_manifest_model::{Model, Role, Shutdown, Workload};
 
 pub use self::split::select_shard;
 use crate::agreement::{Agreement, RealRun};
-use crate::application::ApplicationResult;
+use crate::application::{ApplicationResult, old_version};
 use crate::check::Check;
 use crate::finding::Finding;
 use crate::observation::Behavior;
@@ -152,16 +153,16 @@ async fn test_wave(mut models: Vec<Model>, options: &Options, runner: &mut Runne
         target.findings = find(&target.model, &target.behaviors, options);
         outcome.warnings.extend(confirmation::confirm_checks(target, options, runner).await);
     }
-    fixes::withhold_hazardous_fixes(&mut outcome.targets, options);
     for target in &mut outcome.targets {
         let warnings = mark_existing(target, options, runner).await;
         outcome.warnings.extend(warnings.iter().map(|warning| format!("while testing the old version: {warning}")));
     }
-    for TargetOutcome { model, behaviors, application, findings, .. } in &mut outcome.targets {
-        rules::add_failures(model, &application.failures, findings);
-        applications::trace_other_errors(model, options, findings).await;
-        accept(&options.ignores, model, behaviors, findings);
-    }
+    let first_run = runner.next_number();
+    let results = join_all(outcome.targets.iter_mut().map(|target| test_application(target, options, runner))).await;
+    outcome.warnings.extend(results.into_iter().filter_map(Result::err).map(|error| format!("{error:#}")));
+    let failed = outcome.targets.iter().map(|target| &target.application).filter(|it| !it.failures.is_empty());
+    runner.keep_only(first_run, &failed.filter_map(|it| it.run).collect());
+    fixes::withhold_hazardous_fixes(&mut outcome.targets, options);
     let warnings = fixes::verify(&mut outcome.targets, options, runner).await;
     outcome.warnings.extend(warnings.iter().map(|warning| format!("while verifying fixes: {warning}")));
     for target in &mut outcome.targets {
@@ -171,6 +172,20 @@ async fn test_wave(mut models: Vec<Model>, options: &Options, runner: &mut Runne
         }
     }
     outcome
+}
+
+/// Adds the findings about all workloads together, and the edits that cause each error.
+async fn test_application(target: &mut TargetOutcome, options: &Options, runner: &Runner<'_>) -> anyhow::Result<()> {
+    let TargetOutcome { model, behaviors, application, findings, .. } = target;
+    causes::trace_errors(model, options, findings).await;
+    let left_out = rules::broken_objects(model, findings);
+    let test = applications::Test { old: old_version(model), left_out: &left_out, options, runner };
+    let mut result = test.run(model).await?;
+    causes::trace_failures(model, &test, &mut result.failures).await?;
+    rules::add_failures(model, &result.failures, findings);
+    accept(&options.ignores, model, behaviors, findings);
+    *application = ApplicationResult { left_out, ..result };
+    Ok(())
 }
 
 /// Returns the errors that the manifests alone show. When a change is tested, the result is empty: only running the
@@ -252,15 +267,10 @@ async fn mark_existing(target: &mut TargetOutcome, options: &Options, runner: &m
 async fn observe(models: Vec<Model>, options: &Options, runner: &mut Runner<'_>) -> Outcome {
     let whole = |model| subject(model, (0..model.workloads.len()).collect(), &options.checks, options);
     let subjects: Vec<Subject<'_>> = models.iter().map(whole).collect();
-    let together = runner.for_applications();
-    let applications = join_all(models.iter().map(|model| applications::test(model, options, &together)));
-    let (applications, (behaviors, mut warnings)) =
-        join(applications, run_subjects(&subjects, Purpose::Report, runner)).await;
+    let (behaviors, mut warnings) = run_subjects(&subjects, Purpose::Report, runner).await;
     drop(subjects);
     let mut targets = Vec::new();
-    for ((model, behaviors), application) in models.into_iter().zip(behaviors).zip(applications) {
-        warnings.extend(application.as_ref().err().map(|error| format!("the test cluster failed: {error:#}")));
-        let application = application.unwrap_or_default();
+    for (model, behaviors) in models.into_iter().zip(behaviors) {
         for (workload, behavior) in model.workloads.iter().zip(&behaviors).filter(|(workload, _)| !workload.is_real()) {
             for check in [Check::Rollout, Check::Upgrade, Check::Rollback] {
                 let stall = behavior.observations.get(&check).and_then(|observation| observation.stall.as_ref());
@@ -270,13 +280,7 @@ async fn observe(models: Vec<Model>, options: &Options, runner: &mut Runner<'_>)
                 );
             }
         }
-        targets.push(TargetOutcome {
-            backend: backend(&model, options),
-            model,
-            behaviors,
-            application,
-            ..TargetOutcome::default()
-        });
+        targets.push(TargetOutcome { backend: backend(&model, options), model, behaviors, ..TargetOutcome::default() });
     }
     Outcome { targets, warnings, ..Outcome::default() }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::Serialize;
-use squall_application::Timeline;
+use squall_application::Failure;
 use squall_manifest_files::change::Change;
 use squall_manifest_files::target::Location;
 use squall_manifest_model::{Fact, Setting};
@@ -53,8 +53,8 @@ pub struct Finding {
     /// The names (rule and `cause`) that the finding had in earlier releases of Squall. Users can still refer to these
     /// names in a baseline file and under `ignore` in `squall.yaml`.
     pub aliases: Vec<(Rule, String)>,
-    /// The states of pods and requests over time. The timeline comes from the joint run of all workloads.
-    pub timeline: Timeline,
+    /// The failure of the whole application that the finding reports.
+    pub failure: Option<Box<Failure>>,
     /// How to resolve the problem.
     pub remedy: Remedy,
     /// Whether the finding is new, already known or ignored.
@@ -164,6 +164,8 @@ pub enum Symptom {
     Unreachable,
     /// No request through the edge succeeded.
     EdgeUnreachable,
+    /// The finding's [`Failure`], which the checks of a single workload never show.
+    InApplication,
 }
 
 /// Whether one fix worked, according to the runs in which it was applied.
@@ -231,6 +233,7 @@ impl Symptom {
                 observation.lost_to(CauseKind::EarlyEnd) + through_edge.measure(observation)
             }
             Self::AnyLost => observation.lost(),
+            Self::InApplication => 0,
             Self::NoReadyPod => (observation.had_no_ready_pod && observation.requests > 0).into(),
             Self::Stall => observation.stall.is_some().into(),
             Self::EvictionRejected => observation.eviction_rejected.into(),
@@ -287,7 +290,7 @@ impl Finding {
             is_recurring: false,
             is_temporary: false,
             aliases: Vec::new(),
-            timeline: Timeline::default(),
+            failure: None,
             remedy: Remedy::None,
             status: Status::New,
         }

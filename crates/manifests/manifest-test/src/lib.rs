@@ -16,8 +16,8 @@
 //! 5. [`Baseline`] marks the known findings, and [`report`] writes the result in every format.
 //! 6. [`Edits`] expresses the verified fixes in the user's files.
 //!
-//! In parallel with step 3, [`squall_application`] simulates all workloads together, and `application` holds its
-//! result.
+//! The checks of a whole application take the same steps, after those of its workloads. [`squall_application`] supplies
+//! their programs and events, and `application` holds their result.
 //!
 //! On request, [`real_images`] gets the container images, and the model reads facts from them. Before step 3, the
 //! images run so that their startup and shutdown can be measured. `agreement` compares a rollout of the real containers
@@ -60,7 +60,7 @@ mod timeline;
 mod upgrade;
 mod verification;
 
-pub use application::describe as describe_application;
+pub use application::{describe as describe_application, plan as plan_application};
 pub use baseline::Baseline;
 pub use cache::Cache;
 pub use check::{Check, Occasion};

@@ -5,6 +5,9 @@ use std::fmt::{self, Debug, Display};
 use std::ops::Deref;
 
 use serde::{Serialize, Serializer};
+use squall_application::Failure;
+use squall_manifest_files::change::Change;
+use squall_manifest_model::Model;
 
 use crate::check::{Check, Occasion};
 
@@ -43,6 +46,14 @@ pub struct Declaration {
     /// The existing fields that the rule's fix may overwrite. Each entry is the suffix of a JSON pointer. The fix may
     /// also add new fields.
     pub overwrites: &'static [&'static str],
+    /// Proposes a fix for an error of the whole application.
+    pub repair: fn(&Model, &Failure) -> Option<Repair>,
+}
+
+/// A fix for a failure of the whole application.
+pub struct Repair {
+    pub changes: Vec<Change>,
+    pub trade_off: &'static str,
 }
 
 /// The kind of evidence that a rule needs to report a finding.
@@ -117,10 +128,17 @@ pub enum Property {
     ChartNeeds(&'static str),
     /// The rule reports violations of the given requirement, such as `PodsStart`, when all workloads run together.
     Reports(squall_application::Outcome),
-    /// If one of the named rules has a finding for the same object, this rule's finding is merged into that finding.
-    ExplainedBy(&'static [&'static str]),
-    /// Earlier releases reported the problem under the named rule, which still ignores it in `squall.yaml`.
-    Formerly(&'static str),
+    /// The rule reports those violations of the requirement that the deploy of a change causes.
+    ReportsInUpgrade(squall_application::Outcome),
+    /// The object of a finding does not work, so the simulation of the whole application leaves it out.
+    BreaksObject,
+    /// Earlier releases reported the problem under another rule, which still matches it in ignores and baselines.
+    Formerly {
+        /// The identifier of that rule.
+        rule: &'static str,
+        /// The cause in those findings, if it differed.
+        cause: Option<&'static str>,
+    },
     /// In version 1 of the baseline format, the rule's findings are listed as `never works`.
     NeverWorksInFormat1,
 }
@@ -139,6 +157,7 @@ impl Declaration {
         properties: &[],
         example_of: &[],
         overwrites: &[],
+        repair: |_, _| None,
     };
 }
 

@@ -13,13 +13,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use squall_application::Failure;
 use squall_manifest_files::change::{self, Change};
 use squall_manifest_files::target::{OtherVersion, Target};
 use squall_manifest_model::Model;
 
+use crate::application::{TracedFailure, check_of};
 use crate::check::Check;
 use crate::comparison;
-use crate::finding::{Finding, Fix, Remedy, Verification};
+use crate::finding::{Comparison, Finding, Fix, Remedy, Verification};
 use crate::observation::Behavior;
 use crate::plan::Variant;
 use crate::rule::Property;
@@ -289,6 +291,16 @@ impl Results<'_> {
         }
         fix.verification = verification;
     }
+}
+
+/// Records whether a fix removes a failure of the whole application without adding another. `after` is `None` if the
+/// fixed application did not run.
+pub fn judge_in_application(finding: &mut Finding, before: &[TracedFailure], after: Option<&[Failure]>) {
+    let (Some(own), Remedy::Fix(Fix { verification, .. })) = (&finding.failure, &mut finding.remedy) else { return };
+    let remaining = after.map(|all| all.iter().filter(|it| it.is_same(own)).count());
+    verification.comparisons = vec![Comparison { check: check_of(own.event), before: 1, after: remaining }];
+    let added = after.into_iter().flatten().filter(|new| before.iter().all(|old| !old.failure.is_same(new)));
+    verification.regressions.extend(added.map(Failure::sentence));
 }
 
 #[cfg(test)]

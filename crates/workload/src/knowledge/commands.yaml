@@ -71,30 +71,6 @@ readOnlyErrors:
 kernelFiles:
   source: general knowledge
   items: [/dev/, /proc/, /sys/, sysctl]
-migrationJobs:
-  source: naming convention
-  items: [migrat, schema, upgrade-agent, db-upgrade, upgrade-db, db upgrade, db-sync, db-init, init-db]
-creatingCommands:
-  source: commands of kubectl, PostgreSQL, MySQL, Kafka, MinIO and Django that fail if their object exists
-  items: [kubectl create, create database, create user, create role, create table, createdb, --create, mc mb,
-    createsuperuser]
-randomCommands:
-  source: general knowledge
-  items: [/dev/urandom, openssl rand, openssl req, openssl genrsa, ssh-keygen, uuidgen, pwgen]
-repetitionGuards:
-  source: general knowledge
-  items: ['if ', exist]
-bindingWords:
-  source: naming convention
-  items: [addr, address, auth, bucket, database, db, dbname, dir, directory, domain, dsn, endpoint, host, hostname, hosts,
-    issuer, key, password, path, prefix, realm, root, salt, schema, scheme, secret, servers, ssl, sslmode, store, tls, token,
-    uri, url, user, username]
-harmlessWords:
-  source: naming convention
-  items: [chart, checksum, commit, digest, hash, image, level, loglevel, revision, sha, tag, verbosity, version]
-placeholderValues:
-  source: naming convention
-  items: ['{}', 'null', dummy, empty, placeholder, todo]
 credentialWords:
   source: naming convention
   items: [cookie, key, pass, salt, secret, token]

@@ -41,8 +41,3 @@ localVolumes:
 zonalVolumes:
   source: names of the drivers of AWS, Google Cloud and Azure
   items: [ebs.csi, aws-ebs, pd.csi, gce-pd, disk.csi.azure, azure-disk]
-operatorObjects:
-  source: general knowledge of Prometheus Operator, CloudNativePG, Elastic Cloud on Kubernetes and RabbitMQ's operator
-  items: [Prometheus Secret prometheus-*, Prometheus Service prometheus-operated, Alertmanager Service alertmanager-operated,
-    Alertmanager Secret alertmanager-*-generated, Cluster Secret *-app, Cluster Secret *-ca, Cluster Service *-rw,
-    Elasticsearch Secret *-es-elastic-user, RabbitmqCluster Secret *-default-user, RabbitmqCluster Service *]

@@ -18,8 +18,6 @@ pub struct Programs {
     /// The images that are named after their command, such as `curl`. Squall's simulated shell implements these
     /// commands.
     pub entry_points: Words,
-    /// A registry probably needs credentials if its host name contains one of these, such as `.azurecr.io`.
-    pub private_registries: Words,
     /// The addresses of public name servers, which cannot resolve the name of a Service.
     pub public_name_servers: Words,
     /// The words with which a program of the app waits for something.
@@ -50,8 +48,6 @@ pub struct Programs {
     pub default_capabilities: Words,
     /// The capability that each command needs, according to capabilities(7).
     pub capabilities: BTreeMap<String, String>,
-    /// A controller acts on a label or annotation if its key contains one of these.
-    pub directives: Words,
     /// The words and URL schemes that mark the address of a database with a schema.
     pub database_words: Words,
     /// The default port of each URL scheme.

@@ -9,9 +9,6 @@ backgroundCommands:
 entryPoints:
   source: entry points in curl/curl-container, jwilder/dockerize, groundnuty/k8s-wait-for, rancher/kubectl and Wait4X
   items: [curl, dockerize, k8s-wait-for, kubectl, wait4x]
-privateRegistries:
-  source: matchImages of the kubelet credential providers in cloud-provider-aws and openshift/machine-config-operator
-  items: [.azurecr.io, .dkr.ecr.]
 publicNameServers:
   source: docs/guides/dns/upstream-dns-providers.md in pi-hole/docs
   items: [1.0.0.1, 1.1.1.1, 8.8.4.4, 8.8.8.8, 9.9.9.9, 149.112.112.112, 208.67.220.220, 208.67.222.222]
@@ -57,11 +54,6 @@ defaultCapabilities:
   source: the function defaultUnixCaps of containerd
   items: [AUDIT_WRITE, CHOWN, DAC_OVERRIDE, FOWNER, FSETID, KILL, MKNOD, NET_BIND_SERVICE, NET_RAW, SETFCAP, SETGID,
     SETPCAP, SETUID, SYS_CHROOT]
-directives:
-  source: general knowledge of the controllers
-  items: [azure.workload.identity/, cert-manager.io/, cloud.google.com/, do-not-disrupt, eks.amazonaws.com/role-arn,
-    external-dns., iam.gke.io/, ingress.kubernetes.io/, linkerd.io/, metallb., networking.gke.io/, safe-to-evict,
-    service.beta.kubernetes.io/, sidecar.istio.io/, vault.hashicorp.com/]
 databaseWords:
   source: naming convention
   items: [database, datasource, db, jdbc, mariadb, mysql, pg, postgres, postgresql]

@@ -99,24 +99,8 @@ pub struct Ports {
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Commands {
-    /// The substrings that mark a Job as a database migration. They occur in its name, image or command.
-    pub migration_jobs: Words,
-    /// The commands, in lower case, that fail if they run a second time.
-    pub creating_commands: Words,
-    /// The commands that generate a password or a key.
-    pub random_commands: Words,
-    /// The substrings, such as `exist`, that mark a command or its SQL as probably safe to run a second time.
-    pub repetition_guards: Words,
     /// The words that mark a setting as a credential. They occur in the setting's name.
     pub credential_words: Words,
-    /// The words, such as `host` or `bucket`, that mark a connection setting. Such a setting ties an app to its data or
-    /// its peers.
-    pub binding_words: Words,
-    /// The words, such as `version` or `loglevel`, that mark a setting as safe to change. Such a setting changes with
-    /// every release, or only affects the log.
-    pub harmless_words: Words,
-    /// The values that are only placeholders for a real value.
-    pub placeholder_values: Words,
     /// The utilities that hooks often run. An image without a shell lacks these too.
     pub utilities: Words,
     /// The commands that do nothing but print and exit.
@@ -168,9 +152,6 @@ pub struct Commands {
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Infrastructure {
-    /// The objects that operators create. For example, `Cluster Secret *-app` means that a `Cluster` named `db` gets a
-    /// Secret named `db-app`.
-    pub operator_objects: Words,
     /// The vendor-specific kinds of route. Squall reads only the Service names in such a route, and not its rules.
     pub route_kinds: Words,
     /// The namespaces into which ingress-nginx is usually installed.

@@ -16,7 +16,7 @@ use squall_manifest_model::Model;
 use squall_manifest_test::plan::{self, Batch, Plan, Setup};
 use squall_manifest_test::project::{self, FILE_NAME};
 use squall_manifest_test::report::visible;
-use squall_manifest_test::{ASSUMPTIONS, Check, Rule, describe_application, manual};
+use squall_manifest_test::{ASSUMPTIONS, Check, Neighbors, Rule, describe_application, manual, plan_application};
 use squall_objects::escape::shell_word;
 
 use super::usage_error;
@@ -88,22 +88,28 @@ fn profiles(models: &[Model]) -> String {
 
 /// Writes a scenario for each check, as a starting point for custom scenarios. If the test uses several clusters, each
 /// cluster gets a subdirectory.
-pub fn export(directory: &Path, checks: &[Check], models: &[Model], boundary: &Boundary) -> Result<(), Failure> {
+pub fn export(
+    directory: &Path,
+    checks: &[Check],
+    models: &[Model],
+    context: &squall_manifest_model::Context,
+    boundary: &Boundary,
+) -> Result<(), Failure> {
     let failure = |error: anyhow::Error| Failure::error(visible(&format!("{error:#}")));
     boundary.check_named(directory).context("cannot export").map_err(failure)?;
     // The printed commands must not take the path for a flag.
     let directory = Path::new(if directory.to_string_lossy().starts_with('-') { "." } else { "" }).join(directory);
-    let batches = batches(models);
+    let clusters = plans(checks, models, context);
+    let has_several = batches(models).len() > 1;
     let mut real_secrets = BTreeSet::new();
-    for (index, (model, batch)) in batches.iter().enumerate() {
-        let subdirectory = (batches.len() > 1).then(|| directory.join(format!("cluster-{}", index + 1)));
+    for (index, (model, plans)) in clusters.into_iter().enumerate() {
+        let subdirectory = (has_several || index > 0).then(|| directory.join(format!("cluster-{}", index + 1)));
         if let Some(link) = subdirectory.as_ref().filter(|path| path.is_symlink()) {
             return Err(failure(anyhow!("cannot export to {}: it is a symbolic link", link.display())));
         }
         let directory = subdirectory.as_ref().unwrap_or(&directory);
-        for check in batch.applicable(model, checks) {
-            let mut plan = Plan::new(model, batch, check, Setup::default());
-            let name = format!("{check}.yaml");
+        for mut plan in plans {
+            let name = format!("{}.yaml", plan.check);
             plan.files.insert(name.clone(), plan.scenario.to_yaml());
             plan.write_files(directory).map_err(failure)?;
             real_secrets.append(&mut plan.real_secrets);
@@ -120,6 +126,28 @@ pub fn export(directory: &Path, checks: &[Check], models: &[Model], boundary: &B
         )));
     }
     Ok(())
+}
+
+/// Returns the plans for each cluster. The plan of a whole application joins the first cluster of its target.
+fn plans<'a>(
+    checks: &[Check],
+    models: &'a [Model],
+    context: &squall_manifest_model::Context,
+) -> Vec<(&'a Model, Vec<Plan>)> {
+    let mut clusters = Vec::from_iter(batches(models).into_iter().map(|(model, batch)| {
+        let checks = batch.applicable(model, checks).into_iter();
+        (model, Vec::from_iter(checks.map(|check| Plan::new(model, &batch, check, Setup::default()))))
+    }));
+    let neighbors = Neighbors::of(models.iter().map(|model| &model.target));
+    for model in models {
+        let first = clusters.iter_mut().find(|(owner, _)| std::ptr::eq(*owner, model));
+        match (plan_application(model, checks, context, &neighbors), first) {
+            (Ok(plan), Some((_, plans))) => plans.extend(plan),
+            (Ok(plan), None) => clusters.extend(plan.map(|plan| (model, vec![plan]))),
+            (Err(error), _) => line_error(&visible(&format!("left out: {} as a whole: {error:#}", model.target.name))),
+        }
+    }
+    clusters
 }
 
 fn batches(models: &[Model]) -> Vec<(&Model, Batch)> {

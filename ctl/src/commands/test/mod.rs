@@ -128,7 +128,7 @@ async fn test(global: &Global, args: &TestArgs, working_directory: &Path) -> Res
     }
     match (&args.explain, &args.export) {
         (Some(topic), _) => explain::explain(topic, &checks, &models, &context),
-        (None, Some(directory)) => explain::export(directory, &checks, &models, &request.boundary),
+        (None, Some(directory)) => explain::export(directory, &checks, &models, &context, &request.boundary),
         (None, None) => {
             let shortfalls = real_images::attach(args, &project, found.base.as_ref(), &mut models).await?;
             let options = Options {
@@ -227,7 +227,7 @@ async fn run_checks(
     report.quote_sources(&options.boundary);
     report.redact(&mut outcome.runs, &options.secrets);
     outputs.write(&report, &outcome, repository)?;
-    if report.verdict != Verdict::Pass && report.tested() > 0 {
+    if report.verdict != Verdict::Pass && (report.tested() > 0 || report.replay().is_some()) {
         let command = replay::command(&report, &outcome, &options).await;
         line_error(&visible(&format!("the runs are in {}", directory.keep().display())));
         command.iter().for_each(|line| line_error(line));

@@ -13,13 +13,13 @@ use squall_ui::RecordedLoad;
 pub async fn command(report: &Report, outcome: &Outcome, options: &Options) -> Option<String> {
     // `squall ui` needs Linux.
     let replay = report.replay().filter(|_| squall_platform::linux::IS_AVAILABLE)?;
-    let title = replay.row.title;
+    let title = replay.check.title();
     Some(match prepare(&replay, outcome, options).await {
         Ok(journal) => format!(
             "see \"{title}\": {} ui {} --revision {}",
             own_name(),
             shell_word(&journal.to_string_lossy()),
-            replay.revision
+            replay.moment.revision
         ),
         Err(error) => visible(&format!("warning: creating the journal of \"{title}\": {error:#}")),
     })
@@ -27,13 +27,13 @@ pub async fn command(report: &Report, outcome: &Outcome, options: &Options) -> O
 
 /// Returns the journal of the run, to which it adds the requests.
 async fn prepare(replay: &Replay<'_>, outcome: &Outcome, options: &Options) -> anyhow::Result<PathBuf> {
-    let evidence = &replay.row.evidence;
-    let journal = outcome.runs.journal(evidence.run, options).await?;
+    let journal = outcome.runs.journal(replay.moment.run, options).await?;
+    let Some(evidence) = replay.row.map(|row| &row.evidence) else { return Ok(journal) };
     let milliseconds = |time: Duration| i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
     let load = RecordedLoad {
         service: evidence.trace.service.clone(),
         requests: replay.requests.iter().map(|(time, error)| (milliseconds(*time), error.map(str::to_owned))).collect(),
-        failure_revision: replay.revision,
+        failure_revision: replay.moment.revision,
         failure_time: milliseconds(replay.time),
         last_revision: evidence.revisions[1],
     };

@@ -183,6 +183,7 @@ impl ArmRunner {
                 self.state.wait_until_healed(name).await;
                 Ok(())
             }
+            Step::Application(step) => super::application::run(&self.state.runner, step).await,
             Step::Resume(resume) => self.state.commands.resume(&resume.command),
         }
     }

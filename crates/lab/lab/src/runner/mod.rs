@@ -6,6 +6,7 @@
 //!   `branching` lets several simulations share their beginnings.
 //! - `arm` runs the steps of one arm. It uses `arm_state` to check conditions, `drain` to drain nodes, and `faults` to
 //!   inject faults.
+//! - [`application`] hands a whole application to the code that knows its programs.
 //! - `wakeups` decides when a condition must be checked again.
 //! - `launcher` starts the commands of an arm, and `command_exit` checks how they exited.
 //! - `expectation` checks what an arm expects at its end.
@@ -22,6 +23,7 @@
 //! - [`measurement`] deploys a scenario, and measures how its real containers start and stop.
 //! - `record` defines the result of a run.
 
+pub mod application;
 mod arm;
 mod arm_state;
 mod arms;

@@ -67,6 +67,9 @@ pub struct Record {
     /// Every recorded change of the store.
     #[serde(skip)]
     pub history: History,
+    /// What the step `application` has seen, in the format of its driver.
+    #[serde(skip)]
+    pub application: Option<String>,
 }
 
 /// An event during a run.

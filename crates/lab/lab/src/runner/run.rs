@@ -103,6 +103,7 @@ impl StartedRun {
         });
         Ok(Record {
             journal: None,
+            application: runner.application.get().cloned(),
             scenario: scenario.name.clone(),
             title: scenario.title.clone(),
             explain: scenario.explain.clone(),

@@ -50,6 +50,8 @@ pub struct Runner {
     pub state_reader: StateReader,
     /// The objects of every kind, if a condition needs them.
     pub objects: OnceLock<Objects>,
+    /// What the step `application` has seen.
+    pub application: OnceLock<String>,
     pub start: Instant,
     /// The directory that contains the files used by commands.
     pub dir: PathBuf,
@@ -85,6 +87,7 @@ impl Runner {
     ) -> Self {
         Self {
             objects: OnceLock::new(),
+            application: OnceLock::new(),
             cluster: AsyncMutex::new(cluster),
             client: client.clone(),
             state_reader: recorder.reader(),

@@ -38,7 +38,7 @@ impl StepValidator {
             Step::Apply(step) => return step.objects.iter().try_for_each(check_object),
             Step::Drain(drain) => return self.check_drain(drain),
             Step::Await(step) => return self.check_condition(&step.condition),
-            Step::Sleep(_) | Step::Barrier(_) => {}
+            Step::Sleep(_) | Step::Barrier(_) | Step::Application(_) => {}
             Step::Load(_) if self.has_load => {
                 return Err("an arm can have only one `load` step; use another arm for another Service".to_owned());
             }

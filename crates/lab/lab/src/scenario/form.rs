@@ -9,7 +9,7 @@ use serde::{Deserialize, de::Error as _};
 use serde_json::Value;
 
 use super::fault_step::FaultStep;
-use super::step::{Apply, Await, Barrier, Ctl, Drain, Heal, Resume, Run, Sleep, StartLoad, Step};
+use super::step::{Application, Apply, Await, Barrier, Ctl, Drain, Heal, Resume, Run, Sleep, StartLoad, Step};
 
 /// Generates the lists of step keys, and the function that deserializes the step for a key. A key may have one
 /// deprecated alias, which is accepted but not suggested in errors.
@@ -39,6 +39,7 @@ forms! {
     "fault" => Fault(Box<FaultStep>),
     "heal" => Heal(Heal),
     "resume" => Resume(Resume),
+    "application" => Application(Application),
 }
 
 impl<'de> Deserialize<'de> for Step {

@@ -56,7 +56,8 @@ pub use prospect::Prospect;
 pub(crate) use read::ScenarioFile;
 pub use squall_checkers::load::{Connections, Protocol, Status};
 pub use step::{
-    Apply, Await, Barrier, Ctl, Drain, Exit, Expectation, Heal, Objects, Resume, Run, Sleep, StartLoad, Step,
+    Application, Apply, Await, Barrier, Ctl, Drain, Exit, Expectation, Heal, Objects, Resume, Run, Sleep, StartLoad,
+    Step,
 };
 pub use workload::{JobCondition, JobState, Rollout, WorkloadKind};
 

@@ -71,6 +71,8 @@ pub enum Step {
     Heal(Heal),
     /// Resumes a suspended command.
     Resume(Resume),
+    /// Deploys and disrupts a whole application.
+    Application(Application),
 }
 
 /// Runs a `squall` command in the arm's namespace.
@@ -247,6 +249,16 @@ pub struct Resume {
     pub command: String,
 }
 
+/// Deploys and disrupts a whole application, as the checks `application` and `cold-start` of `squall test` do. The step
+/// fails if the application does. It needs a simulation with four nodes.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Application {
+    /// A file from `squall test --export`, relative to the scenario's directory.
+    #[serde(rename = "application")]
+    pub file: String,
+}
+
 /// The accepted exit code of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -326,7 +338,7 @@ impl Step {
     pub fn is_mutating(&self) -> bool {
         match self {
             Self::Ctl(step) => step.is_mutating(),
-            Self::Run(_) | Self::Apply(_) | Self::Drain(_) => true,
+            Self::Run(_) | Self::Apply(_) | Self::Drain(_) | Self::Application(_) => true,
             Self::Await(_)
             | Self::Sleep(_)
             | Self::Barrier(_)
@@ -351,7 +363,8 @@ impl Step {
             | Self::Barrier(_)
             | Self::Load(_)
             | Self::Heal(_)
-            | Self::Resume(_) => None,
+            | Self::Resume(_)
+            | Self::Application(_) => None,
         }
     }
 }
@@ -376,6 +389,7 @@ impl Display for Step {
             Self::Fault(step) => write!(f, "fault {} ({})", step.name, step.fault),
             Self::Heal(step) => write!(f, "heal {}", step.fault),
             Self::Resume(step) => write!(f, "resume {}", step.command),
+            Self::Application(step) => write!(f, "application {}", step.file),
         }
     }
 }

@@ -84,6 +84,7 @@ macro_rules! wire_enum {
 }
 
 /// Implements [`Wire`] for types whose JSON keeps everything.
+#[macro_export]
 macro_rules! wire_json {
     ($($type:ty),* $(,)?) => {$(
         impl $crate::wire::Wire for $type {
@@ -99,8 +100,6 @@ macro_rules! wire_json {
         }
     )*};
 }
-
-pub(crate) use wire_json;
 
 /// Appends bytes, preceded by their number.
 pub fn put_bytes(bytes: &[u8], out: &mut Vec<u8>) {

@@ -10,7 +10,6 @@
 mod codec;
 mod referee;
 
-pub(crate) use codec::wire_json;
 pub use codec::{Wire, decode, encode, put_bytes, take_bytes};
 
-pub(crate) use crate::{wire_enum, wire_struct};
+pub(crate) use crate::{wire_enum, wire_json, wire_struct};

@@ -4,11 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
-use squall_api::core::v1::ServicePort;
 use squall_api::labels::Labels;
 use squall_collections::CollectMap;
 use squall_edge::routes::BackendPort;
-use squall_manifest_model::{is_operational_port, items, text};
+use squall_manifest_model::{items, text};
 use squall_objects::ObjectId;
 use squall_objects::hosts::Hosts;
 use squall_workload::fact::Premise;
@@ -89,11 +88,8 @@ pub fn list(
         let is_meant =
             selected(id, release).next().is_some() || earlier.any(|it| release.apps.iter().any(|app| app.id == it.id));
         for (index, port) in spec.ports.iter().enumerate().filter(|(_, port)| is_meant && port.protocol == "TCP") {
-            let unwatched = selected(id, release)
-                .find_map(|app| unwatched(app, port, release))
-                .filter(|_| spec.cluster_ip != "None");
             let site = Site::new(id, format!("/spec/ports/{index}"));
-            entries.push(Entry { unwatched, ..entry(site, &id.name, port.port.try_into().ok()) });
+            entries.push(entry(site, &id.name, port.port.try_into().ok()));
         }
         if spec.external_name.contains(".svc") {
             entries.push(entry(Site::new(id, "/spec/externalName"), &spec.external_name, None));
@@ -138,21 +134,11 @@ pub fn list(
 }
 
 fn entry(site: Site, host: &str, port: Option<u16>) -> Entry {
-    Entry { site, address: Address::new(host, port), subset: Labels::new(), unwatched: None }
+    Entry { site, address: Address::new(host, port), subset: Labels::new() }
 }
 
 fn selected<'a>(service: &'a ObjectId, release: &'a Rendered<'a>) -> impl Iterator<Item = &'a App<'a>> {
     release.apps.iter().filter(|app| app.id.namespace == service.namespace && app.services.contains_key(&*service.name))
-}
-
-/// Returns the container that serves a Service port, unless the `rollout` check already tests that container.
-fn unwatched(app: &App<'_>, port: &ServicePort, release: &Rendered<'_>) -> Option<(String, Site)> {
-    let workload =
-        release.workload(app).filter(|workload| workload.entry.is_some() && !is_operational_port(&port.name))?;
-    let owner = workload.owner_of_port(workload.resolve_port(&port.target_port)?)?;
-    let member = app.members.iter().find(|member| member.container.name == owner.name && !member.is_init)?;
-    let is_watched = workload.chain.path.iter().any(|hop| hop.name == owner.name) || is_operational_port(&owner.name);
-    (!is_watched && app.replicas > 1).then(|| (owner.name.clone(), member.site.clone()))
 }
 
 fn istio_destinations<'a>(id: &'a ObjectId, json: &'a Value) -> impl Iterator<Item = (Site, &'a Value)> {

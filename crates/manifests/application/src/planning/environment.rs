@@ -178,6 +178,11 @@ fn outside_binding(account: &ObjectId, release: &Rendered<'_>) -> Option<Manifes
     })
 }
 
+/// Returns the objects that cannot work without `id`.
+pub fn users(id: &ObjectId, release: &Rendered<'_>) -> Vec<ObjectId> {
+    references(release).into_iter().filter(|it| it.object == *id).map(|it| it.site.object).collect()
+}
+
 fn references<'a>(release: &Rendered<'a>) -> Vec<Reference<'a>> {
     let mut all = Vec::new();
     for app in release.apps.iter().filter(|app| app.replicas > 0) {

@@ -22,4 +22,4 @@ mod versions;
 pub use environment::Neighbors;
 pub use objects::policy_premise;
 pub use rendered::Rendered;
-pub use versions::{MAX_ROUTE_RULES, Surroundings, Versions};
+pub use versions::{MAX_ROUTE_RULES, Versions};

@@ -15,7 +15,7 @@ use super::permissions::MAX_PERMISSIONS;
 use super::rendered::{Rendered, with_pods};
 use super::{entries, objects, pods};
 use crate::failure::{Event, Failure, Gap, Outcome};
-use crate::plan::{Component, Entry, Plan, Version};
+use crate::plan::{Component, Entry, Plan, Service, Version};
 
 /// The maximum number of workloads and Jobs that are simulated together.
 const MAX_COMPONENTS: usize = 100;
@@ -23,15 +23,6 @@ const MAX_COMPONENTS: usize = 100;
 const MAX_CONTAINERS: usize = 32;
 /// The maximum number of rules of routes that are compared in one version.
 pub const MAX_ROUTE_RULES: usize = 500;
-
-/// What a plan depends on besides the manifests.
-#[derive(Clone, Copy)]
-pub struct Surroundings<'a> {
-    pub context: &'a Context,
-    pub neighbors: &'a Neighbors,
-    /// The events after [`Event::Deploy`].
-    pub events: &'a [Event],
-}
 
 /// The version under test, and the one that it replaces.
 pub struct Versions<'a> {
@@ -46,7 +37,12 @@ impl<'a> Versions<'a> {
     ///
     /// # Errors
     /// If a version is too large. The message names the limit.
-    pub fn read(new: &'a Model, old: Option<&'a Model>, surroundings: Surroundings<'a>) -> Result<Self, String> {
+    pub fn read(
+        new: &'a Model,
+        old: Option<&'a Model>,
+        context: &Context,
+        neighbors: &'a Neighbors,
+    ) -> Result<Self, String> {
         for model in old.into_iter().chain([new]) {
             if with_pods(model).count() > MAX_COMPONENTS {
                 return Err(format!("it has more than {MAX_COMPONENTS} workloads and Jobs, which is Squall's limit"));
@@ -55,7 +51,7 @@ impl<'a> Versions<'a> {
                 return Err(format!("a pod has more than {MAX_CONTAINERS} containers, which is Squall's limit"));
             }
         }
-        let Surroundings { context, neighbors, .. } = surroundings;
+
         let (new, old) = (Rendered::read(new, context), old.map(|old| Rendered::read(old, context)));
         let hosts = environment::hosts(&new, old.as_ref(), neighbors);
         Ok(Self { new, old, hosts, neighbors })
@@ -92,6 +88,12 @@ impl<'a> Versions<'a> {
                         .iter()
                         .cloned()
                         .chain(script)
+                        .chain(
+                            member
+                                .script
+                                .is_partial
+                                .then(|| "a script has unsupported syntax or is nested too deeply".to_owned()),
+                        )
                         .take(1)
                         .map(|reason| Gap { what: what.clone(), reason }),
                 );
@@ -123,7 +125,22 @@ impl Plan {
             new: version(new, old.as_ref(), hosts, neighbors),
             hosts: environment::hosts(new, old.as_ref(), neighbors),
             events: events.to_vec(),
+            left_out: BTreeSet::new(),
             always_waits: new.model.target.tool.has(Settings::WAIT),
+        }
+    }
+
+    /// Leaves out an object that is known to be broken, so that the simulation tests the rest. Calls to such a Service
+    /// succeed, and such a route gets no requests. With any other object, the pods that need it are left out.
+    pub fn leave_out(&mut self, id: &ObjectId, versions: &Versions<'_>) {
+        self.new.entries.retain(|entry| entry.site.object != *id);
+        self.left_out.extend(environment::users(id, &versions.new).into_iter().chain([id.clone()]));
+        let key = format!("{}.{}", id.name, id.namespace);
+        let all = [&self.new].into_iter().chain(&self.old).filter(|_| id.is("Service"));
+        let known = Vec::from_iter(all.filter_map(|version| version.services.get(&key).cloned()));
+        if let Some(service) = known.first() {
+            let tcp_ports = known.iter().flat_map(|it| &it.tcp_ports).copied().collect();
+            self.new.services.insert(key, Service { tcp_ports, is_external: true, ..service.clone() });
         }
     }
 
@@ -132,9 +149,7 @@ impl Plan {
     pub fn needs_run(&self) -> bool {
         let Version { components, entries, .. } = &self.new;
         // An entry from a cluster-scoped object, such as a webhook configuration, is a call by the apiserver.
-        let is_untested = |entry: &Entry| {
-            entry.site.object.namespace.is_empty() || entry.unwatched.is_some() || !entry.subset.is_empty()
-        };
+        let is_untested = |entry: &Entry| entry.site.object.namespace.is_empty() || !entry.subset.is_empty();
         !components.is_empty()
             && (self.old.is_some() || components.iter().any(has_behavior) || entries.iter().any(is_untested))
     }

@@ -12,7 +12,6 @@ use squall_objects::ObjectId;
 use squall_objects::hosts::is_misspelling;
 use squall_sim_shell::shell::names_shell;
 use squall_workload::fact::Premise;
-use squall_workload::knowledge::PROGRAMS;
 use squall_workload::release::{App, View};
 use squall_workload::site::Site;
 
@@ -126,11 +125,6 @@ fn demands(release: &Rendered<'_>, old: &Rendered<'_>) -> Vec<(String, Site)> {
     for app in &release.apps {
         if !release.model.cluster.is_stated() {
             all.extend(node_demands(app, old).into_iter().chain(separate_places(app, release, old)));
-        }
-        for member in &app.members {
-            let registry = NameParts::split(&member.container.image).registry;
-            let is_private = PROGRAMS.private_registries.occurs_in(registry);
-            all.extend(is_private.then(|| (format!("access to the registry {registry}"), member.site.join("/image"))));
         }
     }
     all

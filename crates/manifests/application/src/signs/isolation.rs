@@ -49,7 +49,7 @@ pub fn closed_ports(versions: &Versions<'_>) -> Vec<Failure> {
 pub fn lost_connections(versions: &Versions<'_>) -> Vec<Failure> {
     let mut all = of_apps(versions, &|network, app, before| {
         let has_clients = network.lost_all_clients(app, before?).is_none() && network.closed_port(app).is_none();
-        network.lost_clients(app, before?).filter(|_| has_clients)
+        network.lost_clients(app, before?).filter(|_| has_clients && network.edge_block(app).is_none())
     });
     all.extend(of_apps(versions, &|network, app, before| network.lost_internet(app, before?)));
     all
@@ -81,7 +81,9 @@ impl<'a> Network<'a> {
             app.services.values().any(|service| service.cluster_ip != "None") && served_ports(app).next().is_some()
         };
         let was_reached = has_clients(before) && old.blocks_everyone(before).is_none();
-        let block = self.blocks_everyone(app).filter(|_| was_reached && has_clients(app))?;
+        let block = self
+            .blocks_everyone(app)
+            .filter(|_| was_reached && has_clients(app) && self.edge_block(app) != Some(true))?;
         let effect = format!("now blocks every connection to {}, so all requests to its Service fail", app.id.name);
         concern(Outcome::RequestsSucceed, app, "all clients", &block, &effect)
     }
@@ -103,7 +105,7 @@ impl<'a> Network<'a> {
         let server = self.view(app);
         let neighbors = self.release.apps.iter().map(|client| Peer::Pod(self.view(client)));
         let peers = Vec::from_iter(neighbors.chain([Peer::AnyPodElsewhere]));
-        served_ports(app).find_map(|port| {
+        served_ports(app).filter(|_| self.edge_block(app).is_none()).find_map(|port| {
             let blocks = peers.iter().map(|peer| blocks_ingress(self.policies, peer, &server, "TCP", port));
             let block = blocks.collect::<Option<Vec<_>>>()?.into_iter().find(|block| block.is_port_only)?;
             let effect = format!("does not open port {port} of {}, to which a Service leads", app.id.name);
@@ -140,6 +142,12 @@ impl<'a> Network<'a> {
             let block = blocks_egress(self.policies, &self.view(app), &peer, protocol, port).filter(|_| was_open)?;
             concern(Outcome::LosesNothing, app, "egress", &block, &format!("now keeps {} from {name}", app.id.name))
         })
+    }
+
+    /// If a policy keeps the ingress controller from an app, returns whether that is certain. The rule `network-policy`
+    /// owns that connection.
+    fn edge_block(&self, app: &App<'_>) -> Option<bool> {
+        Some(self.release.workload(app)?.edge.as_ref()?.block.as_ref()?.is_certain())
     }
 
     fn blocks(&self, client: &PodView, server: &PodView, port: u16) -> Option<Blocked<'_>> {

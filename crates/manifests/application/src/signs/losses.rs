@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use squall_manifest_model::{items, text};
 use squall_objects::hosts::Hosts;
 use squall_workload::fact::Premise;
-use squall_workload::knowledge::PROGRAMS;
 use squall_workload::program::calls::addresses;
 use squall_workload::program::data::lasting_mounts;
 use squall_workload::release::{Member, Resolver, View};
@@ -42,8 +41,7 @@ fn of_container(new: View<'_>, old: View<'_>, hosts: &Hosts) -> Vec<Failure> {
         let site = if field.is_empty() { new.member.site.clone() } else { new.app.site.join(field) };
         (site, format!("loses {what}"))
     });
-    let others = lost_command(new, old).into_iter().chain(lower_limits(new, old));
-    let others = others.chain(other_user(new, old)).chain(lost_input(new, old, hosts));
+    let others = lower_limits(new, old).chain(other_user(new, old)).chain(lost_input(new, old, hosts));
     let subject = match new.member.is_main {
         true => new.app.id.name.clone(),
         false => format!("container {} of {}", new.container().name, new.app.id.name),
@@ -56,7 +54,7 @@ fn of_container(new: View<'_>, old: View<'_>, hosts: &Hosts) -> Vec<Failure> {
 fn of_objects(new: &Rendered<'_>, old: &Rendered<'_>) -> Vec<Failure> {
     let losses = new.objects.iter().filter(|(id, _)| id.is("Service") || id.is("Ingress")).filter_map(|(id, now)| {
         let [before, after] = [old.objects.get(id)?, now].map(|object| {
-            let (json, mut all) = (&object.json, Vec::from_iter(directives(&object.content.metadata.annotations)));
+            let (json, mut all) = (&object.json, Vec::new());
             let has_affinity = text(json, "/spec/sessionAffinity") == "ClientIP";
             all.extend(has_affinity.then(|| "its session affinity".to_owned()));
             all.extend(items(json, "/spec/tls").next().map(|_| "its TLS settings".to_owned()));
@@ -111,30 +109,8 @@ fn grants(view: View<'_>) -> BTreeMap<String, &'static str> {
             "/initContainers",
             &mut only_if(view.app.members.iter().any(prepares_data), "the init container that prepares its volume"),
         );
-        let metadata = &view.app.template.metadata;
-        add("", &mut directives(&metadata.annotations).chain(directives(&metadata.labels)));
-        let account = view.release.objects.get(&view.app.account_id());
-        add("/serviceAccountName", &mut account.iter().flat_map(|it| directives(&it.content.metadata.annotations)));
     }
     all
-}
-
-/// Describes the labels or annotations on which a controller acts.
-fn directives(map: &BTreeMap<String, String>) -> impl Iterator<Item = String> {
-    map.keys().filter(|key| PROGRAMS.directives.occurs_in(key)).map(|key| format!("the setting {key}"))
-}
-
-/// Describes a container that switches to the command of another workload with the same image. For example, `worker`
-/// starts to run the command of `web`, so nothing processes the queue.
-fn lost_command(new: View<'_>, old: View<'_>) -> Option<String> {
-    let runs = |member: &Member<'_>, model: View<'_>, line: &str| {
-        member.container.image == model.container().image && member.command_line() == line
-    };
-    let (before, now) = (old.member.command_line(), new.member.command_line());
-    let is_still_run = new.release.apps.iter().flat_map(|app| &app.members).any(|member| runs(member, new, &before));
-    let mut others = old.release.apps.iter().filter(|app| new.member.is_main && !is_still_run && app.id != old.app.id);
-    let owner = others.find(|app| runs(app.main(), old, &now))?;
-    Some(format!("loses its own command, and runs that of {}", owner.id.name))
 }
 
 /// Describes each memory or time limit that shrinks by a third or more, and a newly added memory limit.

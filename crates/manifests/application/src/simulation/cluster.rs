@@ -1,8 +1,7 @@
-//! Starts the simulated cluster, writes objects to it, and follows its pods.
+//! Writes objects to the simulated cluster, and follows its pods.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,8 +10,7 @@ use serde_json::{Value, json};
 use squall_api::Kind;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::is_pod_ready;
-use squall_client::{Cache, Client, DeleteRequest, Encoding, Reason, ResourceRef, WAIT_TIMEOUT, WriteOptions};
-use squall_cluster::{Lifetime, Options, TimingProfile, wait_until_ready};
+use squall_client::{Cache, DeleteRequest, Encoding, Reason, ResourceRef, WriteOptions};
 use squall_manifest_model::node_name;
 use squall_workload::release::ComponentKind;
 use tokio::time::{Instant, sleep};
@@ -35,28 +33,6 @@ pub struct Cluster {
     pub pods: Cache<Pod>,
     /// How often each [`Component`] (a workload, Job or CronJob) has been restarted, by its label.
     restarts: RefCell<BTreeMap<&'static str, usize>>,
-}
-
-/// Starts the processes of the test cluster in *lean mode*. In this mode, they do only the work that pods and requests
-/// depend on.
-pub async fn start(directory: &Path) -> anyhow::Result<(squall_cluster::Cluster, Client)> {
-    squall_server::lean::enable();
-    squall_server::direct::allow();
-    let options = Options {
-        apiservers: 1,
-        controller_managers: 1,
-        nodes: NODES,
-        crowd: true,
-        timing: TimingProfile::K8s,
-        late_services: true,
-        journal: false,
-        ..Options::default()
-    };
-    let mut members = squall_cluster::Cluster::create(directory, options, Lifetime::Attached)?;
-    members.start_all()?;
-    let client = members.client()?;
-    wait_until_ready(&mut members, &client, WAIT_TIMEOUT).await.context("waiting for the cluster")?;
-    Ok((members, client))
 }
 
 impl Cluster {
@@ -172,9 +148,9 @@ impl Cluster {
             && (component.membership.is_none() || self.world.members(component.id()).len() == component.pods)
     }
 
-    /// Returns the settled components of the given kind.
-    pub fn working(&self, kind: ComponentKind) -> impl Iterator<Item = &'static Component> {
-        self.world.version().of_kind(kind).filter(|component| self.is_settled(component))
+    /// Returns the settled workloads.
+    pub fn working(&self) -> impl Iterator<Item = &'static Component> {
+        self.world.version().of_kind(ComponentKind::Workload).filter(|component| self.is_settled(component))
     }
 
     /// Returns whether all workloads have settled, apart from the excluded ones.

@@ -13,7 +13,7 @@ use crate::failure::{Event, Failure};
 use crate::plan::{Component, Manifest, Removal, Step, Version};
 
 /// The deploy step of ordinary objects, which have no hook or sync wave annotation.
-pub const MAIN_STEP: Step = (1, 0);
+const MAIN_STEP: Step = (1, 0);
 
 impl Cluster {
     /// Deploys `to` in place of `from`. Returns a failure for each workload or Job that gets stuck.

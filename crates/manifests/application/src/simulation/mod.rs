@@ -2,7 +2,7 @@
 //!
 //! - `run` takes the application under test through a series of events, such as a deploy and a drain.
 //! - `cluster` writes objects and follows pods, `deploy` imitates a tool such as Helm, and `disruptions` replaces pods.
-//! - `traffic` watches the application during an event, and `verdicts` checks it afterwards.
+//! - `verdicts` checks the application after an event.
 //! - `process` simulates the program in each container, and `world` holds the state that all programs share.
 //! - `network` opens a program's connections, `script` runs its commands, `kubectl` sends its requests to the
 //!   apiserver, and `storage` reads and writes its files.
@@ -18,8 +18,8 @@ mod process;
 mod run;
 mod script;
 mod storage;
-mod traffic;
+
 mod verdicts;
 mod world;
 
-pub use run::{JOB_ARGUMENT, Response, simulate};
+pub use run::{Observation, install_driver};

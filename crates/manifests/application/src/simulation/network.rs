@@ -129,6 +129,7 @@ impl<'a> Caller<'a> {
             };
             match connection {
                 Connection::Open(..) | Connection::Outside => {}
+                Connection::TimedOut(_) if self.world.plan.old.is_none() && self.is_advertised(address, service) => {}
                 Connection::TimedOut(_) | Connection::Unknown => return Err(self.blocked(address, "the connection")),
                 Connection::Refused(_) => {
                     let refused =
@@ -211,6 +212,10 @@ impl<'a> Caller<'a> {
         if is_complete || has_similar || hosts.services.contains(&name.key()) {
             return false;
         }
+        // Without an old version, no requirement is new.
+        if world.plan.old.is_none() {
+            return true;
+        }
         let what = if address.is_secret {
             "a Service that a Secret names".to_owned()
         } else {
@@ -243,6 +248,14 @@ impl<'a> Caller<'a> {
             },
             ..blocked
         })
+    }
+
+    /// Returns whether the pods behind an address are configured with it too. Such a setting tells an app its own name,
+    /// and is no evidence of a call.
+    fn is_advertised(self, address: &Address, service: &Service) -> bool {
+        let servers = self.world.version().components.iter().filter(|it| service.workloads.contains(it.id()));
+        !service.is_headless
+            && servers.flat_map(|it| &it.programs).flat_map(|it| &it.calls).any(|call| call.address == *address)
     }
 
     fn blocked(self, address: &Address, what: &str) -> Obstacle {

@@ -125,9 +125,6 @@ impl Process {
             Lifetime::Once if component.kind != ComponentKind::Workload && program.is_main => {
                 let is_timed = world.event() == Some(Event::Deploy);
                 sleep(program.task.as_ref().filter(|_| is_timed).map_or(program.starts_in, |task| task.length)).await;
-                while world.state.lock().holds_jobs {
-                    sleep(RETRY_INTERVAL).await;
-                }
             }
             Lifetime::Once => {}
         }

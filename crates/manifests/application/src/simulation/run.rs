@@ -1,92 +1,72 @@
 //! Takes an application through each [`Event`], and returns the failures. A failure is left out if another failure
 //! explains it.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::collections::BTreeSet;
 
 use anyhow::Context;
-use futures_util::future::LocalBoxFuture;
 use serde::{Deserialize, Serialize};
 use squall_api::Kind;
-use squall_client::Selection;
+use squall_client::{Client, Selection};
+use squall_lab::runner::Record;
+use squall_lab::runner::application::{self, Observed};
+use squall_lab::wire_json;
 use squall_objects::ObjectId;
 use tokio::time::sleep;
 
-use super::cluster::{self, Cluster, PROPAGATION_TIME};
+use super::cluster::{Cluster, PROPAGATION_TIME};
 use super::process;
 use super::world::World;
 use crate::failure::{Event, Failure, Outcome};
 use crate::plan::Plan;
-use crate::timeline::Lane;
 
-/// The argument that makes the simulator run [`simulate`].
-pub const JOB_ARGUMENT: &str = "application";
-
-/// What the simulator prints, as JSON.
+/// What happened to an application in a simulation.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub enum Response {
-    Finished {
-        failures: Vec<Failure>,
-        /// The workloads and Jobs that get stuck in the old version, each with the reason.
-        excluded: Vec<(ObjectId, String)>,
-    },
-    /// The cluster has failed.
-    Error(String),
+pub struct Observation {
+    pub failures: Vec<Failure>,
+    /// The workloads and Jobs that get stuck in the old version, each with the reason.
+    pub excluded: Vec<(ObjectId, String)>,
 }
 
-impl Plan {
-    /// Returns the request for [`simulate`]. The cluster keeps its files in `directory`.
+impl Observation {
+    /// Reads the record of a run whose scenario has the step `application`.
     ///
     /// # Errors
-    /// If the path is not Unicode.
-    pub fn request(&self, directory: &Path) -> anyhow::Result<Vec<u8>> {
-        serde_json::to_vec(&(self, directory)).context("encoding the application")
+    /// If that step did not finish.
+    pub fn read(record: &Record) -> anyhow::Result<Self> {
+        let reasons = || Vec::from_iter(record.verdict.reasons.iter().map(|it| &*it.text)).join("; ");
+        let mut observation: Self = serde_json::from_str(record.application.as_ref().with_context(reasons)?)?;
+        for failure in &mut observation.failures {
+            let earlier = record.history.authors.iter().filter(|(_, write)| write.time_ms <= failure.time_ms);
+            failure.revision = earlier.map(|(revision, _)| *revision).max();
+        }
+        Ok(observation)
     }
 }
 
-impl Response {
-    /// Reads the output of the simulator.
-    ///
-    /// # Errors
-    /// If it is not a response.
-    pub fn decode(output: &str) -> anyhow::Result<Self> {
-        serde_json::from_str(output).context("reading the result of the simulation")
-    }
+wire_json!(Observation);
+
+/// Lets the scenarios of this process use the step `application`, whose file is a [`Plan`] as JSON.
+pub fn install_driver() {
+    application::install(|file, client| Box::pin(run(file, client)));
 }
 
-/// Returns the future that the simulator runs as its first process. It simulates the plan in `request` (see
-/// [`Plan::request`]), and prints a [`Response`].
-///
-/// # Errors
-/// If the request cannot be decoded.
-pub fn simulate(request: &[u8]) -> anyhow::Result<LocalBoxFuture<'static, ()>> {
-    let (plan, directory): (Plan, PathBuf) = serde_json::from_slice(request).context("decoding the application")?;
-    Ok(Box::pin(async move {
-        let response = run(plan, &directory).await.unwrap_or_else(|error| Response::Error(format!("{error:#}")));
-        // Writing fails only if the parent is gone.
-        drop(writeln!(std::io::stdout(), "{}", serde_json::json!(response)));
-    }))
-}
-
-async fn run(plan: Plan, directory: &Path) -> anyhow::Result<Response> {
-    let (mut members, client) = cluster::start(directory).await?;
+async fn run(file: &[u8], client: Client) -> anyhow::Result<Observed> {
+    let plan: Plan =
+        serde_json::from_slice(file).context("reading the application; export it again with this build")?;
     // Leak the plan and the world, because the containers' programs refer to them until the simulator exits.
     let plan: &Plan = Box::leak(Box::new(plan));
     let world: &World = Box::leak(Box::new(World::new(plan, client.clone())));
     squall_sim_shell::hosted::install(move |launch| process::launch(world, launch));
     let cluster = Cluster::new(world);
-    let response = tokio::select! {
+    let observation = tokio::select! {
         error = cluster.pods.follow(client, Selection::all(Kind::Pod), drop) => Err(error.into()),
-        response = run_events(&cluster) => response,
-    };
-    let failure = members.first_failure();
-    // Do not shut down the cluster's simulated processes. They end much faster when the simulator exits.
-    std::mem::forget(members);
-    failure.map_or(response, |failure| Err(anyhow::Error::msg(failure)))
+        observation = run_events(&cluster) => observation,
+    }?;
+    let failures = observation.failures.iter().filter(|it| !it.premise.is_guessed());
+    Ok(Observed { failures: failures.map(Failure::sentence).collect(), details: serde_json::to_string(&observation)? })
 }
 
-async fn run_events(cluster: &Cluster) -> anyhow::Result<Response> {
+async fn run_events(cluster: &Cluster) -> anyhow::Result<Observation> {
     let (world, plan) = (cluster.world, cluster.world.plan);
     cluster.prepare().await?;
     if let Some(old) = &plan.old {
@@ -98,7 +78,7 @@ async fn run_events(cluster: &Cluster) -> anyhow::Result<Response> {
         }
         cluster.verify().await?;
     }
-    let (mut timelines, mut interruptions) = (BTreeMap::new(), Vec::new());
+
     for event in [Event::Deploy].iter().chain(&plan.events).copied() {
         let applies = match event {
             Event::NewCluster => plan.leftovers().next().is_some() && cluster.is_healthy(),
@@ -109,7 +89,7 @@ async fn run_events(cluster: &Cluster) -> anyhow::Result<Response> {
             continue;
         }
         world.state.lock().event = Some(event);
-        let (stuck, recording) = cluster.record(perform(cluster, event)).await?;
+        let stuck = perform(cluster, event).await?;
         // Skip the remaining events if the change certainly breaks a workload. An uncertain failure does not stop the
         // run, because stopping could hide other failures.
         let is_decided =
@@ -120,29 +100,17 @@ async fn run_events(cluster: &Cluster) -> anyhow::Result<Response> {
         if event == Event::Deploy {
             cluster.verify_permissions().await?;
         }
-        // Report brief interruptions of calls only if there is no lasting failure, which would usually explain them.
-        if world.state.lock().failures.iter().all(|it| it.outcome == Outcome::NeedsNothingNew) {
-            interruptions.extend(recording.interruptions());
-        }
-        timelines.insert(event, recording.timeline);
+
         if is_decided {
             break;
         }
     }
     let all = std::mem::take(&mut world.state.lock().failures);
-    interruptions.retain(|brief| all.iter().all(|lasting| !lasting.is_same(brief)));
-    let causes = all.iter().filter(|failure| !is_consequence(failure, &all)).chain(&interruptions);
-    let completed = causes.map(|failure| {
-        let affected = plan.with_callers(&failure.subject);
-        let is_involved = |lane: &Lane| match lane.pod {
-            Some(_) => lane.object == failure.subject || failure.depends_on.contains(&lane.object),
-            None => affected.contains(&&lane.object),
-        };
-        let timeline = timelines.get(&failure.event).map(|all| all.select(is_involved)).unwrap_or_default();
-        Failure { callers: plan.callers(&failure.subject), timeline, ..failure.clone() }
-    });
+
+    let causes = all.iter().filter(|failure| !is_consequence(failure, &all));
+    let completed = causes.map(|failure| Failure { callers: plan.callers(&failure.subject), ..failure.clone() });
     let excluded = std::mem::take(&mut world.state.lock().excluded).into_iter().collect();
-    Ok(Response::Finished { failures: completed.collect(), excluded })
+    Ok(Observation { failures: completed.collect(), excluded })
 }
 
 /// Performs an event, and returns a failure for each workload or Job that gets stuck.

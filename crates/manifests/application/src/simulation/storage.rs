@@ -7,7 +7,7 @@ use squall_sim_shell::files::{FileError, FileKind, LastLink};
 use squall_sim_shell::shell::{self, RunResult};
 use squall_sim_shell::streams::{Sink, Streams};
 use squall_sim_shell::value::{Provenance, Value};
-use squall_workload::fact::{Fact, Premise};
+use squall_workload::fact::{Evidence, Fact, Premise};
 use squall_workload::program::{DataDirectory, Resource};
 
 use super::script::READ_ONLY;
@@ -81,11 +81,13 @@ impl Container {
             }
             _ => {}
         }
-        if data.stays_on_node {
+        // A `hostPath` volume is often scratch space, so a mount alone is no evidence of data there.
+        if data.stays_on_node && data.premise.evidence > Evidence::Presumed {
             self.check_node(data, &marker);
         }
         let written = self.write(path, &marker).await;
-        if written != Written::ReadOnly {
+        // If Squall only guesses that the app keeps data, a read-only directory suggests that the guess is wrong.
+        if written != Written::ReadOnly || data.premise.is_guessed() {
             self.world
                 .state
                 .lock()

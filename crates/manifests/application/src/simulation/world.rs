@@ -59,8 +59,7 @@ pub struct State {
     pub migrated: BTreeSet<&'static str>,
     /// The number of pods of each workload that were killed during a task.
     pub killed_tasks: BTreeMap<&'static ObjectId, usize>,
-    /// Whether Jobs are kept running, so that a drain interrupts them.
-    pub holds_jobs: bool,
+
     pub failures: Vec<Failure>,
 }
 
@@ -121,7 +120,7 @@ impl World {
             marker_nodes: BTreeMap::new(),
             migrated: BTreeSet::new(),
             killed_tasks: BTreeMap::new(),
-            holds_jobs: false,
+
             failures: Vec::new(),
         };
         Self { plan, client, state: Mutex::new(state) }
@@ -150,7 +149,7 @@ impl World {
         state.tolerated.contains(key)
     }
 
-    pub fn tolerates_failure(&self, failure: &Failure) -> bool {
+    fn tolerates_failure(&self, failure: &Failure) -> bool {
         let component = self.component(&failure.subject);
         let mut programs = component.iter().flat_map(|it| &it.programs);
         let container = programs.find(|it| Some(&it.name) == failure.container.as_ref()).map(|it| &*it.old_name);
@@ -167,10 +166,10 @@ impl World {
         }
     }
 
-    /// Returns whether a workload or a Job gets stuck in the old version.
+    /// Returns whether a workload or a Job is left out, or gets stuck in the old version.
     pub fn is_excluded(&self, id: &ObjectId) -> bool {
         let old_id = self.component(id).map_or(id, |it| &it.old_id);
-        self.state.lock().excluded.contains_key(old_id)
+        self.plan.left_out.contains(id) || self.state.lock().excluded.contains_key(old_id)
     }
 
     fn are_excluded(&self, ids: &[ObjectId]) -> bool {
@@ -188,7 +187,7 @@ impl World {
         {
             let failures = &mut self.state.lock().failures;
             if !failures.iter().any(|earlier| earlier.is_same(&failure)) {
-                failures.push(Failure { event, ..failure });
+                failures.push(Failure { event, time_ms: squall_platform::time::now().as_millisecond(), ..failure });
             }
         }
     }

@@ -1,16 +1,12 @@
 //! Compares the old and new [`Texts`] (field values) of an object, and finds likely templating mistakes.
 
-use std::collections::HashSet;
-
 use base64::prelude::{BASE64_STANDARD, Engine};
 
-use super::syntax::{self, GENERAL_FLAWS, TEMPLATE_FLAWS};
+use super::syntax::{self, TEMPLATE_FLAWS};
 use super::texts::{self, Shape, Text, Texts, code_lines, unquoted};
 
 /// The longest text that is examined.
 pub const MAX_TEXT_LEN: usize = 256 << 10;
-/// The maximum number of settings per file that [`is_shifted`] compares.
-const MAX_COMPARED: usize = 500;
 /// The maximum nesting depth of embedded files, such as JSON inside a YAML file inside a ConfigMap.
 const MAX_DEPTH: usize = 3;
 
@@ -43,12 +39,7 @@ fn compare(old: &Texts, new: &Texts, depth: usize) -> Vec<Damage> {
         let (old_text, new_text) = (before.map(|it| it.value.as_str()), text.value.as_str());
         let whole = before
             .and_then(|before| changed_value(before, text))
-            .or_else(|| {
-                (depth > 0).then(|| {
-                    lost_children(old, path, text)
-                        .or_else(|| is_shifted(old, new, path).then_some("moves to another level of indentation"))
-                })?
-            })
+            .or_else(|| lost_children(old, path, text).filter(|_| depth > 0))
             .map(str::to_owned)
             .or_else(|| syntax::of_format(path, new_text, old_text).filter(|_| depth == 0 || new_text.contains('\n')));
         if let Some(problem) = whole {
@@ -67,11 +58,8 @@ fn compare(old: &Texts, new: &Texts, depth: usize) -> Vec<Damage> {
             }
             None => Vec::new(),
         };
-        if inner.is_empty() {
-            let joined = old_text.and_then(|old| syntax::joined_line(old, new_text));
-            let joined = joined.map(|line| format!("lacks a line break in its line {line}"));
-            let flaw = || new_flaw(path, old_text, new_text, depth).filter(|_| tree.is_none()).map(str::to_owned);
-            all.extend(joined.or_else(flaw).map(|problem| damage(subject.clone(), problem)));
+        if inner.is_empty() && tree.is_none() {
+            all.extend(new_flaw(path, old_text, new_text).map(|problem| damage(subject.clone(), problem.to_owned())));
         }
         all.extend(inner.into_iter().map(|it| damage(format!("{} in {subject}", it.subject), it.problem)));
     }
@@ -94,7 +82,7 @@ fn changed_value(before: &Text, after: &Text) -> Option<&'static str> {
         () if after.shape == Shape::List && has_unsplit_flag(new) && !has_unsplit_flag(old) => {
             "has a flag and its value in one argument, without `=`"
         }
-        () if after.shape == Shape::List && repeats_flag(new) && !repeats_flag(old) => "has the same flag twice",
+
         () if BASE64_STANDARD.encode(old) == new => "is encoded in base64 once more than before",
         () if BASE64_STANDARD.encode(new) == old || (is_binary(new) && !is_binary(old)) => {
             "is encoded in base64 once less than before"
@@ -125,24 +113,6 @@ fn lost_children(old: &Texts, path: &str, text: &Text) -> Option<&'static str> {
     )
 }
 
-/// Whether a file's setting has kept its value, but moved one level up or down. Wrong indentation has this effect.
-fn is_shifted(old: &Texts, new: &Texts, path: &str) -> bool {
-    let Some(text) = new.get(path).filter(|text| !text.pointer.is_empty() && !old.contains_key(path)) else {
-        return false;
-    };
-    let drops_parent = |long: &str, short: &str| {
-        let shared = long.split('.').zip(short.split('.')).take_while(|(one, other)| one == other).count();
-        let parent = Vec::from_iter(long.split('.').take(shared + 1)).join(".") + ".";
-        // If a parent key exists in only one version, the move is deliberate.
-        long.split('.').skip(shared + 1).eq(short.split('.').skip(shared))
-            && has_below(old, &parent)
-            && has_below(new, &parent)
-    };
-    let mut gone =
-        old.iter().take(MAX_COMPARED).filter(|(path, it)| it.value == text.value && !new.contains_key(*path));
-    new.len() <= MAX_COMPARED && gone.any(|(former, _)| drops_parent(former, path) || drops_parent(path, former))
-}
-
 fn has_below(texts: &Texts, start: &str) -> bool {
     texts.range(start.to_owned()..).next().is_some_and(|(path, _)| path.starts_with(start))
 }
@@ -152,22 +122,10 @@ fn has_unsplit_flag(arguments: &str) -> bool {
     !arguments.contains("\\\n") && flags.any(|(name, _)| texts::is_name(name))
 }
 
-/// Whether a flag occurs twice with the same value. Repeating a flag with different values is often valid.
-fn repeats_flag(arguments: &str) -> bool {
-    let mut seen = HashSet::new();
-    arguments.lines().any(|line| line.starts_with("--") && !line.ends_with('\\') && !seen.insert(line))
-}
-
-fn new_flaw(path: &str, old: Option<&str>, new: &str, depth: usize) -> Option<&'static str> {
+fn new_flaw(path: &str, old: Option<&str>, new: &str) -> Option<&'static str> {
     if old.is_none() && new.is_empty() && path.starts_with("--") {
         return Some("is added without a value");
     }
-    let code = |text| Vec::from_iter(code_lines(text)).join("\n");
-    let (old_code, new_code) = (code(old.unwrap_or_default()), code(new));
-    let of_template = TEMPLATE_FLAWS.iter().find(|flaw| (flaw.is_in)(&new_code) && !(flaw.is_in)(&old_code));
-    // `GENERAL_FLAWS` would give false alarms in two cases. A single word may be a password with any characters. A
-    // single line of a file may hold a statement that continues on the next line.
-    let old = old.filter(|old| old.contains([' ', '\n']) && depth < MAX_DEPTH);
-    let general = || GENERAL_FLAWS.iter().find(|flaw| old.is_some_and(|old| (flaw.is_in)(new) && !(flaw.is_in)(old)));
-    of_template.or_else(general).map(|flaw| flaw.problem)
+    let [old, new] = [old.unwrap_or_default(), new].map(|text| Vec::from_iter(code_lines(text)).join("\n"));
+    TEMPLATE_FLAWS.iter().find(|flaw| (flaw.is_in)(&new) && !(flaw.is_in)(&old)).map(|flaw| flaw.problem)
 }

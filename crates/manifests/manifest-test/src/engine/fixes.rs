@@ -2,9 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use squall_application::Event;
 use squall_manifest_model::Model;
 
 use super::TargetOutcome;
+use super::applications::{Scope, Test};
+use crate::application::old_version;
 use crate::finding::Finding;
 use crate::options::Options;
 use crate::plan::Setup;
@@ -85,15 +88,27 @@ async fn run_stage(
         .collect();
     let jobs = schedule::jobs(&subjects);
     let results = runner.run(&jobs, Purpose::Verification).await;
-    let warnings = results.iter().flat_map(|result| result.warnings.clone()).collect();
+    let mut warnings: Vec<String> = results.iter().flat_map(|result| result.warnings.clone()).collect();
     let behaviors = merge(&subjects, &jobs, results);
     drop((jobs, subjects));
     for (((index, experiment), fixed), after) in experiments.iter().zip(&models).zip(&behaviors) {
-        let TargetOutcome { model, behaviors: before, findings, .. } = &mut targets[*index];
+        let TargetOutcome { model, behaviors: before, application, findings, .. } = &mut targets[*index];
         let limits = &experiment.limits(stage, model, findings, &cleared[*index]);
         let results =
             Results { stage, checks: &options.checks, limits, original: model, before, fixed: fixed.as_ref(), after };
         experiment.judged.iter().for_each(|finding| results.judge(&mut findings[*finding]));
+        if let Some(fixed) =
+            fixed.as_ref().filter(|_| experiment.judged.iter().any(|it| findings[*it].failure.is_some()))
+        {
+            let test = Test { old: old_version(model), left_out: &application.left_out, options, runner };
+            let after = test.try_out(fixed, Scope::Until(Event::Rollback)).await.unwrap_or_else(|error| {
+                warnings.push(format!("{error:#}"));
+                None
+            });
+            for finding in &experiment.judged {
+                verification::judge_in_application(&mut findings[*finding], &application.failures, after.as_deref());
+            }
+        }
     }
     warnings
 }

@@ -57,7 +57,7 @@ const RULE_LINKS: &str = "\
 
 #[test]
 fn failing_example_of_each_rule_triggers_the_rule() {
-    for &rule in Rule::ALL.iter().filter(|rule| !rule.checks.contains(&Check::Application)) {
+    for &rule in Rule::ALL.iter().filter(|rule| rule.checks.first() != Some(&Check::Application)) {
         let model = example_model(rule);
         let found = found_rules(&model, &symptoms(rule, &model));
         assert!(found.contains(&rule), "the example of {rule} triggers only {found:?}");
@@ -69,7 +69,7 @@ fn failing_example_of_each_rule_triggers_the_rule() {
 /// cases there.
 #[test]
 fn failing_example_of_each_rule_about_applications_is_a_failing_case() {
-    for &rule in Rule::ALL.iter().filter(|rule| rule.checks.contains(&Check::Application)) {
+    for &rule in Rule::ALL.iter().filter(|rule| rule.checks.first() == Some(&Check::Application)) {
         let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/rules");
         let paths =
             fs::read_dir(rules.join(rule.id.replace('-', "_")).join("cases")).unwrap().map(|it| it.unwrap().path());

@@ -6,7 +6,7 @@ use super::trace::{LostRequest, Phase, PodTrace, Stream, Trace};
 use super::{Cause, ClientKind, ClientObservation, Evidence, Observation, RunResult, StartFailure, WorkloadResult};
 
 wire_struct! {
-    RunResult { workloads, warnings }
+    RunResult { workloads, application, warnings }
     WorkloadResult { start_failure, serving_after, observation }
     Observation {
         requests, rate, outage, ends_in_outage, causes, clients, is_plain_tcp, healthy_status, stall, eviction_rejected,

@@ -167,6 +167,8 @@ pub struct Evidence {
 pub struct RunResult {
     /// What happened to each observed workload, by index.
     pub workloads: BTreeMap<usize, WorkloadResult>,
+    /// What happened to the whole application, if the run tested that.
+    pub application: Option<squall_application::Observation>,
     /// What went wrong with the test cluster, as opposed to the manifests.
     pub warnings: Vec<String>,
 }

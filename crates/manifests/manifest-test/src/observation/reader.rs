@@ -42,6 +42,13 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
     let inconclusive = record.verdict.reasons.iter().filter(|reason| reason.outcome == Outcome::Inconclusive);
     let mut result =
         RunResult { warnings: inconclusive.map(|reason| reason.text.clone()).collect(), ..RunResult::default() };
+    if plan.check.is_of_application() {
+        match squall_application::Observation::read(record) {
+            Ok(observation) => result.application = Some(observation),
+            Err(error) => result.warnings.push(format!("the test cluster failed: {error:#}")),
+        }
+        return result;
+    }
     for (planned, arm) in plan.scenario.arms.iter().zip(&record.arms).take(plan.namespace_arms) {
         let commands = planned.steps.iter().zip(&arm.steps).filter(|(step, _)| matches!(step, Step::Ctl(_)));
         result.warnings.extend(commands.filter_map(|(_, step)| step.missed.clone()));

@@ -10,6 +10,7 @@ use squall_lab::scenario::Arm;
 use super::clients::ClientArm;
 
 /// The parts of a plan that depend on whether the check deploys one version of the manifests, or two as `upgrade` does.
+#[derive(Default)]
 pub struct Parts {
     pub arms: Vec<Arm>,
     pub namespace_arms: usize,

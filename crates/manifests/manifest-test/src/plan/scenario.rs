@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use squall_lab::runner::Backend;
-use squall_lab::scenario::{Arm, ClusterConfig, Images, Scenario};
+use squall_lab::scenario::{Application, Arm, ClusterConfig, Images, Scenario, Step};
 use squall_manifest_model::{Model, Shutdown};
 
 use super::arms::{Parts, WorkloadArm};
@@ -57,13 +57,41 @@ impl Plan {
     pub fn new(model: &Model, batch: &Batch, check: Check, setup: Setup) -> Self {
         let rate = rate(model, check);
         let transition = check.has_two_versions().then(|| Transition::of(model)).flatten();
-        let Parts { arms, namespace_arms, workloads, clients, files, images, real_secrets } = match transition {
+        let parts = match transition {
             Some(transition) => upgrade::parts(&transition, batch, check, setup, rate),
             None => {
                 let deployment = ClusterManifests::new(model, batch, check, setup.backend);
                 Parts::with_manifests(model, batch, check, setup, rate, deployment)
             }
         };
+        Self {
+            rate,
+            runs_images: model.runs_images(),
+            ..Self::assemble(parts, check, setup, nodes::count(model, setup))
+        }
+    }
+
+    /// Plans to run all workloads and Jobs of a target together.
+    ///
+    /// # Errors
+    /// If the application cannot be encoded.
+    pub fn of_application(application: &squall_application::Plan) -> anyhow::Result<Self> {
+        let file = "application.json".to_owned();
+        let arm = Arm {
+            name: Check::Application.to_string(),
+            namespace: Some("default".to_owned()),
+            steps: vec![Step::Application(Application { file: file.clone() })],
+            expect: Vec::new(),
+            clients_may_fail: false,
+            never_fewer: Vec::new(),
+        };
+        let parts =
+            Parts { arms: vec![arm], files: [(file, serde_json::to_string(application)?)].into(), ..Parts::default() };
+        Ok(Self::assemble(parts, Check::Application, Setup::default(), squall_application::NODES))
+    }
+
+    fn assemble(parts: Parts, check: Check, setup: Setup, nodes: usize) -> Self {
+        let Parts { arms, namespace_arms, workloads, clients, files, images, real_secrets } = parts;
         let single = ClusterConfig { apiservers: 1, controller_managers: 1, ..ClusterConfig::default() };
         let control_plane = if check == Check::Failover { ClusterConfig::default() } else { single };
         let scenario = Scenario {
@@ -72,7 +100,7 @@ impl Plan {
             explain: check.description().to_owned(),
             cluster: ClusterConfig {
                 links: false,
-                nodes: nodes::count(model, setup),
+                nodes,
                 late_services: true,
                 lean: setup.backend == Backend::Simulation,
                 retry_backends: setup.variant == Variant::Retries,
@@ -90,8 +118,8 @@ impl Plan {
             scenario,
             check,
             setup,
-            runs_images: model.runs_images(),
-            rate,
+            runs_images: false,
+            rate: 0,
             files,
             real_secrets,
             workloads,

@@ -287,7 +287,7 @@ fn describe_verification(fix: &Fix) -> String {
             | Symptom::Shrunk => (comparison.before.to_string(), "0"),
             Symptom::Stall | Symptom::EvictionRejected => ("stuck".to_owned(), "done"),
             Symptom::NoReadyPod => ("no ready pod".to_owned(), "always one"),
-            Symptom::DeadlineExceeded => ("failed".to_owned(), "done"),
+            Symptom::DeadlineExceeded | Symptom::InApplication => ("failed".to_owned(), "done"),
             Symptom::Concentrated => ("together".to_owned(), "apart"),
             Symptom::Restarts => (count(comparison.before, "restart"), "0"),
             Symptom::Replaced { .. } => (format!("{} replaced", count(comparison.before, "pod")), "0"),

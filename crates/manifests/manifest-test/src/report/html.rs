@@ -8,7 +8,7 @@ use squall_lab::report::html::document;
 
 use super::call_graph::{around, call_graph};
 use super::data::{FindingReport, Report, WorkloadReport};
-use super::pod_chart::{application_chart, pod_chart};
+use super::pod_chart::pod_chart;
 use super::review::{Entry, Review, Snippet, Span, Syntax, spans};
 use super::row::Row;
 use crate::observation::Cause;
@@ -89,7 +89,7 @@ fn pictures(report: &Report, finding: &FindingReport) -> Markup {
     html! {
         @if !calls.is_empty() { details.picture open { summary { b { "Failing calls" } } (call_graph(&calls)) } }
         @if let Some(row) = report.row_showing(finding).filter(|_| finding.fails()) { (pod_chart(row, &finding.impact)) }
-        @else if finding.fails() && !finding.impact.timeline.lanes.is_empty() { (application_chart(&finding.impact.timeline)) }
+        @else if let Some(moment) = finding.impact.moment { p { "Timeline: " a href={ "#run-" (moment.run) } { "run " (moment.run) } } }
     }
 }
 

@@ -1,7 +1,7 @@
 //! Who is affected by a finding, and for how long.
 
 use serde::{Serialize, Serializer};
-use squall_application::Timeline;
+
 use squall_manifest_model::{Availability, Workload};
 use squall_objects::escape::visible;
 use squall_referee::evidence::CauseKind;
@@ -25,13 +25,22 @@ pub struct Impact {
     pub loss: Option<Loss>,
     /// Why those requests fail.
     pub causes: Vec<CauseKind>,
-    /// The timeline of the run that showed the finding. Only a run of the whole application has one.
-    pub timeline: Timeline,
+    /// When the run of the whole application showed the finding.
+    pub moment: Option<Moment>,
     /// Who is affected, when, and for how long.
     pub sentence: Option<String>,
     /// The workload's `namespace/name`, if the user can accept the finding by setting `mayBeDown` in `squall.yaml`.
     /// `None` if an `availability` entry there already covers the workload.
     pub acceptable_as: Option<String>,
+}
+
+/// A point in the history of a run.
+#[derive(Debug, Clone, Copy)]
+pub struct Moment {
+    /// The number of the run.
+    pub run: usize,
+    /// The cluster's `resourceVersion`.
+    pub revision: u64,
 }
 
 /// How much users depend on a workload. Values are compared field by field, so the most important field comes first.
@@ -48,10 +57,13 @@ pub struct Reach {
 
 impl Impact {
     pub fn of(target: &TargetOutcome, finding: &Finding) -> Self {
-        let timeline = finding.timeline.clone();
+        let moment = finding
+            .failure
+            .as_ref()
+            .and_then(|it| Some(Moment { run: target.application.run?, revision: it.revision? }));
         let Some(index) = finding.workload else {
             let harm = harm::harm(finding, None);
-            return Self { harm, timeline, sentence: without_audience(finding, harm), ..Self::default() };
+            return Self { harm, moment, sentence: without_audience(finding, harm), ..Self::default() };
         };
         let (workload, behavior) = (&target.model.workloads[index], &target.behaviors[index]);
         let is_sibling = |other: &&Finding| {
@@ -74,7 +86,7 @@ impl Impact {
             reach: Reach::of(workload, &callers),
             loss,
             causes: causes.filter(|kind| harm::is_own(finding, &siblings, *kind)).collect(),
-            timeline,
+            moment,
             sentence: match audience {
                 Some(audience) => sentence(&visible(&audience), finding, harm, loss, behavior),
                 None => without_audience(finding, harm),

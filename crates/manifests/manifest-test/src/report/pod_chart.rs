@@ -4,7 +4,6 @@ use std::ops::Range;
 use std::time::Duration;
 
 use maud::{Markup, html};
-use squall_application::{LaneState, Timeline};
 use squall_objects::escape::visible;
 
 use super::impact::Impact;
@@ -16,14 +15,6 @@ const MAX_PODS: usize = 12;
 const MAX_TICKS: u64 = 5;
 /// The bar of served requests is drawn without a gap across a pause of up to this length.
 const MAX_PAUSE: Duration = Duration::from_secs(2);
-/// The CSS class and the title of each state that is drawn.
-const STATES: [(LaneState, &str, &str); 5] = [
-    (LaneState::NotReady, "unready", "not ready"),
-    (LaneState::Ready, "ready", "ready"),
-    (LaneState::Terminating, "terminating", "terminating"),
-    (LaneState::Served, "good", "served"),
-    (LaneState::Failed, "bad", "failed"),
-];
 
 /// Returns the chart of a check. A failed request is red only if `impact` lists its cause.
 pub fn pod_chart(row: &Row, impact: &Impact) -> Markup {
@@ -54,38 +45,6 @@ pub fn pod_chart(row: &Row, impact: &Impact) -> Markup {
                 @if let Some(title) = &evidence.same_as { span { "simulated as " (visible(title)) } }
                 a href={ "#run-" (evidence.run) } { "run " (evidence.run) }
             }
-        }
-    }
-}
-
-/// Returns the chart of an event that affects the whole application.
-pub fn application_chart(timeline: &Timeline) -> Markup {
-    let axis = Axis(Duration::ZERO..timeline.length);
-    let (pods, requests): (Vec<_>, Vec<_>) = timeline.lanes.iter().partition(|(lane, _)| lane.pod.is_some());
-    let occurs = |wanted: LaneState| timeline.lanes.iter().flat_map(|(_, states)| states).any(|it| it.1 == wanted);
-    html! {
-        details.picture open {
-            summary { b { "Timeline: the application" } }
-            div.lanes role="img" aria-label="pods and failed requests over time" {
-                @for (lane, states) in pods.iter().take(MAX_PODS).chain(requests.iter().take(MAX_PODS)) {
-                    @let name = visible(&lane.object.name);
-                    @match lane.pod.as_deref().and_then(|pod| pod.rsplit('-').next()) {
-                        Some(suffix) => span { (name) " " small { "pod " (visible(suffix)) } },
-                        None => b { "requests to " (name) },
-                    }
-                    @let ends = states.iter().skip(1).map(|(at, _)| *at).chain([timeline.length]);
-                    svg.requests[lane.pod.is_none()] {
-                        @for ((from, state), to) in states.iter().zip(ends) {
-                            @if let Some((_, class, title)) = STATES.iter().find(|it| it.0 == *state) {
-                                (axis.bar(class, *from..to, title))
-                            }
-                        }
-                    }
-                }
-                span {}
-                (axis.ticks())
-            }
-            p.legend { @for (_, class, title) in STATES.iter().filter(|it| occurs(it.0)) { span { i.key.(class) {} (title) } } }
         }
     }
 }

@@ -4,16 +4,20 @@ use std::iter::repeat_n;
 use std::time::Duration;
 
 use super::data::{FindingReport, Report};
-use super::problem::problems;
+use super::impact::Moment;
+use super::problem::{Problem, problems};
 use super::row::Row;
+use crate::check::Check;
 use crate::observation::describe_cause_kind;
 
 /// What the web UI needs to show a failure. Each time is a duration since the Unix epoch, on the cluster's clock.
 pub struct Replay<'a> {
     /// The check.
-    pub row: &'a Row,
-    /// The cluster's `resourceVersion` at the failure.
-    pub revision: u64,
+    pub check: Check,
+    /// The failure.
+    pub moment: Moment,
+    /// The row that counts the requests; `None` for a run of the whole application.
+    pub row: Option<&'a Row>,
     /// The time of the failure.
     pub time: Duration,
     /// The time of each request, and why it failed if it did.
@@ -21,14 +25,19 @@ pub struct Replay<'a> {
 }
 
 impl Report {
-    /// Returns the replay of the most harmful error. Checks that run all workloads together have no replay.
+    /// Returns the replay of the most harmful error.
     #[must_use]
     pub fn replay(&self) -> Option<Replay<'_>> {
-        let problems = problems(self);
-        let (finding, row) = problems.iter().filter(|problem| problem.first.fails()).find_map(|problem| {
-            let shown = problem.occurrences().filter_map(|finding| Some((finding, self.row_showing(finding)?)));
-            shown.min_by_key(|(_, row)| row.evidence.same_as.is_some())
-        })?;
+        problems(self).iter().filter(|problem| problem.first.fails()).find_map(|problem| self.replay_of(problem))
+    }
+
+    fn replay_of(&self, problem: &Problem<'_>) -> Option<Replay<'_>> {
+        if let Some(moment) = problem.first.impact.moment {
+            let check = *problem.first.checks.first()?;
+            return Some(Replay { check, moment, row: None, time: Duration::ZERO, requests: Vec::new() });
+        }
+        let shown = problem.occurrences().filter_map(|finding| Some((finding, self.row_showing(finding)?)));
+        let (finding, row) = shown.min_by_key(|(_, row)| row.evidence.same_as.is_some())?;
         let (evidence, trace) = (&row.evidence, &row.evidence.trace);
         let worst =
             trace.streams.iter().find_map(|stream| Some((stream, stream.worst_moment(&finding.impact.causes)?)));
@@ -40,7 +49,8 @@ impl Report {
         }
         // If no request failed, show the end of the check. Anything that got stuck is still stuck then.
         let (revision, at) = worst.map_or((evidence.revisions[1], evidence.to), |(_, lost)| (lost.revision, lost.at));
-        Some(Replay { row, revision, time: trace.start + at, requests })
+        let moment = Moment { run: evidence.run, revision };
+        Some(Replay { check: row.check, moment, row: Some(row), time: trace.start + at, requests })
     }
 
     /// Returns the row of the check that measured a finding's failed requests. Falls back to the first check that

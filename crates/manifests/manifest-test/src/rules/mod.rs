@@ -52,6 +52,7 @@ use std::borrow::Cow;
 use squall_application::{Failure, Plan, Versions};
 
 pub use never_works::explains_failed_start;
+pub use outcomes::broken_objects;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, de};
 use squall_manifest_model::Model;

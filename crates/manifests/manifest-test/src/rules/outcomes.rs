@@ -1,9 +1,6 @@
 //! Turns the failures of an application (all workloads, simulated together) into findings.
-//!
-//! Another rule may already report the same failure. If that rule's finding is at least as severe, this module only
-//! adds the failure's cause to it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use squall_application::{Event, Failure, Outcome};
 use squall_collections::Order;
@@ -12,24 +9,41 @@ use squall_objects::ObjectId;
 use squall_workload::fact::Evidence;
 
 use super::evidence::decide_severity;
-use crate::application::{Origin, TracedFailure, check_of};
+use crate::application::{Origin, TracedFailure, check_of, old_version};
 use crate::cause::{Cause, locate};
-use crate::check::Check;
-use crate::finding::{Finding, Severity, Status};
-use crate::rule::{Property, Rule};
+use crate::finding::{Finding, Severity, Status, Symptom};
+use crate::rule::{Property, Repair, Rule};
 
 /// The maximum number of affected callers that a finding lists. The limit also applies to the listed causes.
 const MAX_LISTED: usize = 5;
 
+/// Returns the objects that are known to be broken before the application is simulated, each with the rule that says so.
+pub fn broken_objects(model: &Model, findings: &[Finding]) -> BTreeMap<ObjectId, Rule> {
+    // Advice must not hide an error. Without an old version, a failed call is only advice too.
+    let is_known = |it: &&Finding| {
+        it.status != Status::Existing
+            && (it.severity == Severity::Error || (it.checks.is_empty() && old_version(model).is_none()))
+    };
+    let mut broken = BTreeMap::new();
+    for finding in findings.iter().filter(|it| it.rule.has(Property::BreaksObject)).filter(is_known) {
+        let workload = finding.workload.map(|index| &model.workloads[index]);
+        let ids = [model].into_iter().chain(model.old_version()).flat_map(|version| version.target.ids());
+        let mut ids = BTreeSet::from_iter(ids.filter(|id| finding.object.split(", ").next() == Some(&id.to_string())));
+        if ids.len() > 1 {
+            ids.retain(|id| workload.is_some_and(|it| it.object.namespace == id.namespace));
+        }
+        // What a policy breaks is the way to its pods.
+        if let Some(workload) = workload.filter(|_| ids.iter().any(|id| id.is("NetworkPolicy"))) {
+            ids = workload.services.iter().map(|index| model.services[*index].object.id()).collect();
+        }
+        broken.extend(ids.into_iter().map(|id| (id, finding.rule)));
+    }
+    broken
+}
+
 /// Adds the findings for `failures` to `findings`, which holds the findings of the other rules.
 pub fn add(rules: &[Rule], model: &Model, failures: &[TracedFailure], findings: &mut Vec<Finding>) {
-    let mut own = Vec::new();
-    for traced in failures {
-        match traced.failure.outcome == Outcome::SurvivesDrain {
-            true => add_impact(traced.rule, model, &traced.failure, findings),
-            false => own.push((traced, finding(rules, model, traced))),
-        }
-    }
+    let mut own = Vec::from_iter(failures.iter().map(|traced| (traced, finding(rules, model, traced))));
     own.order_by_key(|(traced, finding)| (finding.severity, traced.is_evident, traced.failure.outcome));
     let mut causes = BTreeSet::new();
     let mut added = Vec::new();
@@ -42,23 +56,7 @@ pub fn add(rules: &[Rule], model: &Model, failures: &[TracedFailure], findings: 
         // Ignore the location of a `new-requirement` finding, so that several workloads with the same requirement share
         // one finding.
         lines.extend((traced.failure.outcome != Outcome::NeedsNothingNew).then(|| finding.location.clone()));
-        if !causes.insert((lines, key)) {
-            continue;
-        }
-        let is_explanation = |other: &Finding| explains(model, other, &finding, traced);
-        match findings.iter_mut().find(|other| is_explanation(other) && other.severity <= finding.severity) {
-            Some(other) => {
-                let is_elsewhere = other.location != finding.location;
-                let details = describe_cause(traced).filter(|_| is_elsewhere).chain(affected(&traced.failure));
-                let unknown = Vec::from_iter(details.filter(|detail| !other.details.contains(detail)));
-                other.details.extend(unknown);
-                other.timeline = finding.timeline;
-            }
-            None => {
-                findings.retain(|other| !is_explanation(other) || other.fix().is_some());
-                added.push(finding);
-            }
-        }
+        added.extend(causes.insert((lines, key)).then_some(finding));
     }
     findings.splice(0..0, added);
 }
@@ -71,13 +69,17 @@ pub fn rule_of(rules: &[Rule], outcome: Outcome) -> Option<Rule> {
 /// Returns the names that a sign had when the rule of its outcome reported it.
 fn former_names(
     rules: &[Rule],
-    TracedFailure { rule, failure, is_evident, .. }: &TracedFailure,
+    rule: Rule,
+    TracedFailure { failure, is_evident, .. }: &TracedFailure,
 ) -> Vec<(Rule, String)> {
     let is_job = failure.subject.is("Job") || failure.subject.is("CronJob");
     let of_job = (*is_evident && is_job && failure.outcome == Outcome::PodsStart).then_some(Outcome::WorkFinishes);
     let of_outcomes = [failure.outcome].into_iter().chain(of_job).filter_map(|outcome| rule_of(rules, outcome));
-    let declared = rules.iter().copied().filter(|other| rule.has(Property::Formerly(other.id())));
-    of_outcomes.chain(declared).filter(|other| other != rule).map(|other| (other, failure.key.clone())).collect()
+    let declared = rule.properties.iter().filter_map(|property| {
+        let Property::Formerly { rule, cause } = property else { return None };
+        Some((*rules.iter().find(|it| it.id == *rule)?, cause.unwrap_or(&failure.key).to_owned()))
+    });
+    of_outcomes.filter(|other| *other != rule).map(|other| (other, failure.key.clone())).chain(declared).collect()
 }
 
 fn finding(rules: &[Rule], model: &Model, traced: &TracedFailure) -> Finding {
@@ -87,29 +89,23 @@ fn finding(rules: &[Rule], model: &Model, traced: &TracedFailure) -> Finding {
         Some(part) => (&part.site, part.location.clone()),
         None => (&failure.site, locate(model, &failure.site)),
     };
-    let when = match failure.event {
-        Event::Restart if failure.outcome == Outcome::PodsStart => "at the next restart, ",
-        Event::Drain if failure.outcome != Outcome::WorkFinishes => "when nodes are drained, ",
-        Event::ColdStart => "after all pods were down, ",
-        Event::NewCluster => "in a new cluster, ",
-        Event::Rollback => "after a rollback, ",
-        Event::Deploy | Event::Restart | Event::Drain => "",
-    };
     let source = if *is_evident { "the manifests" } else { "a simulation of the application" };
     let (is_new, basis) = match origin {
         Origin::Change(_) => (true, format!("{source}, with the old version as the evidence")),
         Origin::Unknown | Origin::OldVersion => (false, source.to_owned()),
     };
+    let of_upgrade = rules.iter().find(|it| it.has(Property::ReportsInUpgrade(failure.outcome)));
+    let rule = of_upgrade.filter(|_| is_new && !is_evident && failure.event == Event::Deploy).unwrap_or(rule);
     let workload = workload_index(model, &failure.subject);
     let mut finding = Finding {
         workload,
         checks: vec![check_of(failure.event)],
         is_temporary: failure.is_temporary,
-        timeline: failure.timeline.clone(),
+        failure: Some(failure.clone().into()),
         details: describe_cause(traced).chain(affected(failure)).collect(),
         status: if matches!(origin, Origin::OldVersion) { Status::Existing } else { Status::New },
-        aliases: former_names(rules, traced),
-        ..Finding::new(*rule, site.object.to_string(), location, format!("{when}{}", failure.message))
+        aliases: former_names(rules, *rule, traced),
+        ..Finding::new(*rule, site.object.to_string(), location, failure.sentence())
     };
     let waits_for_own_pods = failure.is_stuck && failure.depends_on.contains(&failure.subject);
     if finding.status == Status::Existing && waits_for_own_pods && failure.event == Event::Deploy {
@@ -125,35 +121,12 @@ fn finding(rules: &[Rule], model: &Model, traced: &TracedFailure) -> Finding {
         basis
     };
     let finding = finding.caused_by(&failure.key).with_basis(basis).with_decision(&failure.hint, Vec::new());
-    decide_severity(finding.resting_on(&premise, &premise.reason))
-}
-
-/// Adds a note that lists the callers affected by a workload's outage. The note is left out if the workload has a
-/// finding about a drain, because the report lists the callers under that finding.
-fn add_impact(rule: Rule, model: &Model, failure: &Failure, findings: &mut Vec<Finding>) {
-    let workload = workload_index(model, &failure.subject);
-    let verb = if failure.callers.len() == 1 { "fails" } else { "fail" };
-    let text = format!("in a drain, {} {verb} {}", list(&failure.callers), failure.message);
-    let is_about_drain =
-        |it: &Finding| it.workload == workload && it.severity != Severity::Note && it.checks.contains(&Check::Drain);
-    if !findings.iter().any(is_about_drain) && model.old_version().is_none() {
-        let note = Finding::new(rule, failure.subject.to_string(), locate(model, &failure.site), text);
-        findings.push(Finding { severity: Severity::Note, workload, checks: vec![Check::Application], ..note });
+    let finding = decide_severity(finding.resting_on(&premise, &premise.reason));
+    // A simulation that rests on a guess cannot verify a fix.
+    match (rule.repair)(model, failure).filter(|_| finding.fails()) {
+        Some(Repair { changes, trade_off }) => finding.with_fix(changes, Symptom::InApplication, Some(trade_off)),
+        None => finding,
     }
-}
-
-/// Whether `other`, which comes from another rule, is about the same failure as `finding`.
-fn explains(model: &Model, other: &Finding, finding: &Finding, traced: &TracedFailure) -> bool {
-    let failure = &traced.failure;
-    let is_listed =
-        |property: &Property| matches!(property, Property::ExplainedBy(ids) if ids.contains(&other.rule.id));
-    let causes = parts(traced).iter().map(|part| &part.site.object);
-    let mut objects = causes.chain([&failure.subject]).chain(&failure.depends_on);
-    finding.names().flat_map(|(rule, _)| rule.0.properties).any(is_listed)
-        && (other.status != Status::Existing || finding.status == Status::Existing)
-        && objects.any(|id| {
-            other.object == id.to_string() || (other.workload.is_some() && other.workload == workload_index(model, id))
-        })
 }
 
 fn parts(traced: &TracedFailure) -> &[Cause] {

@@ -1,7 +1,7 @@
 //! Tests the detection of each sign twice: with manifests that have the problem, and with
 //! similar manifests that do not.
 
-use squall_application::{Neighbors, Plan, Surroundings, Versions};
+use squall_application::{Neighbors, Plan, Versions};
 use squall_manifest_files::deploy_tool::DeployTool;
 use squall_manifest_model::fixtures::target;
 use squall_manifest_model::{Context, Model};
@@ -106,8 +106,8 @@ fn object(name: &str) -> &'static str {
 }
 
 fn messages(new: &Model, old: Option<&Model>) -> String {
-    let surroundings = Surroundings { context: &Context::default(), neighbors: &Neighbors::default(), events: &[] };
-    let versions = Versions::read(new, old, surroundings).unwrap();
+    let neighbors = Neighbors::default();
+    let versions = Versions::read(new, old, &Context::default(), &neighbors).unwrap();
     Vec::from_iter(super::evident_failures(&versions, &Plan::new(&versions, &[])).into_iter().map(|(_, it)| it.message))
         .join("\n")
 }
@@ -161,9 +161,8 @@ fn input_past_a_limit_is_a_gap() {
     for (reason, limit, row) in rows {
         let [within, beyond] = [limit, limit + 1].map(|count| {
             let model = model(&row(count), 0);
-            let surroundings =
-                Surroundings { context: &Context::default(), neighbors: &Neighbors::default(), events: &[] };
-            let versions = Versions::read(&model, None, surroundings).unwrap();
+            let neighbors = Neighbors::default();
+            let versions = Versions::read(&model, None, &Context::default(), &neighbors).unwrap();
             String::from_iter(versions.gaps(&Plan::new(&versions, &[])).into_iter().map(|gap| gap.reason))
         });
         assert!(within.is_empty() && beyond.contains(reason), "{reason}: {within:?}, {beyond:?}");

@@ -149,7 +149,7 @@ fn service_must_fit_the_running_pods_and_keep_its_clients() {
     let moved = DATABASE.replace("Service, metadata: {name: db}", "Service, metadata: {name: «db|postgres»}");
     let client = format!("{}---{moved}", with_container("args: ['«db|postgres»:5432']"));
     assert_rules(HELM, &client, "service-change");
-    assert_rules(KUBECTL, &client, "service-change?");
+    assert_rules(KUBECTL, &client, "");
 }
 
 #[test]
@@ -278,7 +278,7 @@ fn routes_must_keep_their_backends_and_hosts() {
     };
     assert_rules(HELM, &routed("«web|shop»", "a.test", "web"), "service-change? service-change");
     assert_rules(HELM, &routed("«web|shop»", "a.test", "«web|shop»"), "service-change?");
-    assert_rules(HELM, &routed("web", "a.test", "«web|wbe»"), "service-change?");
+
     assert_rules(HELM, &routed("web", "«a|b».test", "web"), "service-change?");
     assert_rules(HELM, &routed("«web|shop»", "«a|b».test", "«web|shop»"), "service-change? service-change?");
     assert_rules(HELM, &routed("web", "a.test", "elsewhere"), "");

@@ -6,27 +6,24 @@
 //! twice. `sharing` simulates only one of several equivalent workloads (see `plan::shape`). `progress` defines what the
 //! user sees meanwhile.
 
-mod applications;
 mod files;
 mod progress;
 mod results;
 mod run;
 mod sharing;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::rc::Rc;
 
 use anyhow::Context as _;
-pub use applications::ApplicationRunner;
 use futures_util::stream::{self, StreamExt};
 pub use progress::{Progress, ProgressCallback, with_heartbeat};
 use squall_collections::Order;
 use squall_lab::report::Summary;
 use squall_lab::runner::measurement::{Measurements, Subject, measure};
 use squall_lab::runner::{Backend, Checkpoints};
-use tokio::sync::Semaphore;
+use squall_manifest_model::Model;
 
 use self::files::{JOURNAL, Removals, SPACE_TO_FINISH, SPACE_TO_START, ensure_space, run_directory};
 use self::results::{FinishedRun, Results};
@@ -61,9 +58,9 @@ pub struct Runner<'a> {
     options: &'a Options,
     pub progress: ProgressCallback,
     /// The number of runs so far.
-    runs: usize,
-    reported: ReportedRuns,
-    results: Rc<Results<'a>>,
+    runs: Cell<usize>,
+    reported: RefCell<ReportedRuns>,
+    results: Results<'a>,
     shapes: Shapes,
     checkpoints: Checkpoints,
     removals: Removals,
@@ -91,13 +88,13 @@ impl ReportedRuns {
 
 impl<'a> Runner<'a> {
     pub fn new(options: &'a Options, progress: ProgressCallback) -> Self {
-        let results = Rc::new(Results::new(options, progress));
+        let results = Results::new(options, progress);
         let checkpoints = Checkpoints::new(&options.directory, parallelism(options, Backend::Simulation));
         Self {
             options,
             progress,
-            runs: 0,
-            reported: ReportedRuns::default(),
+            runs: Cell::new(0),
+            reported: RefCell::default(),
             results,
             shapes: Shapes::default(),
             checkpoints,
@@ -110,14 +107,13 @@ impl<'a> Runner<'a> {
         self.checkpoints.close().await;
         self.results.finish();
         self.removals.wait().await;
-        self.reported
+        self.reported.into_inner()
     }
 
     /// Runs jobs, and returns their results in the same order. If a run fails, its result has a warning and no data
     /// about workloads.
     pub async fn run(&mut self, jobs: &[Job<'_>], purpose: Purpose) -> Vec<RunResult> {
-        let first_number = self.next_number();
-        self.runs += jobs.len();
+        let first_number = self.reserve(jobs.len());
         let is_reported = |job: &Job<'_>| purpose == Purpose::Report && job.setup.variant == Variant::Usual;
         let assignments = match self.options.is_exhaustive {
             true => jobs.iter().map(Assignment::whole).collect(),
@@ -146,7 +142,7 @@ impl<'a> Runner<'a> {
                 let Some(run) = (if working == *batch { planned } else { plan(job, &working, number, options) }) else {
                     return (number, None, FinishedRun::default());
                 };
-                let finished = runner.result_of(job, &run, is_reported(job) && options.keeps_timelines).await;
+                let finished = runner.result_of(job.model, &run, is_reported(job) && options.keeps_timelines).await;
                 if backend == Backend::Processes {
                     let failed = finished.result.workloads.iter().filter(|(_, result)| result.start_failure.is_some());
                     broken.borrow_mut().extend(failed.map(|(workload, _)| (job.subject, *workload)));
@@ -172,23 +168,22 @@ impl<'a> Runner<'a> {
                 }
             }
         }
-        self.reported.runs.extend(reported);
+        self.reported.get_mut().runs.extend(reported);
         let mut results = Vec::new();
         for (number, run) in finished {
-            self.reported.timelines.extend(run.timeline.map(|timeline| (number, timeline)));
+            self.reported.get_mut().timelines.extend(run.timeline.map(|timeline| (number, timeline)));
             results.push(run.result);
         }
         results
     }
 
     /// Returns the result of a run. Simulations are deterministic, so the result of an identical simulation is reused.
-    async fn result_of(&self, job: &Job<'_>, run: &Run, needs_timeline: bool) -> FinishedRun {
+    async fn result_of(&self, model: &Model, run: &Run, needs_timeline: bool) -> FinishedRun {
         let fresh = async {
             let record = run.record(self.options, &self.checkpoints).await?;
             Ok(FinishedRun {
-                result: observation::reader::read(job.model, &run.plan, &record, run.number),
+                result: observation::reader::read(model, &run.plan, &record, run.number),
                 timeline: needs_timeline.then(|| Summary::from_record(&record).section),
-                application: String::new(),
             })
         };
         let is_enough = |earlier: &FinishedRun| !needs_timeline || earlier.timeline.is_some();
@@ -205,18 +200,30 @@ impl<'a> Runner<'a> {
         FinishedRun { timeline: finished.timeline.filter(|_| needs_timeline), ..finished }
     }
 
-    /// Returns a runner for whole applications. It can work at the same time as `self`, and both share their results.
-    pub fn for_applications(&self) -> ApplicationRunner<'a> {
-        let slots = Semaphore::new(parallelism(self.options, Backend::Simulation));
-        ApplicationRunner { options: self.options, results: self.results.clone(), slots }
+    /// Runs one plan, possibly beside others. Returns the number of the run and its result.
+    pub async fn run_plan(&self, model: &Model, plan: Plan, purpose: Purpose) -> (usize, RunResult) {
+        let run = Run::new(plan, self.reserve(1), self.options.seed, self.options);
+        let (number, needs_timeline) = (run.number, purpose == Purpose::Report && self.options.keeps_timelines);
+        let FinishedRun { result, timeline } = self.result_of(model, &run, needs_timeline).await;
+        self.reported.borrow_mut().timelines.extend(timeline.map(|timeline| (number, timeline)));
+        match purpose {
+            Purpose::Report => drop(self.reported.borrow_mut().runs.insert(number, run)),
+            Purpose::Verification => self.removals.start(run_directory(&self.options.directory, number)),
+        }
+        (number, result)
+    }
+
+    /// Reserves the numbers of `count` runs, and returns the first.
+    fn reserve(&self, count: usize) -> usize {
+        self.runs.replace(self.runs.get() + count) + 1
     }
 
     /// Measures real containers. Returns a result for each entry of `measured.subjects`.
     pub async fn measure(&mut self, measured: &MeasurementPlan) -> anyhow::Result<Measurements> {
         ensure_space(&self.options.directory, SPACE_TO_START)?;
-        self.runs += 1;
+
         let mut plan = measured.plan.clone();
-        plan.scenario.dir = run_directory(&self.options.directory, self.runs);
+        plan.scenario.dir = run_directory(&self.options.directory, self.reserve(1));
         plan.write_files(&plan.scenario.dir)?;
         let options = run_options(self.options, &plan);
         let announce = |subject: &Subject| (self.progress)(Progress::Replacing(&subject.arm));
@@ -228,16 +235,17 @@ impl<'a> Runner<'a> {
 
     /// Returns the number that the next run gets.
     pub const fn next_number(&self) -> usize {
-        self.runs + 1
+        self.runs.get() + 1
     }
 
     /// Removes the files and the HTML report sections of the runs from number `first` on, except for those in `kept`.
     pub fn keep_only(&mut self, first: usize, kept: &BTreeSet<usize>) {
-        self.shapes
-            .forget(|number| self.reported.runs.contains_key(&number) && number >= first && !kept.contains(&number));
-        for number in (first..=self.runs).filter(|number| !kept.contains(number)) {
-            self.reported.timelines.remove(&number);
-            self.reported.runs.remove(&number);
+        self.shapes.forget(|number| {
+            self.reported.borrow().runs.contains_key(&number) && number >= first && !kept.contains(&number)
+        });
+        for number in (first..=self.runs.get()).filter(|number| !kept.contains(number)) {
+            self.reported.get_mut().timelines.remove(&number);
+            self.reported.get_mut().runs.remove(&number);
             self.removals.start(run_directory(&self.options.directory, number));
         }
     }

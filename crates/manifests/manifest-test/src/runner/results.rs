@@ -20,11 +20,9 @@ pub struct FinishedRun {
     pub result: RunResult,
     /// The run's section of the HTML report, if one was needed.
     pub timeline: Option<String>,
-    /// The output of the simulator, if the run simulated all workloads together.
-    pub application: String,
 }
 
-wire_struct!(FinishedRun { result, timeline, application });
+wire_struct!(FinishedRun { result, timeline });
 
 /// The results of simulations, looked up by a hash of their inputs.
 pub struct Results<'a> {

@@ -232,7 +232,7 @@ mod tests {
         "the pod web-6d9f-x2k stopped".clone_into(&mut observation.causes[0].first);
         let simulated = WorkloadResult { observation: Some(observation), ..WorkloadResult::default() };
         let mut results =
-            [RunResult { workloads: [(0, simulated)].into(), warnings: Vec::new() }, RunResult::default()];
+            [RunResult { workloads: [(0, simulated)].into(), ..RunResult::default() }, RunResult::default()];
         for ((assignment, model), result) in assignments.iter().zip(&models).zip(&mut results) {
             assignment.complete(model, result);
         }

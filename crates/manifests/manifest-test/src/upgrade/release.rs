@@ -11,7 +11,7 @@ use squall_manifest_model::{Content, Data, Details, Model, Object, Pods, Service
 use squall_objects::ObjectId;
 pub use squall_objects::ObjectId as Key;
 use squall_workload::release::Member;
-use squall_workload::settings::{Objects, Settings};
+use squall_workload::settings::Objects;
 use squall_workload::site::Site;
 
 use super::needs::{self, Need};
@@ -147,53 +147,6 @@ impl<'a> Release<'a> {
         Member::read_all(&pods.template.spec, &site, 0, &self.inputs(item))
     }
 
-    /// Returns the texts in which the containers of an object may name another object: their command lines, variables
-    /// and mounted files. The values of Secrets are left out.
-    pub fn instructions(&self, item: &Item<'_>) -> String {
-        let Some(pods) = item.pods() else { return String::new() };
-        let (mut objects, mut texts) = (self.inputs(item), Vec::<String>::new());
-        objects.retain(|id, _| id.is("ConfigMap"));
-        for container in item.containers() {
-            let settings = Settings::unsplit(container, &pods.template.spec, &item.key, &objects);
-            texts.extend(settings.all.iter().map(|variable| variable.text().to_owned()));
-            texts.extend(settings.files.keys().filter_map(|path| settings.file(path, &objects)));
-            texts.extend(settings.line);
-        }
-        texts.join("\n")
-    }
-
-    /// Whether this release's RBAC rules let the pods of `item` change the ConfigMap or Secret `object`.
-    pub fn may_update(&self, item: &Item<'_>, object: &ObjectId) -> bool {
-        ["update", "patch"].iter().any(|verb| self.permits(item, verb, object))
-    }
-
-    /// Whether `task` seems to create the ConfigMap or Secret `object`. The evidence is that the task mentions the
-    /// object's name and has the `create` permission.
-    pub fn seems_to_create(&self, task: &Item<'_>, object: &ObjectId) -> bool {
-        task.is_task()
-            && (object.is("Secret") || object.is("ConfigMap"))
-            && self.permits(task, "create", object)
-            && mentions(&self.instructions(task), &object.name)
-    }
-
-    fn permits(&self, item: &Item<'_>, verb: &str, object: &ObjectId) -> bool {
-        let Some(account) = item.pods().map(|pods| &pods.template.spec.service_account_name) else { return false };
-        let resource = format!("{}s", object.kind.to_lowercase());
-        let lists = |all: &[String], wanted: &str| all.iter().any(|it| it == "*" || it == wanted);
-        let grants = |role: &Item<'_>| {
-            let Details::Role(rules) = &role.content.details else { return false };
-            let mut relevant = rules.iter().filter(|it| lists(&it.verbs, verb) && lists(&it.resources, &resource));
-            relevant.any(|it| it.resource_names.is_empty() || it.resource_names.contains(&object.name))
-        };
-        self.items().any(|binding| {
-            let Details::Binding { role, subjects } = &binding.content.details else { return false };
-            let namespace = if role.kind == "Role" { &binding.key.namespace } else { "" };
-            let is_built_in = ["admin", "cluster-admin", "edit"].contains(&role.name.as_str());
-            subjects.iter().any(|it| it.kind == "ServiceAccount" && it.name == *account)
-                && self.get(&ObjectId::built_in(&role.kind, namespace, &role.name)).map_or(is_built_in, grants)
-        })
-    }
-
     /// Returns the last definition of an object.
     pub fn get(&self, key: &ObjectId) -> Option<&Item<'a>> {
         self.definitions.get(key)?.last().map(|index| &self.all[*index])
@@ -226,10 +179,4 @@ impl<'a> Release<'a> {
         let document = self.get(key)?.index;
         self.model.services.iter().find(|service| service.object.document == document)
     }
-}
-
-/// Whether `script` contains `name` as a whole word.
-pub fn mentions(script: &str, name: &str) -> bool {
-    !name.is_empty()
-        && script.split(|c: char| !c.is_ascii_alphanumeric() && c != '-' && c != '.').any(|word| word == name)
 }

@@ -14,7 +14,7 @@ use crate::target::{HelmOptions, Input, Target};
 
 const DEFAULTS: &str = "values.yaml";
 
-/// Sets [`Target::keeps_values`]. Also checks the effect of `helm upgrade --reuse-values`.
+/// Checks the effect of `helm upgrade --reuse-values`.
 ///
 /// That flag keeps the old chart's default values, so the new chart may fail to render. After such a failure, `new`
 /// records the assumption that the user does not pass the flag.
@@ -24,7 +24,7 @@ pub async fn examine(new: &mut Target, old: &Target, workspace: &Workspace) -> R
         return Ok(());
     }
     let (mut chart, old_chart) = (Contents::read_copy(&after.copy)?, Contents::read_copy(&before.copy)?);
-    new.keeps_values = true;
+
     let old_defaults = parsed(&old_chart, DEFAULTS);
     if new.tool.is_helm() && after.release_object.is_none() && adds_section(&parsed(&chart, DEFAULTS), &old_defaults) {
         chart.files.insert(DEFAULTS.into(), old_defaults.to_string().into_bytes());

@@ -11,6 +11,6 @@ pub const RULE: Rule = Rule(&Declaration {
     checks: &[Check::Upgrade],
     proof: Proof::Manifests,
     supersedes: &["stuck", "lost-requests"],
-    properties: &[Property::Harms(Harm::StuckRelease)],
+    properties: &[Property::BreaksObject, Property::Harms(Harm::StuckRelease)],
     ..Declaration::STABLE
 });

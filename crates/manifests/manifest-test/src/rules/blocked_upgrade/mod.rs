@@ -1,9 +1,8 @@
 //! The rule `blocked-upgrade`.
 
 mod declaration;
-mod parity;
+
 mod suspects;
-mod suspicion;
 
 use squall_api::metav1::v1::ObjectMeta;
 use squall_manifest_files::deploy_order::Phase;
@@ -18,7 +17,7 @@ use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::UpgradeCase;
 use crate::upgrade::deploy::{Deploy, Obstacle};
 use crate::upgrade::needs::Need;
-use crate::upgrade::release::{Item, Key};
+use crate::upgrade::release::Item;
 
 pub const DETECTORS: &[Detector] = &[
     Detector::Upgrade(refusal),
@@ -151,34 +150,12 @@ impl Awaited<'_> {
         let members = self.case.transition.new.members(self.item);
         let pods = self.item.pods().filter(|pods| !stops_proxy(&pods.template.metadata, &members))?;
         let (base, containers) = (pods.pointer, &pods.template.spec.containers);
-        let proxy = containers.iter().enumerate().find(|(_, it)| is_endless_proxy(&it.image));
-        if let Some((index, proxy)) = proxy.filter(|_| containers.len() > 1) {
-            let message = format!("{} hangs: its container {} never exits", self.subject(), proxy.name);
-            let advice =
-                "Move that container to `initContainers` with `restartPolicy: Always`, so that it ends with the Job.";
-            return Some(self.finding(&format!("{base}/spec/containers/{index}"), "proxy", message, advice));
-        }
-        let mesh = self.injected_mesh(&pods.template.metadata)?;
-        let message =
-            format!("{} hangs unless {mesh} injects native sidecars, because the proxy never exits", self.subject());
-        let advice = "Let the mesh inject a native sidecar into this pod, or no proxy at all.";
-        Some(self.finding(&format!("{base}/metadata"), "mesh", message, advice).advice_if(true))
-    }
-
-    fn injected_mesh(&self, pod: &ObjectMeta) -> Option<&'static str> {
-        let namespace = self.case.transition.new.get(&Key::built_in("Namespace", "", &self.item.key.namespace));
-        let is_on = |metadata: &ObjectMeta, name: &str| {
-            let value = metadata.labels.get(name).or(metadata.annotations.get(name));
-            value.map(|value| ["enabled", "true"].contains(&value.as_str()))
-        };
-        let meshes = [
-            ("Istio", "sidecar.istio.io/inject", "istio-injection"),
-            ("Linkerd", "linkerd.io/inject", "linkerd.io/inject"),
-        ];
-        let mut injected = meshes.into_iter().filter(|(_, on_pod, on_namespace)| {
-            is_on(pod, on_pod).or_else(|| is_on(&namespace?.content.metadata, on_namespace)) == Some(true)
-        });
-        injected.next().map(|(mesh, ..)| mesh)
+        let (index, proxy) =
+            containers.iter().enumerate().find(|(_, it)| containers.len() > 1 && is_endless_proxy(&it.image))?;
+        let message = format!("{} hangs: its container {} never exits", self.subject(), proxy.name);
+        let advice =
+            "Move that container to `initContainers` with `restartPolicy: Always`, so that it ends with the Job.";
+        Some(self.finding(&format!("{base}/spec/containers/{index}"), "proxy", message, advice))
     }
 
     fn volume_in_use(&self) -> Option<Finding> {

@@ -1,23 +1,28 @@
 //! The rule `broken-config`.
 
-mod declaration;
-mod drift;
-mod references;
-#[cfg(test)]
-mod tests;
-
 use std::collections::BTreeSet;
 
 use squall_manifest_files::config::{self, Damage, Texts};
 use squall_manifest_files::target::LostValue;
-use squall_manifest_model::knowledge::COMMANDS;
 
-pub use self::declaration::RULE;
+use crate::check::Check;
 use crate::finding::Finding;
+use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::UpgradeCase;
 use crate::upgrade::Item;
 use crate::upgrade::difference::is_unchanged;
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "broken-config",
+    problem: "An upgrade damages a setting or a file, or its chart no longer reads one of your values.",
+    remedy: "Compare the rendered versions, and correct the template or your values.",
+    page: include_str!("page.md"),
+    checks: &[Check::Upgrade],
+    proof: Proof::Manifests,
+    is_preview: true,
+    ..Declaration::STABLE
+});
 
 pub const DETECTORS: &[Detector] = &[Detector::Upgrade(lost_values), Detector::Upgrade(damaged)];
 
@@ -53,8 +58,7 @@ fn damaged(case: &UpgradeCase<'_>) -> Vec<Finding> {
         }
         let mut all = config::damages(&old.map(settings).unwrap_or_default(), &settings(new));
         all.extend(new.install_only_keys.iter().map(|key| empty_in_upgrade(new, key)));
-        all.extend(references::damages(transition, new));
-        all.extend(old.and_then(|old| changed_credential(old, new)).filter(|_| !transition.is_version_bump));
+
         let describe = |damage: &Damage| format!("{} {}", damage.subject, damage.problem);
         all.retain(|damage| seen.insert(describe(damage)));
         let (first, others) = all.split_first()?;
@@ -63,9 +67,7 @@ fn damaged(case: &UpgradeCase<'_>) -> Vec<Finding> {
         let details = others.iter().take(MAX_FURTHER).map(describe).collect();
         Some(Finding { details, ..finding }.advice_if(true).with_decision(text, Vec::new()))
     });
-    let mut findings = Vec::from_iter(findings);
-    findings.extend(drift::find(case, &findings));
-    findings
+    findings.collect()
 }
 
 /// Returns the fields that a program interprets, such as `args` and `env`. The other fields of built-in kinds are left
@@ -87,19 +89,4 @@ fn settings(item: &Item<'_>) -> Texts {
 fn empty_in_upgrade(secret: &Item<'_>, key: &str) -> Damage {
     let problem = "gets a value in an installation, but none when the chart is rendered over the installed release";
     Damage { pointer: secret.data_pointer(key), subject: format!("`{key}`"), problem: problem.to_owned() }
-}
-
-/// Finds a credential that changes in an upgrade to a new chart version. Such a change is probably unintended.
-fn changed_credential(old: &Item<'_>, new: &Item<'_>) -> Option<Damage> {
-    let [before, after] = [old, new].map(|item| &item.content.metadata.labels);
-    let is_new_chart =
-        new.key.is("Secret") && ["chart", "helm.sh/chart"].iter().any(|it| before.get(*it) != after.get(*it));
-    let (key, _) = new.data().texts().filter(|_| is_new_chart).find(|(key, text)| {
-        COMMANDS.credential_words.occurs_in(&key.to_lowercase())
-            && !text.contains('\n')
-            && new.regenerated.iter().all(|other| other != key)
-            && old.data().get(key).and_then(|it| it.text()).is_some_and(|old| !old.is_empty() && old != *text)
-    })?;
-    let problem = "gets another value with the new chart, but stored data and clients have the old one".to_owned();
-    Some(Damage { pointer: new.data_pointer(key), subject: format!("`{key}`"), problem })
 }

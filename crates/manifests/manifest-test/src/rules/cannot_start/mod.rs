@@ -14,19 +14,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Application, Check::ColdStart],
     proof: Proof::Run,
-    properties: &[
-        Property::Harms(Harm::LastingOutage),
-        Property::Reports(Outcome::PodsStart),
-        Property::ExplainedBy(&[
-            "blocked-upgrade",
-            "lost-data",
-            "never-works",
-            "removed-config",
-            "run-as-non-root",
-            "startup",
-            "stuck",
-        ]),
-    ],
+    properties: &[Property::Harms(Harm::LastingOutage), Property::Reports(Outcome::PodsStart)],
     example_of: &[Check::ColdStart],
     ..Declaration::STABLE
 });

@@ -13,7 +13,10 @@ pub const RULE: Rule = Rule(&Declaration {
     remedy: "Configure the image as its documentation says.",
     page: include_str!("page.md"),
     checks: &[Check::Application],
-    properties: &[Property::Harms(Harm::LastingOutage), Property::Formerly("volatile-data")],
+    properties: &[
+        Property::Harms(Harm::LastingOutage),
+        Property::Formerly { rule: "volatile-data", cause: Some("data") },
+    ],
     ..Declaration::STABLE
 });
 

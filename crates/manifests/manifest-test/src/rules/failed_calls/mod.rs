@@ -13,21 +13,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Application],
     proof: Proof::Run,
-    properties: &[
-        Property::Harms(Harm::LastingOutage),
-        Property::Reports(Outcome::RequestsSucceed),
-        Property::Reports(Outcome::SurvivesDrain),
-        Property::ExplainedBy(&[
-            "blocked-upgrade",
-            "network-policy",
-            "policy-change",
-            "route",
-            "selector",
-            "service-change",
-            "shared-selector",
-            "target-port",
-        ]),
-    ],
+    properties: &[Property::Harms(Harm::LastingOutage), Property::Reports(Outcome::RequestsSucceed)],
     example_of: &[Check::Application],
     ..Declaration::STABLE
 });

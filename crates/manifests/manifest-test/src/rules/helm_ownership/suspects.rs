@@ -4,13 +4,12 @@
 use std::collections::BTreeMap;
 
 use squall_manifest_files::deploy_tool::Settings;
-use squall_manifest_model::knowledge::INFRASTRUCTURE;
 use squall_manifest_model::{Details, removed_in};
 
 use super::declaration::RULE;
 use crate::finding::Finding;
 use crate::rules::upgrade_case::{UpgradeCase, claims};
-use crate::upgrade::release::{Item, Key, Release, mentions};
+use crate::upgrade::release::{Item, Key, Release};
 
 /// Reports each added object that probably exists in the cluster already, outside Helm's control.
 pub fn existing_objects(case: &UpgradeCase<'_>) -> Vec<Finding> {
@@ -27,7 +26,7 @@ pub fn existing_objects(case: &UpgradeCase<'_>) -> Vec<Finding> {
             None if is_own_namespace || (new.key.is("ServiceAccount") && new.key.name == "default") => {
                 "the old version could not be installed without it".to_owned()
             }
-            None => format!("the script of {} creates it", creating_task(&transition.old, new)?.key),
+            None => return None,
         };
         let message = format!("Helm refuses to take over this object if it exists already, and {evidence}");
         let text = "Give the object another name. Or, if the chart may overwrite it, upgrade with `--take-ownership`.";
@@ -77,13 +76,7 @@ fn implied_objects(release: &Release<'_>) -> BTreeMap<Key, String> {
                 format!("the controller of {} creates it", item.key),
             );
         };
-        for entry in INFRASTRUCTURE.operator_objects.iter() {
-            if let [owner, kind, name] = Vec::from_iter(entry.split(' '))[..]
-                && owner == item.key.kind
-            {
-                add(kind, &name.replace('*', &item.key.name));
-            }
-        }
+
         if let Details::SecretGenerator(names) = &item.content.details {
             names.iter().rfind(|name| !name.is_empty()).into_iter().for_each(|name| add("Secret", name));
         }
@@ -95,14 +88,4 @@ fn implied_objects(release: &Release<'_>) -> BTreeMap<Key, String> {
         all.extend(keys.map(|key| (key, format!("the old {} uses it", release.of(workload).key))));
     }
     all
-}
-
-fn creating_task<'r>(release: &'r Release<'_>, object: &Item<'_>) -> Option<&'r Item<'r>> {
-    let command = format!("create {}", object.key.kind.to_lowercase());
-    let creates = |line: &str| line.contains(&command) && mentions(line, &object.key.name);
-    let has_command = |task: &Item<'_>| {
-        let members = release.members(task);
-        members.iter().flat_map(|it| it.script.programs()).any(|it| !it.prints() && creates(&it.words.join(" ")))
-    };
-    release.items().find(|item| item.is_task() && (has_command(item) || release.seems_to_create(item, &object.key)))
 }

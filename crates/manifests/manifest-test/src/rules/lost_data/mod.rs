@@ -2,6 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use squall_application::Outcome;
+use squall_collections::Order;
+use squall_manifest_files::deploy_tool::Program;
+use squall_manifest_files::target::Deletion;
+use squall_manifest_model::{Claim, Workload};
+
 use crate::check::Check;
 use crate::finding::Finding;
 use crate::rule::{Declaration, Harm, Proof, Property, Rule};
@@ -10,19 +16,19 @@ use crate::rules::transition_findings;
 use crate::rules::upgrade_case::{UpgradeCase, claims};
 use crate::upgrade::release::{Item, Key};
 use crate::upgrade::transition::Fate;
-use squall_collections::Order;
-use squall_manifest_files::deploy_tool::Program;
-use squall_manifest_files::target::Deletion;
-use squall_manifest_model::{Claim, Workload};
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "lost-data",
     problem: "An upgrade deletes stored data, or starts the new pods without it.",
     remedy: "Keep the name of the object that holds the data, or protect it and migrate the data first.",
     page: include_str!("page.md"),
-    checks: &[Check::Upgrade],
+    checks: &[Check::Upgrade, Check::Application],
     proof: Proof::Manifests,
-    properties: &[Property::Harms(Harm::LostData)],
+    properties: &[
+        Property::BreaksObject,
+        Property::ReportsInUpgrade(Outcome::DataSurvives),
+        Property::Harms(Harm::LostData),
+    ],
     ..Declaration::STABLE
 });
 
@@ -134,11 +140,14 @@ fn detached(case: &UpgradeCase<'_>) -> Vec<Finding> {
             None => new.claims().all(|shared| shared != *name),
         };
         let empty = after.difference(&before).find(is_empty);
+        let is_renamed = transition.old.of(old).key != item.key;
         let message = match empty {
             Some(empty) => format!("the new pods start on the empty claim {empty}, while their data is in {left}"),
-            None => format!("the new pods no longer mount the claim {left}, which has their data"),
+            None if is_renamed => format!("the new pods no longer mount the claim {left}, which has their data"),
+            // The simulation shows whether the pods of the same workload still find their data.
+            None => return None,
         };
-        let is_renamed = transition.old.of(old).key != item.key;
+
         let pointer = if is_renamed { "/metadata/name" } else { "/spec/template/spec/volumes" };
         let details = (is_renamed && old.fields.deletes_claims)
             .then(|| "deleting the old StatefulSet deletes its claims".to_owned());

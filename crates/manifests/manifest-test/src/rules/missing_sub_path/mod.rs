@@ -13,7 +13,7 @@ pub const RULE: Rule = Rule(&Declaration {
     remedy: "Let `subPath` name a key of the ConfigMap or Secret.",
     page: include_str!("page.md"),
     checks: &[Check::Application],
-    properties: &[Property::Formerly("broken-config")],
+    properties: &[Property::Formerly { rule: "broken-config", cause: None }],
     ..Declaration::STABLE
 });
 

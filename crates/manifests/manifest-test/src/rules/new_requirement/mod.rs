@@ -13,11 +13,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Application],
     proof: Proof::Manifests,
-    properties: &[
-        Property::Harms(Harm::StuckRelease),
-        Property::Reports(Outcome::NeedsNothingNew),
-        Property::ExplainedBy(&["route"]),
-    ],
+    properties: &[Property::Harms(Harm::StuckRelease), Property::Reports(Outcome::NeedsNothingNew)],
     ..Declaration::STABLE
 });
 

@@ -20,7 +20,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Upgrade],
     proof: Proof::Manifests,
-    properties: &[Property::Harms(Harm::LastingOutage)],
+    properties: &[Property::BreaksObject, Property::Harms(Harm::LastingOutage)],
     ..Declaration::STABLE
 });
 
@@ -39,12 +39,10 @@ struct Policies {
     after: Vec<Policy>,
 }
 
-/// A connection that the upgrade blocks.
+/// A connection that is blocked until all pods are replaced.
 struct Block<'a> {
     policy: &'a Policy,
     description: String,
-    /// Whether the connection stays blocked once all pods are replaced. The user may intend such a block.
-    is_permanent: bool,
 }
 
 /// Reports each workload that becomes unreachable for a client during the upgrade.
@@ -59,9 +57,9 @@ fn blocked_connections(case: &UpgradeCase<'_>) -> Vec<Finding> {
             true => is_cluster,
             false => old.services.iter().any(|service| client.settings.services.contains(service)),
         });
-        let clients = clients.map(|(_, old, new)| Some(Versions { old, new })).chain([None]);
-        let blocks = clients.filter_map(|client| policies.block(transition.new.model, client, Versions { old, new }));
-        let block = blocks.min_by_key(|block| block.is_permanent);
+        let mut clients = clients.map(|(_, old, new)| Some(Versions { old, new })).chain([None]);
+        let block = clients.find_map(|client| policies.block(transition.new.model, client, Versions { old, new }));
+
         let is_blocked = block.is_some();
         // If a policy stops selecting the old pods, a default-deny policy may then block them. Blame the changed
         // policy, not the default-deny policy.
@@ -93,7 +91,7 @@ impl Policies {
             "it stops selecting the old pods of {}, so a default-deny policy would cut them off",
             workload.old.object.name
         );
-        Some(Block { policy, description, is_permanent: false })
+        Some(Block { policy, description })
     }
 
     /// Finds a connection from `client` to `server` that the old policies allow but the new policies block. A `client`
@@ -115,22 +113,24 @@ impl Policies {
                 return None;
             }
             let blocks = |client, server, port| blocking_policy(&self.after, model, client, server, port);
-            let is_permanent = blocks(new_client, server.new, new_port).is_some();
+            // A connection that stays blocked is a matter of the new version alone.
+            if blocks(new_client, server.new, new_port).is_some() {
+                return None;
+            }
             let cases = [
-                ("new", new_client, "new", server.new, new_port),
                 ("old", old_client, "new", server.new, new_port),
                 ("new", new_client, "old", server.old, old_port),
                 ("old", old_client, "old", server.old, old_port),
             ];
             cases.into_iter().find_map(|(client_version, client, server_version, server, port)| {
-                let policy = blocks(client, server, port).filter(|_| client.is_some() || !is_permanent)?;
+                let policy = blocks(client, server, port)?;
                 let from = client.map_or_else(
                     || "pods in other namespaces".to_owned(),
                     |client| format!("the {client_version} pods of {}", client.object.name),
                 );
                 let description =
                     format!("{from} cannot reach the {server_version} pods of {} on port {port}", server.object.name);
-                Some(Block { policy, description, is_permanent })
+                Some(Block { policy, description })
             })
         })
     }
@@ -160,9 +160,7 @@ fn finding(case: &UpgradeCase<'_>, workload: usize, block: &Block<'_>) -> Option
     let old = case.transition.old.get(&key);
     let new = case.transition.new.get(&key).or(old)?;
     let changes = old.map(|old| changed_fields(old, new, "/spec")).unwrap_or_default();
-    let (when, text) = if block.is_permanent {
-        ("after the upgrade", "Allow this connection, unless it is not needed.")
-    } else if case.transition.is_version_bump {
+    let (when, text) = if case.transition.is_version_bump {
         ("during every upgrade", "Remove the labels that contain the version from the policy's selectors.")
     } else {
         (
@@ -173,10 +171,5 @@ fn finding(case: &UpgradeCase<'_>, workload: usize, block: &Block<'_>) -> Option
     let message = format!("{when}, {}", block.description);
     let finding = case.finding(RULE, new, changed_line(new, &changes), Some(workload), message);
     let details = old.map(|old| describe_changes(old, new, &changes)).unwrap_or_default();
-    Some(
-        Finding { details, ..finding }
-            .caused_by(key.name)
-            .advice_if(block.is_permanent)
-            .with_decision(text, Vec::new()),
-    )
+    Some(Finding { details, ..finding }.caused_by(key.name).with_decision(text, Vec::new()))
 }

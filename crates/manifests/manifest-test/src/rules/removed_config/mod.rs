@@ -1,27 +1,42 @@
 //! The rule `removed-config`.
 
-mod declaration;
-mod unreferenced;
-
 use std::collections::BTreeSet;
 
 use squall_manifest_files::deploy_order::Phase;
 
-pub use self::declaration::RULE;
+use crate::check::Check;
 use crate::finding::Finding;
+use crate::rule::{Declaration, Harm, Proof, Property, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::transition_findings;
 use crate::rules::upgrade_case::{UpgradeCase, changes_after, stops_first};
 use crate::upgrade::needs::{self, Need};
 use crate::upgrade::release::Key;
+use crate::upgrade::{Fate, Item};
+
+pub const RULE: Rule = Rule(&Declaration {
+    id: "removed-config",
+    problem: "An upgrade removes a ConfigMap, a Secret, a key or an account that pods need.",
+    remedy: "Stop using the object or key in one release, and remove it in the next.",
+    page: include_str!("page.md"),
+    checks: &[Check::Upgrade],
+    proof: Proof::Manifests,
+    supersedes: &["stuck", "lost-requests"],
+    properties: &[Property::BreaksObject, Property::Harms(Harm::LastingOutage)],
+    ..Declaration::STABLE
+});
 
 pub const DETECTORS: &[Detector] = &[
     Detector::Upgrade(deleted_hooks),
     Detector::Upgrade(removed),
-    Detector::Upgrade(unreferenced::deleted),
+    Detector::Upgrade(unreferenced),
     Detector::Upgrade(not_applied),
     Detector::Upgrade(recreated_accounts),
 ];
+
+/// Other rules report the deletion of these kinds.
+const KINDS_WITH_DATA: [&str; 4] =
+    ["CustomResourceDefinition", "Namespace", "PersistentVolume", "PersistentVolumeClaim"];
 
 /// The minimum length of the hash at the end of a generated name.
 const MIN_HASH_LEN: usize = 8;
@@ -40,7 +55,9 @@ fn removed(case: &UpgradeCase<'_>) -> Vec<Finding> {
             let consequence = format!("the new pods of {} still need it and cannot start", user.key.name);
             let finding = removal(case, &need, case.workload_of(user), &consequence);
             let text = format!("Keep it, or change the reference at {}.", user.document.location(&need.pointer));
-            let finding = finding.filter(|_| seen.insert(need.object.clone()));
+            // If a ConfigMap or a key merely leaves the manifests, the rule `cannot-start` shows who needs it.
+            let is_simulated = need.object.is("ConfigMap") || transition.new.get(&need.object).is_some();
+            let finding = finding.filter(|it| seen.insert(need.object.clone()) && (it.fails() || !is_simulated));
             findings.extend(finding.map(|finding| finding.with_decision(text, Vec::new())));
         }
     }
@@ -145,4 +162,36 @@ fn deleted_hooks(case: &UpgradeCase<'_>) -> Vec<Finding> {
         (!tool.leaves_in_place(hook) && !transition_findings::is_recreated_claim(case, hook))
             .then(|| format!("{} deletes this hook after it has run, but the pods of {name} need it", tool.title()))
     })
+}
+
+/// Reports each object that the upgrade deletes although the chart still has it. The finding is advice, because no pod
+/// refers to the object.
+fn unreferenced(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let transition = case.transition;
+    let is_unreferenced = |old: &&Item<'_>| {
+        old.pods().is_none()
+            && !KINDS_WITH_DATA.contains(&old.kind())
+            && transition.applied().flat_map(Item::needs).all(|need| need.object != old.key || need.is_optional)
+    };
+    let deleted = transition.old.items().filter(|old| transition.fate(old) == Fate::Deleted).filter(is_unreferenced);
+    let findings = deleted.filter_map(|old| {
+        let (reason, text) = match transition.new.get(&old.key) {
+            // A Job that runs only at installation may have its own accounts and roles. Those objects are deleted on
+            // purpose.
+            Some(new) if new.is_install_only && new.data().is_empty() => return None,
+            Some(new) if !transition.tool.leaves_in_place(new) => return None,
+            Some(new) if new.is_install_only => (
+                "because the chart renders it only in an installation",
+                "Render it in upgrades too, and keep its content with `lookup`.",
+            ),
+            Some(_) => (
+                "because it becomes a hook and so leaves the release",
+                "Release it with `helm.sh/resource-policy: keep` first, and make it a hook afterwards.",
+            ),
+            None => return None,
+        };
+        let finding = case.finding(RULE, old, "/metadata/name", None, format!("{} it, {reason}", case.deletes(old)));
+        Some(finding.caused_by(old.key.to_string()).advice_if(true).with_decision(text, Vec::new()))
+    });
+    findings.collect()
 }

@@ -9,6 +9,6 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[],
     proof: Proof::Manifests,
-    properties: &[Property::Harms(Harm::LastingOutage)],
+    properties: &[Property::BreaksObject, Property::Harms(Harm::LastingOutage)],
     ..Declaration::STABLE
 });

@@ -14,7 +14,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[],
     proof: Proof::Image,
-    properties: &[Property::Harms(Harm::LastingOutage)],
+    properties: &[Property::BreaksObject, Property::Harms(Harm::LastingOutage)],
     ..Declaration::STABLE
 });
 

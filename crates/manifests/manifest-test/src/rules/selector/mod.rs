@@ -18,7 +18,7 @@ pub const RULE: Rule = Rule(&Declaration {
     checks: &[],
     proof: Proof::Manifests,
     supersedes: &["service-change", "no-rollback", "no-users"],
-    properties: &[Property::Harms(Harm::LastingOutage), Property::NeverWorksInFormat1],
+    properties: &[Property::BreaksObject, Property::Harms(Harm::LastingOutage), Property::NeverWorksInFormat1],
     overwrites: &["/selector/app"],
     ..Declaration::STABLE
 });

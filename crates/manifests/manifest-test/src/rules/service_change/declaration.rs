@@ -11,7 +11,7 @@ pub const RULE: Rule = Rule(&Declaration {
     checks: &[Check::Upgrade],
     proof: Proof::Manifests,
     supersedes: &["stuck", "lost-requests"],
-    properties: &[Property::Harms(Harm::LastingOutage)],
+    properties: &[Property::BreaksObject, Property::Harms(Harm::LastingOutage)],
     example_of: &[Check::Upgrade],
     ..Declaration::STABLE
 });

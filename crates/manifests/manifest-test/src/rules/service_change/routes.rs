@@ -5,33 +5,24 @@ use std::collections::BTreeSet;
 use super::declaration::RULE;
 use crate::finding::Finding;
 use crate::rules::upgrade_case::{UpgradeCase, describe_changes};
+use crate::upgrade::Fate;
 use crate::upgrade::release::{Item, Key};
 use squall_manifest_model::{Details, RoutedService};
 
 const SIDE_BY_SIDE: &str = "If users still arrive there, serve the old and the new address side by side until DNS and \
                             the clients have moved.";
 
-/// Reports a route whose backend was in the old manifests, and is not in the new ones.
+/// Reports a route whose backend the upgrade deletes.
 pub fn lost_backends(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let findings = transition.new.items().filter_map(|route| {
-        let before = transition.old.get(&route.key).map(backends).unwrap_or_default();
-        let mut missing = backends(route).into_iter().filter(|(_, service)| transition.new.get(service).is_none());
-        missing.find_map(|(pointer, service)| {
-            let finding = |message| case.finding(RULE, route, &pointer, None, message);
-            let finding = match transition.old.get(&service) {
-                Some(old) if transition.removes(old) => {
-                    case.if_deleted(old, finding(format!("{} its backend, {service}", case.deletes(old))))
-                }
-                Some(_) => return None,
-                None => {
-                    let is_new = before.iter().all(|(_, old)| *old != service);
-                    let (_, former) = before.iter().find(|(old, _)| is_new && *old == pointer)?;
-                    transition.old.get(former)?;
-                    let message = format!("its backend changes from {former} to {service}, which the manifests lack");
-                    finding(message).advice_if(true)
-                }
-            };
+        backends(route).into_iter().find_map(|(pointer, service)| {
+            let old = transition
+                .old
+                .get(&service)
+                .filter(|old| transition.removes(old) && transition.fate(old) == Fate::Deleted)?;
+            let finding =
+                case.finding(RULE, route, &pointer, None, format!("{} its backend, {service}", case.deletes(old)));
             let text = "Point the route to a Service that exists after the upgrade.";
             Some(finding.caused_by(format!("{}/backend", service.name)).with_decision(text, Vec::new()))
         })

@@ -9,7 +9,7 @@ use crate::finding::{Finding, Symptom};
 use crate::rules::upgrade_case::{UpgradeCase, changed_line, describe_changes, stops_first};
 use crate::upgrade::difference::changed_fields;
 use crate::upgrade::release::Item;
-use crate::upgrade::transition::Transition;
+use crate::upgrade::transition::{Fate, Transition};
 use squall_manifest_files::change::{self, Change};
 use squall_manifest_model::knowledge::NAMES;
 use squall_manifest_model::{Service, Workload, is_operational_port};
@@ -217,7 +217,10 @@ fn dropped_address(case: &UpgradeCase<'_>, index: usize, service: &Service) -> O
     user_ports(service).next().filter(|_| (workload.is_some() && has_users) || client.is_some())?;
     let text = "Keep the old and the new address side by side for one release, and move the clients. Remove the old \
                 address in the next.";
-    let finding = if transition.removes(old) {
+    let finding = if client.is_some() && transition.fate(old) == Fate::Abandoned {
+        // The running clients keep their Service. The check `cold-start` shows whether the new ones need it.
+        return None;
+    } else if transition.removes(old) {
         let message = format!("{} this Service, which {victims}", case.deletes(old));
         let finding = case.finding(RULE, old, "/metadata/name", workload, message);
         case.if_deleted(old, finding).advice_if(!is_certain)

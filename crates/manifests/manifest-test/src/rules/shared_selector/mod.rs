@@ -19,7 +19,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Rollout, Check::Undo, Check::Scale, Check::Drain],
     proof: Proof::PatternAndRun,
-    properties: &[Property::Harms(Harm::LastingOutage)],
+    properties: &[Property::BreaksObject, Property::Harms(Harm::LastingOutage)],
     ..Declaration::STABLE
 });
 

@@ -19,7 +19,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Upgrade, Check::Rollback, Check::Rollout],
     proof: Proof::Run,
-    properties: &[Property::Harms(Harm::StuckRelease), Property::DependsOnStrategy],
+    properties: &[Property::BreaksObject, Property::Harms(Harm::StuckRelease), Property::DependsOnStrategy],
     ..Declaration::STABLE
 });
 

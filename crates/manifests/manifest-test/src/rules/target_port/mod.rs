@@ -2,6 +2,7 @@
 
 use squall_api::core::v1::{ContainerPort, ServicePort};
 
+use crate::application::old_version;
 use crate::finding::{Finding, Symptom};
 use crate::rule::{Declaration, Harm, Proof, Property, Rule};
 use crate::rules::case::Case;
@@ -17,7 +18,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[],
     proof: Proof::Manifests,
-    properties: &[Property::Harms(Harm::LastingOutage), Property::NeverWorksInFormat1],
+    properties: &[Property::BreaksObject, Property::Harms(Harm::LastingOutage), Property::NeverWorksInFormat1],
     overwrites: &["/targetPort"],
     ..Declaration::STABLE
 });
@@ -77,7 +78,11 @@ fn target_port(case: &Case<'_>) -> Option<Finding> {
     );
     let finding =
         Finding { assumption: Some("the app listens only on the ports that it declares"), ..finding(message) };
-    Some(finding.advice_if(!serves_users(workload, port)).with_decision(text, change(port)))
+    // An old version with the same image shows where the app listens, so `failed-calls` judges a doubtful port.
+    let is_proven =
+        case.model.predecessor(workload).is_some_and(|old| old.container().image == workload.container().image);
+    let is_certain = serves_users(workload, port);
+    (is_certain || !is_proven).then(|| finding.advice_if(!is_certain).with_decision(text, change(port)))
 }
 
 /// Reports a named `targetPort` that none of the pods declares. Such a Service port has no endpoints. [`target_port`]
@@ -108,7 +113,9 @@ fn undeclared_port_name(case: &Case<'_>) -> Option<Finding> {
         // Give only advice if the port may be unused. Charts often keep the port of a feature that is switched off.
         let may_be_unused = entry.is_some() || is_operational_port(&port.name) || service.is_headless();
         let finding = finding.caused_by(format!("{}:{}", service.object.name, port.port)).advice_if(may_be_unused);
-        Some(finding.with_decision(CORRECT_OR_REMOVE, Vec::new()))
+        // In the test of a change, `failed-calls` judges such a port.
+        (!may_be_unused || old_version(case.model).is_none())
+            .then(|| finding.with_decision(CORRECT_OR_REMOVE, Vec::new()))
     })
 }
 

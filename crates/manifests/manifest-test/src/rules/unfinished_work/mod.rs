@@ -1,13 +1,16 @@
 //! The rule `unfinished-work`.
 
-use squall_application::Outcome;
-use squall_manifest_model::{Member, Model, Role};
+use squall_application::{Failure, Outcome};
+use squall_manifest_files::change::Change;
+use squall_manifest_model::{Field, Member, Model, PreStop, Role};
+use squall_workload::known_images;
 
 use crate::check::{Check, Occasion};
 use crate::finding::Finding;
 use crate::real_images::blame::{self, FailedHook};
-use crate::rule::{Declaration, Harm, Proof, Property, Rule};
+use crate::rule::{Declaration, Harm, Proof, Property, Repair, Rule};
 use crate::rules::case::Case;
+use crate::rules::container_edits::{NATIVE_SIDECARS_SINCE, seconds};
 use crate::rules::detector::Detector;
 use crate::rules::diagnosis::quote_log;
 use crate::rules::open_requests::launcher;
@@ -20,15 +23,49 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Application],
     proof: Proof::Run,
-    properties: &[
-        Property::Harms(Harm::Downtime(Occasion::Rollout)),
-        Property::Reports(Outcome::WorkFinishes),
-        Property::ExplainedBy(&["blocked-upgrade", "removed-config"]),
-    ],
+    properties: &[Property::Harms(Harm::Downtime(Occasion::Rollout)), Property::Reports(Outcome::WorkFinishes)],
+    overwrites: &["/terminationGracePeriodSeconds"],
+    repair: |model, failure| longer_grace_period(model, failure).or_else(|| native_sidecar(model, failure)),
     ..Declaration::STABLE
 });
 
 pub const DETECTORS: &[Detector] = &[Detector::Target(failed_hook), Detector::Containers(killed_workers)];
+
+/// The time that a worker gets to exit after its longest task.
+const EXIT_SECONDS: u32 = 10;
+
+/// Lets a worker finish the longest task that the user has stated.
+fn longer_grace_period(model: &Model, failure: &Failure) -> Option<Repair> {
+    let workload = model.workloads.iter().find(|it| failure.key == "tasks" && it.object.id() == failure.subject)?;
+    let Field { document, pointer } = workload.field(&grace_pointer());
+    // The worker may start a task until its hook has ended.
+    let hook = PreStop::of(workload.container()).sleeps();
+    let value = (seconds(workload.facts.longest_task?.saturating_add(hook)) + EXIT_SECONDS).into();
+    Some(Repair {
+        changes: vec![Change::Set { document, pointer, value }],
+        trade_off: "rollouts and drains wait for the running tasks",
+    })
+}
+
+/// Turns a well-known daemon in a Job into a native sidecar, which Kubernetes stops when the work is done.
+fn native_sidecar(model: &Model, failure: &Failure) -> Option<Repair> {
+    let has_sidecars = model.kubernetes_minor.is_none_or(|minor| minor >= NATIVE_SIDECARS_SINCE);
+    let container = Some(&failure.site.pointer).filter(|_| has_sidecars && failure.key == "endless")?;
+    let (pod, index) = container.rsplit_once("/containers/")?;
+    let job = model.objects.iter().find(|it| it.id() == failure.subject)?;
+    let (document, index) = (job.document, index.parse::<usize>().ok()?);
+    let containers = &job.content.pods.as_ref()?.template.spec.containers;
+    let is_daemon = |image: &str| known_images::identify(image).is_some_and(|it| it.value.never_exits);
+    let daemons = containers.iter().filter(|it| is_daemon(&it.image)).count();
+    // The first container, or one with a command of its own, may be the one that does the work.
+    containers.get(index).filter(|it| is_daemon(&it.image) && daemons == 1 && index > 0 && it.command.is_empty())?;
+    let (from, to) = (format!("{pod}/containers"), format!("{pod}/initContainers"));
+    let changes = vec![
+        Change::Set { document, pointer: format!("{container}/restartPolicy"), value: "Always".into() },
+        Change::Move { document, from, index, to },
+    ];
+    Some(Repair { changes, trade_off: "native sidecars need Kubernetes 1.29, and start before the other containers" })
+}
 
 /// Reports a deploy hook, such as a migration Job, that fails when its real image runs.
 fn failed_hook(model: &Model) -> Vec<Finding> {

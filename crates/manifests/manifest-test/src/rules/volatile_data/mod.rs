@@ -13,11 +13,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Application],
     proof: Proof::Run,
-    properties: &[
-        Property::Harms(Harm::LostData),
-        Property::Reports(Outcome::DataSurvives),
-        Property::ExplainedBy(&["lost-data"]),
-    ],
+    properties: &[Property::Harms(Harm::LostData), Property::Reports(Outcome::DataSurvives)],
     ..Declaration::STABLE
 });
 

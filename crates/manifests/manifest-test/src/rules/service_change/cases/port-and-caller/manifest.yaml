@@ -1,6 +1,6 @@
 # The Service changes at once, but the old pods of its caller keep the old address.
-# expect: advice
-# flags: --only application --from old.yaml
+# expect: error
+# flags: --only upgrade,application --from old.yaml
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web}
