@@ -10,7 +10,7 @@ from changes import Outcome
 RULES: dict[Outcome, set[str]] = {
     Outcome.REQUESTS_FAIL: {"failed-calls"},
     Outcome.ROLLOUT_STUCK: {"cannot-start"},
-    Outcome.VALUE_GONE: {"volatile-data"},
+    Outcome.VALUE_GONE: {"lost-data"},
     Outcome.NONE: set(),
 }
 
