@@ -81,9 +81,8 @@ impl<'a> Network<'a> {
             app.services.values().any(|service| service.cluster_ip != "None") && served_ports(app).next().is_some()
         };
         let was_reached = has_clients(before) && old.blocks_everyone(before).is_none();
-        let block = self
-            .blocks_everyone(app)
-            .filter(|_| was_reached && has_clients(app) && self.edge_block(app) != Some(true))?;
+        let is_reported = self.edge_block(app) == Some(true) && old.edge_block(before) != Some(true);
+        let block = self.blocks_everyone(app).filter(|_| was_reached && has_clients(app) && !is_reported)?;
         let effect = format!("now blocks every connection to {}, so all requests to its Service fail", app.id.name);
         concern(Outcome::RequestsSucceed, app, "all clients", &block, &effect)
     }

@@ -102,7 +102,8 @@ impl Test<'_> {
 
     async fn simulate(&self, model: &Model, plan: &Plan, purpose: Purpose) -> anyhow::Result<(usize, Observation)> {
         let (run, result) = self.runner.run_plan(model, crate::plan::Plan::of_application(plan)?, purpose).await;
-        Ok((run, result.application.ok_or_else(|| anyhow::Error::msg(result.warnings.join("; ")))?))
+        let observation = result.application.filter(|_| result.warnings.is_empty());
+        Ok((run, observation.ok_or_else(|| anyhow::Error::msg(result.warnings.join("; ")))?))
     }
 
     fn is_invalid(&self, model: &Model) -> bool {

@@ -24,13 +24,13 @@ pub fn overwritten(case: &UpgradeCase<'_>) -> Vec<Finding> {
         };
         let finding = case.finding(RULE, item, &pointer, None, message.to_owned()).caused_by("caBundle").recurring().advice_if(true);
         let text = "Keep the installed content with `lookup`. Removing the field from the template erases it one last time.";
-        Some( finding.with_decision(text, Vec::new()))
+        Some(finding.with_decision(text, Vec::new()))
     });
     findings.take(1).collect()
 }
 
-/// Returns the pointer of an empty `caBundle`. The apiserver needs a CA to call the Service of a webhook or an API, so some program must
-/// fill the field in.
+/// Returns the pointer of an empty `caBundle`. The apiserver needs a CA to call the Service of a webhook or an API, so some
+/// program must fill the field in.
 fn empty_bundle(item: &Item<'_>) -> Option<String> {
     let texts = item.group().ends_with(".k8s.io").then(|| config::texts(item))?;
     let (_, bundle) = texts.iter().find(|(path, text)| {
@@ -45,10 +45,9 @@ fn empty_bundle(item: &Item<'_>) -> Option<String> {
 /// Whether the upgrade runs a Job or a Pod after it has applied `item`. That may fill the placeholder in again.
 fn is_refilled(transition: &Transition<'_>, item: &Item<'_>) -> bool {
     let tool = transition.tool;
-    let runs_later = |task: &&Item<'_>| match tool.is_hook(task) {
+    let runs_later = |task: &Item<'_>| match tool.is_hook(task) {
         true => tool.stage(task) >= tool.stage(item),
         false => transition.old.get(&task.key).is_none_or(|old| old.expires()) && tool.stage(item) <= Some(Stage::MAIN),
     };
-    let mut tasks = transition.applied().filter(|it| it.is_task()).filter(runs_later);
-    tasks.next().is_some()
+    transition.applied().any(|it| it.is_task() && runs_later(it))
 }

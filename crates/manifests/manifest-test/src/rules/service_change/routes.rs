@@ -17,10 +17,7 @@ pub fn lost_backends(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
     let findings = transition.new.items().filter_map(|route| {
         backends(route).into_iter().find_map(|(pointer, service)| {
-            let old = transition
-                .old
-                .get(&service)
-                .filter(|old| transition.removes(old) && transition.fate(old) == Fate::Deleted)?;
+            let old = transition.old.get(&service).filter(|old| transition.fate(old) == Fate::Deleted)?;
             let finding =
                 case.finding(RULE, route, &pointer, None, format!("{} its backend, {service}", case.deletes(old)));
             let text = "Point the route to a Service that exists after the upgrade.";
