@@ -23,6 +23,8 @@ pub struct WorkerContext {
     pub runtime: Runtime,
     pub recorder: Recorder,
     pub timing: Timing,
+    /// Whether the races between pods and their traffic end in the worst way (`--late-services`).
+    pub assumes_worst_case: bool,
     pub host_ip: String,
     pub addresses: Arc<Mutex<AddressPool>>,
     pub allocations: Arc<Mutex<Allocations>>,

@@ -10,6 +10,8 @@ use super::bound_pods::{BoundPods, ChangeReceiver};
 use super::context::WorkerContext;
 use super::node::NodeAgent;
 use super::pods::PodWorkers;
+use super::runtime_faults::kill_containers;
+use super::runtime_health::RuntimeHealth;
 use super::service;
 
 /// The kubelet of one node. Dropping the future returned by [`Kubelet::run`] stops all of its tasks.
@@ -30,8 +32,11 @@ impl Kubelet {
         let Self { agent, context, bound_pods, tls } = self;
         let address = SocketAddr::from((agent.range.node(), service::PORT));
         let mut pods = PodWorkers::new(&agent.name, context.clone(), bound_pods.clone());
+        let health = RuntimeHealth::default();
         tokio::select! {
-            never = agent.run() => match never {},
+            never = agent.run(&health) => match never {},
+            never = health.run(&context.runtime, &context.timing) => match never {},
+            never = kill_containers(&agent.name, &context.runtime) => match never {},
             never = pods.run(&bound_pods, changes) => match never {},
             served = context.link.run_while_up(service::serve(address, tls, context.clone(), bound_pods.clone())) => {
                 served.err().unwrap_or_else(|| anyhow!("the kubelet's server stopped"))

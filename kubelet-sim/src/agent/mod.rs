@@ -21,10 +21,14 @@ pub(crate) mod kubelet;
 pub(crate) mod network_policies;
 pub(crate) mod node;
 mod pods;
+mod probe_tasks;
 mod probes;
 mod proxy_lag;
+mod relist;
 pub(crate) mod routes;
 pub(crate) mod runtime_client;
+pub(crate) mod runtime_faults;
+mod runtime_health;
 mod service;
 pub(crate) mod services;
 pub(crate) mod status_permits;
@@ -82,7 +86,7 @@ async fn run(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Result
     squall_server::faults::init(&flags.faults)?;
     let transport = runtime_client::connect(socket);
     let runtime = Runtime::new(transport.clone());
-    let network_policies = Arc::new(NetworkPolicies::new(transport));
+    let network_policies = Arc::new(NetworkPolicies::new(transport.clone()));
     let (recorder, recording) = Recorder::new(client.clone(), "kubelet", name);
     let bound_pods = Arc::new(BoundPods::new());
     let (sender, changes) = bound_pods::channel();
@@ -102,9 +106,10 @@ async fn run(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Result
         },
         context: WorkerContext {
             client: client.clone(),
-            runtime: runtime.clone(),
+            runtime: runtime_faults::client(transport),
             recorder: recorder.clone(),
             timing,
+            assumes_worst_case: flags.late_services,
             host_ip: range.node().to_string(),
             addresses: Arc::new(Mutex::new(AddressPool::new(range))),
             allocations: Arc::default(),

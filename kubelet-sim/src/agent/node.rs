@@ -18,6 +18,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use super::addresses::PodRange;
 use super::capacity::CAPACITY;
+use super::runtime_health::{RuntimeHealth, RuntimeState};
 use super::service;
 use super::volumes::Volumes;
 
@@ -28,6 +29,7 @@ const CONDITIONS: [(&str, &str, &str, &str); 4] = [
     ("PIDPressure", "False", "KubeletHasSufficientPID", "kubelet has sufficient PID available"),
     ("Ready", "True", "KubeletReady", "kubelet is posting ready status"),
 ];
+const RUNTIME_DOWN: (&str, &str, &str, &str) = ("Ready", "False", "KubeletNotReady", "container runtime is down");
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// Keeps a Node and its Lease up to date.
@@ -48,7 +50,7 @@ pub struct NodeAgent {
 
 impl NodeAgent {
     /// Registers the node, then sends heartbeats and status updates forever.
-    pub async fn run(&self) -> Infallible {
+    pub(super) async fn run(&self, health: &RuntimeHealth) -> Infallible {
         self.record(&self.new_node(), "Starting", "Starting kubelet.".to_owned());
         self.register().await;
         let mut lease: Option<Lease> = None;
@@ -65,9 +67,10 @@ impl NodeAgent {
                 () = attached.changed() => {}
             }
             // If the Lease was not renewed or the node is marked as not ready, report the status early.
-            let is_early = lease.is_none() || attached.needs_report();
+            let runtime = health.check(&self.timing);
+            let is_early = lease.is_none() || runtime == RuntimeState::Down || attached.needs_report();
             if is_early || reported.elapsed() >= self.timing.node_status || !self.is_ready() {
-                match Box::pin(self.report()).await {
+                match Box::pin(self.report(runtime)).await {
                     Ok(()) => reported = Instant::now(),
                     // Another client updated the node, for example to attach a volume.
                     Err(error) if error.is(Reason::Conflict) => attached.request_report(),
@@ -78,7 +81,7 @@ impl NodeAgent {
     }
 
     async fn register(&self) {
-        while let Err(error) = Box::pin(self.report()).await {
+        while let Err(error) = Box::pin(self.report(RuntimeState::Up)).await {
             tracing::debug!(%error, "could not register the node yet");
             tokio::time::sleep(RETRY_DELAY).await;
         }
@@ -89,7 +92,7 @@ impl NodeAgent {
     }
 
     /// Writes the node status, creating the Node first if it does not exist.
-    async fn report(&self) -> Result<(), Error> {
+    async fn report(&self, runtime: RuntimeState) -> Result<(), Error> {
         let nodes: Api<Node> = Api::new(self.client.clone(), "");
         let now = squall_server::faults::now();
         let node = match nodes.get(&self.name).await {
@@ -99,12 +102,16 @@ impl NodeAgent {
         };
         let was_ready = ready(&node);
         let in_use = self.volumes.attached.in_use();
-        let mut node = self.with_status(node, now);
+        let mut node = self.with_status(node, runtime, now);
         node.status.volumes_in_use = in_use.iter().cloned().collect();
         let node = nodes.update_status(node).await?;
         self.volumes.attached.set_reported(in_use);
-        if !was_ready {
-            self.record_conditions(&node);
+        match (was_ready, runtime) {
+            (false, RuntimeState::Up) => self.record_conditions(&node),
+            (true, RuntimeState::Down) => {
+                self.record(&node, "NodeNotReady", format!("Node {} status is now: NodeNotReady", self.name))
+            }
+            (true, RuntimeState::Up) | (false, RuntimeState::Down) => {}
         }
         Ok(())
     }
@@ -138,12 +145,13 @@ impl NodeAgent {
         node
     }
 
-    fn with_status(&self, mut node: Node, now: Timestamp) -> Node {
+    fn with_status(&self, mut node: Node, runtime: RuntimeState, now: Timestamp) -> Node {
         let amounts = CAPACITY.map(|(resource, amount)| (resource.to_owned(), Quantity { string: amount.to_owned() }));
         let status = &mut node.status;
         status.capacity = amounts.clone().into();
         status.allocatable = amounts.into();
         status.conditions = CONDITIONS
+            .map(|healthy| if healthy.0 == "Ready" && runtime == RuntimeState::Down { RUNTIME_DOWN } else { healthy })
             .map(|(kind, value, reason, message)| {
                 let before = status.conditions.iter().find(|before| before.r#type == kind && before.status == value);
                 NodeCondition {

@@ -16,6 +16,7 @@ use super::bound_pods::{BoundPods, ChangeReceiver};
 use super::context::WorkerContext;
 use super::inbox::{Inbox, Message};
 use super::routes::has_host_ports;
+use super::runtime_faults::wait_while_hung;
 use super::worker;
 use crate::lifecycle::with_reported_resources;
 
@@ -129,6 +130,7 @@ impl PodWorkers {
             tokio::select! {
                 event = events.message() => match event {
                     Ok(Some(cri::Event { container: Some(container) })) => {
+                        wait_while_hung().await;
                         let uid = container.pod_uid.clone();
                         self.notify(&uid, Message::Container(container), None).await;
                     }

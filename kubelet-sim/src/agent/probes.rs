@@ -1,14 +1,18 @@
 //! Probes: checks a container periodically, and reports a verdict (success or failure) once enough consecutive results
 //! agree.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::core::v1::Probe;
 use squall_api::timing::later;
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
+use tokio::sync::Notify;
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at, timeout};
 
 use super::hooks::{Target, with_timeout};
+use super::runtime_faults::wait_while_hung;
+use super::runtime_health::REQUEST_TIMEOUT_SECONDS;
 use crate::lifecycle::{HandlerError, ProbeKind};
 
 /// The minimum probe period and timeout. Without it, both could become too short when cluster time runs faster than
@@ -57,23 +61,45 @@ impl Counter {
     }
 }
 
-/// The schedule of a probe. As in Kubernetes, the period is measured from start to start, and ticks are skipped until
-/// the initial delay has passed. If several ticks occur during a slow attempt, only one is kept.
+/// What determines the times of a probe's attempts, besides the probe's own settings.
+pub struct Schedule {
+    /// When the kubelet began to run the pod. The periods count from here, even after a restart of the container.
+    pub origin: Instant,
+    /// When the container started.
+    pub started_at: Timestamp,
+    /// Requests an attempt at once. The next period counts from that attempt.
+    pub trigger: Arc<Notify>,
+}
+
+/// The times of a probe's attempts (Kubernetes: `worker.run`). The period is measured from start to start, and attempts
+/// are skipped until the initial delay has passed. If several ticks occur during a slow attempt, only one is kept.
 struct Ticks {
     ticker: Interval,
     not_before: Instant,
+    trigger: Arc<Notify>,
 }
 
 impl Ticks {
-    fn new(period: Duration, delay: Duration) -> Self {
-        let not_before = later(Instant::now(), delay);
-        let mut ticker = interval(period.max(MIN_PERIOD));
+    fn new(period: Duration, delay: Duration, schedule: Schedule) -> Self {
+        let mut ticker = interval_at(schedule.origin, period.max(MIN_PERIOD));
         ticker.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        Self { ticker, not_before }
+        Self { ticker, not_before: later(Instant::now(), delay), trigger: schedule.trigger }
     }
 
     async fn next(&mut self) {
-        while self.ticker.tick().await < self.not_before {}
+        loop {
+            let at = tokio::select! {
+                biased;
+                () = self.trigger.notified() => {
+                    self.ticker.reset();
+                    Instant::now()
+                }
+                at = self.ticker.tick() => at,
+            };
+            if at >= self.not_before {
+                return;
+            }
+        }
     }
 }
 
@@ -84,13 +110,17 @@ pub async fn run(
     kind: ProbeKind,
     probe: Probe,
     target: Target,
-    started_at: Timestamp,
+    schedule: Schedule,
     mut report: impl FnMut(ProbeResult, Option<bool>),
 ) {
     let seconds = |seconds: i32| target.timing.seconds(seconds.into());
+    let started_at = schedule.started_at;
     let running = Duration::try_from(squall_server::faults::now().duration_since(started_at)).unwrap_or_default();
-    let delay = seconds(probe.initial_delay_seconds).saturating_sub(running);
-    let mut ticks = Ticks::new(seconds(probe.period_seconds), delay);
+    // Kubernetes reads the start from the pod's status, which rounds it down to a whole second.
+    let rounding = started_at.as_nanosecond().unsigned_abs().checked_rem(seconds(1).as_nanos());
+    let rounding = Duration::from_nanos_u128(rounding.unwrap_or_default());
+    let delay = seconds(probe.initial_delay_seconds).saturating_sub(running).saturating_sub(rounding);
+    let mut ticks = Ticks::new(seconds(probe.period_seconds), delay, schedule);
     // A real program does not run faster when cluster time is scaled, so it gets the full timeout.
     let min_timeout =
         if target.is_process { Duration::from_secs(probe.timeout_seconds.unsigned_abs().into()) } else { MIN_PERIOD };
@@ -99,6 +129,10 @@ pub async fn run(
     let mut previous_verdict = None;
     loop {
         ticks.next().await;
+        if probe.handler.exec.is_some() {
+            // In Kubernetes, the runtime enforces the probe's timeout. The kubelet itself waits longer.
+            drop(timeout(target.timing.seconds(REQUEST_TIMEOUT_SECONDS), wait_while_hung()).await);
+        }
         let result = with_timeout(limit, attempt(&probe, &target)).await;
         let verdict = counter.count(&result);
         if verdict == Some(true) && verdict != previous_verdict {
@@ -140,7 +174,7 @@ mod tests {
         ] {
             let seconds = Duration::from_secs;
             let start = Instant::now();
-            let mut ticks = Ticks::new(seconds(period), seconds(delay));
+            let mut ticks = Ticks::new(seconds(period), seconds(delay), schedule(start));
             let mut actual = Vec::new();
             for attempt in attempts {
                 ticks.next().await;
@@ -148,6 +182,27 @@ mod tests {
                 tokio::time::sleep(seconds(attempt)).await;
             }
             assert_eq!(actual, starts, "{period} {delay} {attempts:?}");
+        }
+    }
+
+    fn schedule(origin: Instant) -> Schedule {
+        Schedule { origin, started_at: Timestamp::UNIX_EPOCH, trigger: Arc::default() }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn periods_count_from_the_pod_start_or_from_a_trigger() {
+        let seconds = Duration::from_secs;
+        for (is_triggered, delay, expected) in [(false, 0, [10, 20]), (true, 0, [3, 13]), (true, 2, [13, 23])] {
+            let origin = Instant::now();
+            tokio::time::sleep(seconds(3)).await;
+            let mut ticks = Ticks::new(seconds(10), seconds(delay), schedule(origin));
+            if is_triggered {
+                ticks.trigger.notify_one();
+            }
+            for second in expected {
+                ticks.next().await;
+                assert_eq!(origin.elapsed().as_secs(), second, "{is_triggered} {delay}");
+            }
         }
     }
 

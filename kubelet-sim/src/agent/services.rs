@@ -29,30 +29,44 @@ const RESYNC_INTERVAL: Duration = Duration::from_secs(30);
 /// The resync interval while an address could not be bound, because its port may become free.
 const REBIND_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The maximum lag of kube-proxy (its `minSyncPeriod`), in seconds before [`Timing`] scales them.
-const PROXY_LAG_SECONDS: i64 = 1;
+/// kube-proxy updates its rules at most once in this time (its `minSyncPeriod`).
+const MIN_SYNC_SECONDS: i64 = 1;
 
-/// Returns how long a node keeps routing to an endpoint after the endpoint was removed.
-pub fn delay(flags: &KubeletFlags, timing: Timing) -> Duration {
-    if flags.late_services { timing.seconds(PROXY_LAG_SECONDS) } else { Duration::ZERO }
+/// How a node imitates the rate limit of kube-proxy (Kubernetes: `BoundedFrequencyRunner`).
+#[derive(Clone, Copy, Default)]
+pub struct Delays {
+    /// The pause after each update. A change is applied at once if it comes after that pause.
+    after_update: Duration,
+    /// The delay of each removal of an endpoint. Other changes are applied at once. In a busy cluster, the rate limit
+    /// can have this effect, and it is the worst case for a rollout.
+    of_removal: Duration,
+}
+
+/// Returns the delays of a node. A cluster whose time runs fast has none, unless its flags ask for the worst case.
+pub fn delay(flags: &KubeletFlags, timing: Timing) -> Delays {
+    let period = timing.seconds(MIN_SYNC_SECONDS);
+    match (flags.late_services, timing.divisor) {
+        (true, _) => Delays { of_removal: period, ..Delays::default() },
+        (false, 1) => Delays { after_update: period, ..Delays::default() },
+        (false, _) => Delays::default(),
+    }
 }
 
 /// Watches Services and endpoints, and updates the routing table. Returns only on an unrecoverable error.
 ///
-/// The removal of an endpoint is applied after `delay`, and other changes are applied immediately. kube-proxy can
-/// behave this way, and it is the worst case for a rollout. `nodes` returns the nodes that run in this process.
+/// `nodes` returns the nodes that run in this process.
 pub async fn follow(
     nodes: &(dyn Fn() -> Vec<ServedNode> + Sync),
     client: &Client,
     runtime: &Runtime,
     recorder: &Recorder,
     bound_pods: &BoundPods,
-    removal_delay: Duration,
+    delays: Delays,
 ) -> Error {
     let services = &bound_pods.services;
     let slices = Cache::<EndpointSlice>::new();
     let changed = &bound_pods.changed;
-    let sources = RouteSources { services, slices: &slices, bound_pods, nodes, recorder, delay: removal_delay };
+    let sources = RouteSources { services, slices: &slices, bound_pods, nodes, recorder, delays };
     tokio::select! {
         error = services.follow(client.clone(), Selection::all(Kind::Service), |_| changed.notify_one()) => error,
         error = slices.follow(client.clone(), Selection::all(Kind::EndpointSlice), |_| changed.notify_one()) => error,
@@ -67,8 +81,7 @@ struct RouteSources<'a> {
     bound_pods: &'a BoundPods,
     nodes: &'a (dyn Fn() -> Vec<ServedNode> + Sync),
     recorder: &'a Recorder,
-    /// The delay before a removed endpoint is dropped from the table.
-    delay: Duration,
+    delays: Delays,
 }
 
 impl RouteSources<'_> {
@@ -78,7 +91,7 @@ impl RouteSources<'_> {
         self.slices.wait_for(1).await;
         let mut reported = Vec::new();
         let mut sent = Vec::new();
-        let mut lag = ProxyLag::new(self.delay);
+        let mut lag = ProxyLag::new(self.delays.of_removal);
         loop {
             let start = Instant::now();
             let routes = lag.apply(&sent, self.routes(), start);
@@ -92,9 +105,9 @@ impl RouteSources<'_> {
                         .filter(|unbound| !reported.contains(*unbound))
                         .for_each(|new| self.report(&routes, new));
                     (reported, sent) = (unbound, routes);
-                    // Throttle updates, because the table is large when there are many nodes. (kube-proxy waits for one
-                    // second.)
-                    tokio::time::sleep(start.elapsed().saturating_mul(SYNC_PAUSE_FACTOR).min(MAX_SYNC_PAUSE)).await;
+                    // Throttle updates, because the table is large when there are many nodes.
+                    let pause = start.elapsed().saturating_mul(SYNC_PAUSE_FACTOR).min(MAX_SYNC_PAUSE);
+                    tokio::time::sleep(pause.max(self.delays.after_update)).await;
                     // Send the table again after a change or a timeout.
                     let interval = if reported.is_empty() { RESYNC_INTERVAL } else { REBIND_INTERVAL };
                     let lag_left = lag.next_due().map(|due| due.saturating_duration_since(Instant::now()));

@@ -10,7 +10,7 @@ use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_platform::task;
 use squall_proto::squall::cri::v1 as cri;
 use squall_server::faults::mutants::Mutant;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep_until, timeout};
 
 use super::context::WorkerContext;
 use super::hooks::Target;
@@ -40,7 +40,7 @@ pub struct ContainerTask {
 
 impl ContainerTask {
     /// Pulls the images of the container's volumes and then its own image, as far as their pull policies require it.
-    pub fn pull(self, pod: &Pod) {
+    pub fn pull(self, pod: &Pod, not_before: Instant) {
         let puller = |image: &String, policy: &String| Puller {
             runtime: self.context.runtime.clone(),
             recorder: self.context.recorder.clone(),
@@ -53,6 +53,9 @@ impl ContainerTask {
         let of_volumes = sources.values().map(|source| puller(&source.reference, &source.pull_policy)).collect();
         let own = puller(&self.container.image, &self.container.image_pull_policy);
         spawn(&self.inbox.clone(), async move {
+            if Instant::now() < not_before {
+                sleep_until(not_before).await;
+            }
             let result = own.get_after(of_volumes).await;
             self.notify(Message::Pulled(self.index, result)).await;
         });
@@ -226,13 +229,18 @@ impl ContainerTask {
         format!("{kind} for Container {container:?} in Pod \"{name}_{namespace}({uid})\" failed - error: {problem}")
     }
 
-    /// Asks the runtime to stop a container.
+    /// Signals a container, and kills it when the grace period ends. Both are requests to the runtime, so a container
+    /// outlives its grace period while the runtime hangs.
     async fn stop(&self, id: String, termination: Termination) {
         let grace_period = termination.remaining_grace(&self.context.timing, squall_server::faults::now());
-        let grace_period_millis = i64::try_from(grace_period.as_millis()).unwrap_or(i64::MAX);
-        if let Err(error) =
-            self.context.runtime.clone().stop_container(cri::StopContainerRequest { id, grace_period_millis }).await
-        {
+        self.request_stop(id.clone(), i64::MAX).await;
+        tokio::time::sleep(grace_period).await;
+        self.request_stop(id, 0).await;
+    }
+
+    async fn request_stop(&self, id: String, grace_period_millis: i64) {
+        let request = cri::StopContainerRequest { id, grace_period_millis };
+        if let Err(error) = self.context.runtime.clone().stop_container(request).await {
             // The runtime is gone, and so are its containers. The kubelet resyncs when the runtime is back.
             tracing::warn!(%error, "could not stop a container");
         }

@@ -9,7 +9,7 @@ use squall_api::kinds::is_pod_terminal;
 use squall_api::meta::parse_resource_version;
 use squall_api::timing::later;
 use squall_client::{Api, DeleteParams, Reason};
-use squall_platform::task::{self, JoinHandle, JoinSet};
+use squall_platform::task::{self, JoinHandle};
 use squall_proto::squall::cri::v1 as cri;
 use squall_server::Timing;
 use squall_server::faults::mutants::Mutant;
@@ -18,13 +18,14 @@ use tokio::sync::mpsc;
 use super::admission::Rejection;
 use super::context::WorkerContext;
 use super::inbox::{Inbox, Message};
-use super::probes;
+use super::probe_tasks::ProbeTasks;
+use super::relist::Relist;
 use super::status_permits::{StatusPermit, Ticket, with_permit};
-use super::tasks::{ContainerTask, refresh, timestamp_from_nanos};
+use super::tasks::{ContainerTask, refresh};
 use crate::catalog::ImageKind;
 use crate::lifecycle::{
-    Action, Addresses, ContainerView, PodEvent, PodResize, ProbeKind, ProbeReport, ReadinessRule, Role, Views,
-    all_containers, decide, with_ephemeral, with_reported_resources,
+    Action, Addresses, ContainerView, PodEvent, PodResize, ProbeKind, ReadinessRule, Role, Views, all_containers,
+    decide, with_ephemeral, with_reported_resources,
 };
 use crate::volumes::sources::{needs_refresh, without_token_volume};
 
@@ -43,7 +44,9 @@ pub fn start(context: WorkerContext, pod: Arc<Pod>, rejection: Option<Rejection>
     let mut resize = PodResize::default();
     let pod = resize.pod_changed(&with_reported_resources(&pod), pod);
     context.allocations.lock().add(&pod);
-    let probe_tasks = all_containers(&pod).map(|_| ProbeTasks::default()).collect();
+    let relist = Relist::new(&context.timing);
+    let mounted_at = later(tokio::time::Instant::now(), relist.mount_time());
+    let probe_tasks = all_containers(&pod).map(|_| ProbeTasks::new(mounted_at)).collect();
     let address = Some(pod.status.pod_ip.clone()).filter(|address| !address.is_empty());
     let rule = if Mutant::NoReadiness.is_on() { ReadinessRule::Assumed } else { ReadinessRule::Probed };
     let views = Views::new(&pod, rule);
@@ -58,6 +61,8 @@ pub fn start(context: WorkerContext, pod: Arc<Pod>, rejection: Option<Rejection>
         rejection,
         views,
         probe_tasks,
+        relist,
+        mounted_at,
         address,
         inbox,
         recorded,
@@ -83,13 +88,6 @@ fn next_refresh(timing: &Timing, pod: &Pod) -> Option<tokio::time::Instant> {
     needs_refresh(pod).then(|| later(tokio::time::Instant::now(), wait))
 }
 
-/// The running probes of one container. Dropping this stops them.
-#[derive(Default)]
-struct ProbeTasks {
-    container: String,
-    tasks: Vec<(ProbeKind, JoinSet<()>)>,
-}
-
 struct Worker {
     context: WorkerContext,
     /// The pod, with the resources that the node has allocated to it.
@@ -99,6 +97,9 @@ struct Worker {
     rejection: Option<Rejection>,
     views: Views,
     probe_tasks: Vec<ProbeTasks>,
+    relist: Relist,
+    /// No image is pulled before this time.
+    mounted_at: tokio::time::Instant,
     address: Option<String>,
     inbox: Inbox,
     /// The events recorded since the status was last written.
@@ -128,7 +129,7 @@ impl Worker {
                     }
                     None => return,
                 },
-                () = sleep_until_some(wake) => {}
+                () = sleep_until_some(wake.into_iter().chain(self.relist.due()).min()) => {}
                 () = sleep_until_some(refresh_at) => {
                     self.refresh();
                     continue;
@@ -136,6 +137,9 @@ impl Worker {
             }
             while let Ok(message) = receiver.try_recv() {
                 self.handle(*message);
+            }
+            if self.relist.take_due() {
+                self.list_containers();
             }
             if is_initialized && !self.finished {
                 // Box the future to keep the task small, because most workers are idle most of the time.
@@ -163,6 +167,7 @@ impl Worker {
             Message::Containers(containers) => {
                 containers.iter().for_each(|container| self.record_address(container));
                 self.views.resync(&self.pod, containers, now);
+                self.relist.container_changed();
                 (0..self.probe_tasks.len()).for_each(|index| self.sync_probes(index));
             }
             Message::Container(container) => self.record_container(container),
@@ -180,17 +185,18 @@ impl Worker {
             Message::PostStarted(index, id, result) => {
                 let event = self.views.post_started(index, &id, result);
                 event.into_iter().for_each(|event| self.record(event));
-                self.sync_probes(index);
+                self.relist.container_changed();
             }
             Message::PreStopped(index, id) => self.views.pre_stopped(index, &id),
             Message::Resized(report) => self.views.resized(report, &timing, now),
             Message::Probed(report) => {
                 let index = report.index;
-                let has_verdict = report.verdict.is_some();
+                let verdicts = |views: &Views| (views.all()[index].started, views.all()[index].ready);
+                let before = verdicts(&self.views);
                 let event = self.views.probed(&self.pod, report);
                 event.into_iter().for_each(|event| self.record(event));
-                if has_verdict {
-                    self.sync_probes(index);
+                if verdicts(&self.views) != before {
+                    self.relist.verdict_changed();
                 }
             }
         }
@@ -216,7 +222,7 @@ impl Worker {
     fn set_pod(&mut self, pod: Arc<Pod>) {
         let pod = self.resize.pod_changed(&self.pod, with_ephemeral(pod));
         self.views.pod_changed(&self.pod, &pod);
-        self.probe_tasks.resize_with(self.views.all().len(), ProbeTasks::default);
+        self.probe_tasks.resize_with(self.views.all().len(), || ProbeTasks::new(self.mounted_at));
         self.pod = pod;
     }
 
@@ -250,38 +256,47 @@ impl Worker {
 
     fn record_container(&mut self, container: cri::Container) {
         self.record_address(&container);
-        if let Some(index) = self.views.container_changed(&self.pod, container) {
+        // A start is reported twice: by the runtime's response, and by its event.
+        if self.views.all().iter().any(|view| view.current.as_ref() == Some(&container)) {
+            return;
+        }
+        // A pod without probes is ready when its start is noticed. A late list would hide that it does not listen yet.
+        let is_probed =
+            all_containers(&self.pod).any(|(_, it)| it.readiness_probe.is_some() || it.startup_probe.is_some());
+        if self.context.assumes_worst_case && container.exit.is_none() && !is_probed {
+            self.relist.list_now();
+        } else {
+            self.relist.container_changed();
+        }
+        if let Some(index) = self.views.container_reported(&self.pod, container) {
             self.sync_probes(index);
         }
     }
 
     /// Starts the probes that a container currently needs, and stops the others.
     fn sync_probes(&mut self, index: usize) {
-        let required = self.views.probes(&self.pod, index);
         let current = self.views.all()[index].current.as_ref();
-        let (id, started_at) = current.map(|current| (current.id.clone(), current.started_at)).unwrap_or_default();
-        let probe_tasks = &mut self.probe_tasks[index];
-        probe_tasks
-            .tasks
-            .retain(|(kind, _)| probe_tasks.container == id && required.iter().any(|(required, _)| required == kind));
-        probe_tasks.container.clone_from(&id);
-        for (kind, probe) in required {
-            let is_running = self.probe_tasks[index].tasks.iter().any(|(running, _)| *running == kind);
-            if is_running {
-                continue;
+        let required = self.views.probes(&self.pod, index);
+        for (kind, probe) in self.probe_tasks[index].retain(current.map_or("", |current| &current.id), required) {
+            if let Some((container, task)) = current.zip(self.task(index)) {
+                self.probe_tasks[index].start(kind, probe, container, task);
+                // The first result of a readiness probe, which is always "not ready", counts as a change.
+                if kind == ProbeKind::Readiness {
+                    self.relist.verdict_changed();
+                }
             }
-            let Some(task) = self.task(index) else { return };
-            let inbox = self.inbox.clone();
-            let target = task.target(&id);
-            let container = id.clone();
-            // If the queue is full, drop the result. The next probe attempt sends another one.
-            let report = move |outcome, verdict| {
-                let report = ProbeReport { index, container: container.clone(), kind, outcome, verdict };
-                drop(inbox.try_send(Box::new(Message::Probed(report))));
-            };
-            let mut running = JoinSet::new();
-            running.spawn(probes::run(kind, probe.clone(), target, timestamp_from_nanos(started_at), report));
-            self.probe_tasks[index].tasks.push((kind, running));
+        }
+    }
+
+    /// Notices the containers that have started or exited, and probes those that are not ready (Kubernetes:
+    /// `UpdatePodStatus`).
+    fn list_containers(&mut self) {
+        self.views.listed(&self.pod);
+        for index in 0..self.probe_tasks.len() {
+            self.sync_probes(index);
+            if !self.views.all()[index].ready {
+                self.probe_tasks[index].trigger_readiness();
+            }
         }
     }
 
@@ -373,7 +388,7 @@ impl Worker {
     fn act(&mut self, action: &Action) {
         self.views.action_started(action);
         match *action {
-            Action::Pull(index) => self.task(index).into_iter().for_each(|task| task.pull(&self.pod)),
+            Action::Pull(index) => self.task(index).into_iter().for_each(|task| task.pull(&self.pod, self.mounted_at)),
             Action::Start(index, attempt) => {
                 self.task(index).into_iter().for_each(|task| task.start(self.pod.clone(), attempt));
             }

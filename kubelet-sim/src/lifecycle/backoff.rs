@@ -22,6 +22,12 @@ pub fn restart_wait(view: &ContainerView, timing: &Timing) -> Duration {
     exponential_delay(consecutive.count().max(1), timing)
 }
 
+/// Returns how long a restart delay really lasts. A kubelet retries after at most a minute, plus up to half of that time
+/// at random (Kubernetes: `completeWork`). This is the mean, so that a result does not depend on the seed.
+pub fn with_jitter(wait: Duration, timing: &Timing) -> Duration {
+    wait.saturating_add(wait.min(timing.seconds(60)).checked_div(4).unwrap_or_default())
+}
+
 /// Returns the retry delay after `failures` consecutive pull failures.
 #[must_use]
 pub fn pull_wait(failures: u32, timing: &Timing) -> Duration {

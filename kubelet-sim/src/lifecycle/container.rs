@@ -7,7 +7,7 @@ use squall_api::duration;
 use squall_api::event_record::EventType;
 use squall_proto::squall::cri::v1 as cri;
 
-use super::backoff::{after, finished_at, restart_wait};
+use super::backoff::{after, finished_at, restart_wait, with_jitter};
 use super::resources::is_outdated;
 use super::status::{running, terminated};
 use super::{Action, Failure, Image, Planner, PodEvent, Role, StartStep};
@@ -47,7 +47,7 @@ impl Planner<'_> {
             }
             Some(exited) => {
                 let wait = restart_wait(view, self.timing);
-                let due = after(finished_at(exited), wait);
+                let due = after(finished_at(exited), with_jitter(wait, self.timing));
                 if self.now < due {
                     self.wake(due);
                     return self.crash_loop(index, wait);
@@ -71,7 +71,7 @@ impl Planner<'_> {
     /// Returns the attempts of a container that its status shows, newest first.
     pub fn attempts(&self, index: usize) -> impl Iterator<Item = &cri::Container> {
         let view = self.slots[index].2;
-        let hidden = view.start_step == StartStep::PostStart && self.is_starting(index);
+        let hidden = matches!(view.start_step, StartStep::PostStart | StartStep::Unlisted) && self.is_starting(index);
         view.current.iter().chain(view.previous.iter().rev()).skip(usize::from(hidden))
     }
 
@@ -117,7 +117,8 @@ impl Planner<'_> {
     /// at a time.
     fn is_idle(&self) -> bool {
         let starts = |action: &Action| matches!(action, Action::Pull(_) | Action::Start(..));
-        self.slots.iter().all(|(_, _, view)| view.start_step == StartStep::Idle) && !self.actions.iter().any(starts)
+        self.slots.iter().all(|(_, _, view)| matches!(view.start_step, StartStep::Idle | StartStep::Unlisted))
+            && !self.actions.iter().any(starts)
     }
 
     /// Returns the state to show until a container has started. A container that has run before keeps its previous

@@ -40,9 +40,9 @@ pub use views::{ProbeReport, ReadinessRule, ResizeReport, Views};
 /// maximum.
 const MAX_PREVIOUS_ATTEMPTS: usize = 12;
 
-/// How long a deleted pod remains after its last container has exited, in seconds. A real kubelet uses this time to
-/// tear down the pod's network, volumes and cgroup.
-const TEARDOWN_SECONDS: i64 = 2;
+/// How long a deleted pod remains after its last container has exited, in seconds. A kubelet waits for its next list
+/// of containers before it removes the pod's volumes and cgroup (Kubernetes: `SyncTerminatedPod`).
+const TEARDOWN_SECONDS: i64 = 1;
 
 /// Reason and message for a pod that exceeds its `activeDeadlineSeconds`.
 const DEADLINE_EXCEEDED: (&str, &str) =
@@ -91,7 +91,7 @@ impl ContainerView {
     /// Returns whether a start is in progress, including the postStart hook.
     #[must_use]
     pub fn is_starting(&self) -> bool {
-        matches!(self.start_step, StartStep::Starting | StartStep::PostStart)
+        matches!(self.start_step, StartStep::Starting | StartStep::PostStart | StartStep::Unlisted)
     }
 
     /// Makes a newer attempt the current one.
@@ -125,6 +125,8 @@ pub enum StartStep {
     Starting,
     /// The postStart hook is running. As in Kubernetes, the hook is part of the start.
     PostStart,
+    /// The container has started. It appears in the status when the kubelet next lists its containers.
+    Unlisted,
 }
 
 /// Whether an image is present on the node.

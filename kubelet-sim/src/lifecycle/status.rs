@@ -129,7 +129,7 @@ fn container_status(planner: &Planner<'_>, index: usize, state: ContainerState) 
 fn status_while_replaced(planner: &Planner<'_>, index: usize) -> Option<ContainerStatus> {
     let (_, container, view) = planner.slots[index];
     let stopped = view.current.as_ref().filter(|current| current.exit.is_some() && view.termination.is_some());
-    let is_replaced = view.start_step == StartStep::PostStart
+    let is_replaced = matches!(view.start_step, StartStep::PostStart | StartStep::Unlisted)
         || stopped
             .is_some_and(|stopped| stopped.image != container.image || view.unhealthy == Some(Unhealthy::Resized));
     let has_failed = matches!(view.image, Image::Failed(_)) || view.start_failure.is_some();

@@ -67,13 +67,15 @@ pub struct ResizeReport {
 pub struct Views {
     all: Vec<ContainerView>,
     rule: ReadinessRule,
+    /// The containers that have exited by themselves since the last list.
+    unlisted_exits: Vec<cri::Container>,
 }
 
 impl Views {
     /// Creates an empty view for each container of a pod.
     #[must_use]
     pub fn new(pod: &Pod, rule: ReadinessRule) -> Self {
-        Self { all: vec![ContainerView::default(); all_containers(pod).count()], rule }
+        Self { all: vec![ContainerView::default(); all_containers(pod).count()], rule, unlisted_exits: Vec::new() }
     }
 
     /// Returns the views of all containers.
@@ -108,6 +110,7 @@ impl Views {
     /// Records the complete list of the pod's containers in the runtime. A running container that is missing from the
     /// list was killed with the runtime.
     pub fn resync(&mut self, pod: &Pod, mut containers: Vec<cri::Container>, now: Timestamp) {
+        self.listed(pod);
         for (view, (role, spec)) in self.all.iter_mut().zip(all_containers(pod)) {
             // Recover an attempt that the runtime no longer has from the pod status. Skip init containers unless the
             // pod has finished: as in Kubernetes, they run again after the pod's sandbox is lost.
@@ -131,8 +134,31 @@ impl Views {
         }
     }
 
+    /// Records an event of the runtime. The kubelet sees an exit at once only if it has stopped the container itself.
+    /// Any other exit waits for [`Self::listed`]. Returns the index of the container whose view has changed.
+    pub fn container_reported(&mut self, pod: &Pod, container: cri::Container) -> Option<usize> {
+        let runs_it = |view: &ContainerView| {
+            view.termination.is_none() && view.current.as_ref().is_some_and(|current| current.id == container.id)
+        };
+        if container.exit.is_some() && self.all.iter().any(runs_it) {
+            self.unlisted_exits.push(container);
+            return None;
+        }
+        self.container_changed(pod, container)
+    }
+
+    /// Records that the kubelet has listed the containers of its runtime.
+    pub fn listed(&mut self, pod: &Pod) {
+        for container in std::mem::take(&mut self.unlisted_exits) {
+            self.container_changed(pod, container);
+        }
+        for view in self.all.iter_mut().filter(|view| view.start_step == StartStep::Unlisted) {
+            view.start_step = StartStep::Idle;
+        }
+    }
+
     /// Records that a container has started or exited. Returns the container's index if it belongs to the pod.
-    pub fn container_changed(&mut self, pod: &Pod, container: cri::Container) -> Option<usize> {
+    fn container_changed(&mut self, pod: &Pod, container: cri::Container) -> Option<usize> {
         let named = all_containers(pod).enumerate().find(|(_, (_, spec))| spec.name == container.name);
         let (index, (role, spec)) = named?;
         let view = &mut self.all[index];
@@ -161,8 +187,11 @@ impl Views {
         let has_hook = spec.lifecycle.as_ref().is_some_and(|lifecycle| lifecycle.post_start.is_some());
         let view = &mut self.all[index];
         // A hook that was running when the kubelet died does not run again.
-        view.start_step =
-            if view.start_step == StartStep::Starting && has_hook { StartStep::PostStart } else { StartStep::Idle };
+        view.start_step = match view.start_step {
+            StartStep::Starting if has_hook => StartStep::PostStart,
+            StartStep::Starting => StartStep::Unlisted,
+            StartStep::Idle | StartStep::Pulling | StartStep::PostStart | StartStep::Unlisted => StartStep::Idle,
+        };
         view.set_current(container);
         view.ready = init || unprobed || before.is_some_and(|status| status.ready);
         view.started =
@@ -185,7 +214,7 @@ impl Views {
             // The container must be stopped. As in Kubernetes, it counts as starting until it has exited.
             view.unhealthy = Some(Unhealthy::PostStart);
         } else {
-            view.start_step = StartStep::Idle;
+            view.start_step = StartStep::Unlisted;
         }
         // Like Kubernetes, omit the hook's output, because anyone who can read events would see it.
         problem.map(|_| warning(Some(index), "FailedPostStartHook", "PostStartHook failed".to_owned()))
@@ -444,6 +473,15 @@ mod tests {
     }
 
     #[test]
+    fn exit_waits_for_the_next_list_and_survives_a_runtime_restart() {
+        let mut views = running();
+        views.container_reported(&pod(), attempt("a", 0, Some(0)));
+        assert!(views.all()[1].is_running());
+        views.resync(&pod(), Vec::new(), at(1));
+        assert_eq!(views.all()[1].current, Some(attempt("a", 0, Some(0))));
+    }
+
+    #[test]
     fn out_of_order_container_reports_are_ignored() {
         let mut views = running();
         views.container_changed(&pod(), attempt("b", 1, Some(3)));
@@ -570,6 +608,8 @@ mod tests {
         assert_eq!(passed.post_started(1, "another", Ok(())), None);
         assert!(passed.all()[1].is_starting());
         assert_eq!(passed.post_started(1, "a", Ok(())), None);
+        assert!(passed.all()[1].is_starting());
+        passed.listed(&pod);
         assert_eq!((passed.all()[1].start_step, passed.probes(&pod, 1).len()), (StartStep::Idle, 1));
         let mut failed = started(None);
         let event = failed.post_started(1, "a", Err("no".to_owned())).unwrap();
@@ -582,6 +622,7 @@ mod tests {
         assert_eq!(failed.all()[1].start_step, StartStep::Idle);
         let mut crashed = started(Some(1));
         assert!(crashed.post_started(1, "a", Err("no".to_owned())).is_some());
+        crashed.listed(&pod);
         assert_eq!((crashed.all()[1].start_step, crashed.all()[1].unhealthy), (StartStep::Idle, None));
         let mut found = Views::new(&pod, ReadinessRule::Probed);
         found.container_changed(&pod, attempt("a", 0, None));

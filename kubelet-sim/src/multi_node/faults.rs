@@ -99,7 +99,9 @@ impl Faults {
                 host.link().cut();
                 Ok(Effect::Partitioned(host, held))
             }
-            What::Disk(_) | What::Clock(_) | What::Watch(_) => Err("this fault cannot target a single node".to_owned()),
+            What::Disk(_) | What::Clock(_) | What::Watch(_) | What::Runtime(_) | What::Container(_) => {
+                Err("this fault cannot target a single node".to_owned())
+            }
         }
     }
 }

@@ -11,7 +11,6 @@ use squall_api::core::v1::{Node, Pod};
 use squall_client::events::Recorder;
 use squall_client::{Cache, Change, Client, RequestGate};
 use squall_platform::task::{self, AbortHandle};
-use squall_proto::squall::cri::v1::runtime_client::RuntimeClient;
 use squall_server::Timing;
 use squall_server::identity::NODES;
 use squall_server::tls::ServerConfig;
@@ -25,6 +24,7 @@ use crate::agent::network_policies::NetworkPolicies;
 use crate::agent::node::NodeAgent;
 use crate::agent::routes::ServedNode;
 use crate::agent::runtime_client::{Runtime, Transport};
+use crate::agent::runtime_faults;
 use crate::agent::status_permits::StatusPermits;
 use crate::agent::volumes::Volumes;
 use crate::node_link::NodeLink;
@@ -35,6 +35,7 @@ pub struct Shared {
     pub client: Client,
     pub recorder: Recorder,
     pub timing: Timing,
+    pub assumes_worst_case: bool,
     pub bound_pods: Arc<BoundPods>,
     pub network_policies: Arc<NetworkPolicies>,
     pub nodes: Cache<Node>,
@@ -173,6 +174,7 @@ impl Host {
                 runtime: self.runtime_client(),
                 recorder,
                 timing: *timing,
+                assumes_worst_case: self.shared.assumes_worst_case,
                 host_ip: self.range.node().to_string(),
                 addresses: Arc::new(Mutex::new(AddressPool::new(self.range))),
                 allocations: Arc::default(),
@@ -189,7 +191,7 @@ impl Host {
 
     fn runtime_client(&self) -> Runtime {
         let runtime = self.runtime.clone();
-        RuntimeClient::new(Transport::InProcess(Arc::new(move |request| match runtime.load().as_ref() {
+        runtime_faults::client(Transport::InProcess(Arc::new(move |request| match runtime.load().as_ref() {
             Some(runtime) => runtime.handle(request),
             None => async { Err("the runtime is not running".into()) }.boxed(),
         })))

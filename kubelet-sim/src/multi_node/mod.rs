@@ -97,6 +97,7 @@ async fn run(flags: KubeletFlags, nodes: Range<usize>, stopping: CancellationTok
         client: client.clone(),
         recorder: recorder.clone(),
         timing,
+        assumes_worst_case: flags.late_services,
         bound_pods: Arc::new(BoundPods::new()),
         network_policies: Arc::new(NetworkPolicies::new(firewall)),
         nodes: Cache::new(),

@@ -327,15 +327,19 @@ impl Containers {
 
     /// Asks a container to terminate, and kills it after the grace period.
     pub fn stop(&self, id: &str, grace: Duration) {
-        if let Some(running) = self.state().containers.get(id) {
-            running.control.send_replace(Control::Terminate);
+        if grace.is_zero() {
+            return self.kill(id);
         }
+        let parts = |running: &ContainerEntry| (running.control.clone(), running.log.subscribe());
+        let Some((control, mut log)) = self.state().containers.get(id).map(parts) else { return };
+        control.send_replace(Control::Terminate);
         // Hold only a weak reference, because the runtime may be dropped before the grace period expires.
         let runtime = Arc::downgrade(&self.inner);
         let id = id.to_owned();
         task::spawn(async move {
-            tokio::time::sleep(grace).await;
-            if let Some(inner) = runtime.upgrade() {
+            if tokio::time::timeout(grace, log.wait_for(|log| log.ended)).await.is_err()
+                && let Some(inner) = runtime.upgrade()
+            {
                 Self { inner }.kill(&id);
             }
         });

@@ -4,7 +4,7 @@ pub struct Fault {
     /// Identifies the fault when it is healed.
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
-    #[prost(oneof = "fault::What", tags = "2, 3, 4, 5, 6")]
+    #[prost(oneof = "fault::What", tags = "2, 3, 4, 5, 6, 7, 8")]
     pub what: ::core::option::Option<fault::What>,
 }
 /// Nested message and enum types in `Fault`.
@@ -21,6 +21,10 @@ pub mod fault {
         Watch(super::WatchFault),
         #[prost(message, tag = "6")]
         Node(super::NodeFault),
+        #[prost(message, tag = "7")]
+        Runtime(super::RuntimeFault),
+        #[prost(message, tag = "8")]
+        Container(super::ContainerFault),
     }
 }
 /// A fault on the traffic from one end to another. An end is a member (`apiserver-0`), a client (`client-3`), or empty
@@ -121,6 +125,18 @@ pub struct NodeFault {
     pub node: ::prost::alloc::string::String,
     #[prost(enumeration = "NodePart", tag = "2")]
     pub part: i32,
+}
+/// A kubelet's requests to its runtime hang. The containers and the Service proxy keep running.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RuntimeFault {}
+/// Makes a kubelet kill one container, as SIGKILL from outside would.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ContainerFault {
+    #[prost(string, tag = "1")]
+    pub node: ::prost::alloc::string::String,
+    /// The runtime's ID of the container.
+    #[prost(string, tag = "2")]
+    pub id: ::prost::alloc::string::String,
 }
 /// How often a fault took effect.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -142,8 +142,11 @@ async fn real_process_is_tested_and_its_log_is_shown_with_lost_requests() {
     let _serial = SERIAL.lock().await;
     let dir = tempfile::tempdir().unwrap();
     let examples = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/processes");
+    // The program must still be starting when the nodes of a busy machine learn about its pod.
+    let source = include_str!("../../../examples/processes/server.rs").replace("from_millis(300)", "from_secs(2)");
+    std::fs::write(dir.path().join("server.rs"), source).unwrap();
     let built = std::process::Command::new("clippy-driver")
-        .args(["--edition=2024", "-Dwarnings", "-o", "web", &format!("{examples}/server.rs")])
+        .args(["--edition=2024", "-Dwarnings", "-o", "web", "server.rs"])
         // The example is not part of the workspace, so use clippy's default configuration.
         .env("CLIPPY_CONF_DIR", dir.path())
         .current_dir(dir.path())

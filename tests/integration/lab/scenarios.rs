@@ -249,8 +249,13 @@ impl FaultyApi {
     async fn with_fault<T>(&self, mut fault: Value, work: impl Future<Output = T>) -> (T, bool) {
         (fault["user"], fault["kind"]) = ("admin".into(), "ConfigMap".into());
         let fault: Fault = serde_json::from_value(json!({"api": fault})).unwrap();
-        let context =
-            FaultContext { cluster: &self.cluster, client: &self.lab.client, commands: &self.commands, slot: 0 };
+        let context = FaultContext {
+            cluster: &self.cluster,
+            client: &self.lab.client,
+            commands: &self.commands,
+            slot: 0,
+            namespace: "default",
+        };
         let mut active = fault.inject("api", &context).await.unwrap();
         let mut result = None;
         active.poll_during(&context, async { result = Some(work.await) }).await;

@@ -138,8 +138,9 @@ fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
         return plan;
     }
     // If all nodes have stopped sending heartbeats, the control plane is probably cut off and the pods may still be
-    // serving. Keep them ready in that case, so that Services do not lose their endpoints.
-    if observed.disruption != Disruption::Full && !matches!(ready_status(node), "" | "True") {
+    // serving. Keep them ready in that case, so that Services do not lose their endpoints. As in Kubernetes, the pods also
+    // stay ready if the kubelet itself reports that its node is not ready.
+    if observed.disruption != Disruption::Full && ready_status(node) == "Unknown" {
         let ready = observed.pods.iter().filter(|pod| is_pod_ready(pod));
         plan.actions.extend(ready.flat_map(|pod| mark_not_ready(pod, now)));
     }

@@ -208,7 +208,7 @@ mod tests {
                 scenario.faults().map(|(_, step)| step.fault.name()).collect::<Vec<_>>()
             })
             .collect();
-        assert_eq!(generated.len(), faults::all().len(), "{generated:?}");
+        assert_eq!(generated.len(), faults::all().iter().filter(|info| info.weight > 0).count(), "{generated:?}");
     }
 
     #[test]

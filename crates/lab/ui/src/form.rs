@@ -8,7 +8,7 @@ const MAX_COMMAND_BYTES: usize = 4 << 10;
 
 /// A JSON template for each fault, with default parameters. `OF` is replaced by the victim, which is the process or
 /// node to affect.
-const FAULT_TEMPLATES: [(&str, &str); 11] = [
+const FAULT_TEMPLATES: [(&str, &str); 12] = [
     ("kill", r#"{"kill":OF}"#),
     ("terminate", r#"{"terminate":OF}"#),
     ("pause", r#"{"pause":OF}"#),
@@ -19,6 +19,7 @@ const FAULT_TEMPLATES: [(&str, &str); 11] = [
     ("slowDisk", r#"{"slowDisk":{"of":OF,"sync":"200ms"}}"#),
     ("fullDisk", r#"{"fullDisk":OF}"#),
     ("clock", r#"{"clock":{"of":OF,"skew":"1h"}}"#),
+    ("hang", r#"{"hang":OF}"#),
     ("hold", r#"{"hold":{"of":OF}}"#),
 ];
 
@@ -128,9 +129,9 @@ mod tests {
         let inject = |word: &str, of: &str| {
             Form { inject: Some(word.to_owned()), of: Some(of.to_owned()), ..Form::default() }.into_action()
         };
-        // The form has only a victim field, which is not enough for an API fault.
-        for row in squall_lab::faults::all().into_iter().filter(|row| row.key != "api") {
-            let victim = if row.key == "hold" { "controller-leader" } else { "raft-leader" };
+        // The form has only a victim field, which is not enough to select a request or a pod.
+        for row in squall_lab::faults::all().into_iter().filter(|row| !matches!(&*row.key, "api" | "killContainer")) {
+            let victim = if matches!(&*row.key, "hold" | "hang") { "node-1" } else { "raft-leader" };
             assert!(
                 matches!(inject(&row.key, victim), Ok(Action::Inject(..))),
                 "{}: {:?}",

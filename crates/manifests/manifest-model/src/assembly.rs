@@ -52,6 +52,8 @@ pub struct Model {
     pub cluster: ClusterShape,
     /// How much downtime `squall.yaml` allows.
     pub availability: Vec<Availability>,
+    /// The names of the rules whose advice counts as an error.
+    pub enforced_rules: Vec<&'static str>,
     /// The upgrade from or to another version of the target.
     pub upgrade: Option<Upgrade>,
 }
@@ -103,6 +105,7 @@ impl Model {
         Self {
             workloads: analyze(&manifests, &links.services, context.kubernetes_minor, apps, edges),
             availability: context.availability.clone(),
+            enforced_rules: context.enforced_rules.clone(),
             pod_security: pod_security::policies(&manifests, &links.workloads, context),
             dangling_backends: routes.dangling,
             services: links.services,

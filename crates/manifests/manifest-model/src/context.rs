@@ -22,6 +22,8 @@ pub struct Context {
     pub cluster: ClusterShape,
     /// How much downtime the project file allows.
     pub availability: Vec<Availability>,
+    /// The names of the rules whose advice counts as an error.
+    pub enforced_rules: Vec<&'static str>,
     /// What the project file states about the edge (the ingress controller or load balancer) in front of every app.
     pub edge: squall_edge::Settings,
     /// The Pod Security levels of namespaces without a Pod Security label. The key is a namespace's name, or `*`.

@@ -32,6 +32,10 @@ pub struct Facts {
     #[serde(deserialize_with = "read_duration")]
     #[schemars(schema_with = "duration_schema", skip_serializing_if = "Option::is_none")]
     pub starts_in: Option<Duration>,
+    /// How long a node takes to pull the app's image, such as `20s`. The default is 3 s.
+    #[serde(deserialize_with = "read_duration")]
+    #[schemars(schema_with = "duration_schema", skip_serializing_if = "Option::is_none")]
+    pub pulls_in: Option<Duration>,
     /// How long a request takes, such as `50ms`. At most 30 minutes.
     #[serde(deserialize_with = "read_duration")]
     #[schemars(schema_with = "duration_schema", skip_serializing_if = "Option::is_none")]
@@ -152,6 +156,7 @@ impl Facts {
             "process" if text.trim_start().starts_with('{') => self.process = Some(parse_yaml(text)?),
             "process" => self.process = Some(Program::from_path(text)),
             "starts-in" => self.starts_in = Some(parse_duration(text)?),
+            "pulls-in" => self.pulls_in = Some(parse_duration(text)?),
             "answers-in" => self.answers_in = Some(parse_duration(text)?),
             "on-sigterm" => {
                 let shutdown = Shutdown::deserialize(Value::from(text));
@@ -189,6 +194,7 @@ impl Facts {
         Self {
             process: self.process.or(fallback.process),
             starts_in: self.starts_in.or(fallback.starts_in),
+            pulls_in: self.pulls_in.or(fallback.pulls_in),
             answers_in: self.answers_in.or(fallback.answers_in),
             on_sigterm: self.on_sigterm.or(fallback.on_sigterm),
             shutdown_delay: self.shutdown_delay.or(fallback.shutdown_delay),

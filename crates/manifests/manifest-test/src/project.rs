@@ -25,6 +25,7 @@ pub use self::acceptance::Ignore;
 pub(crate) use self::acceptance::accept;
 pub use self::template::template;
 use crate::real_images::RealImages;
+use crate::rule::Rule;
 
 /// The name of the project file.
 pub const FILE_NAME: &str = PROJECT_FILE;
@@ -80,6 +81,10 @@ pub struct Project {
     #[serde(default, deserialize_with = "or_default")]
     #[schemars(with = "Option<Vec<Availability>>")]
     pub availability: Vec<Availability>,
+    /// The rules whose advice counts as an error.
+    #[serde(default, deserialize_with = "or_default")]
+    #[schemars(with = "Option<Vec<Rule>>")]
+    pub enforce: Vec<Rule>,
     /// The findings to ignore.
     #[serde(default, deserialize_with = "or_default")]
     #[schemars(with = "Option<Vec<Ignore>>")]
@@ -199,8 +204,10 @@ impl Project {
     pub fn changed_settings<'a>(&'a self, old: &'a Self) -> BTreeSet<&'a str> {
         let keys =
             [self, old].into_iter().filter_map(|it| it.written.as_object()).flatten().map(|(key, _)| key.as_str());
-        keys.filter(|key| !matches!(*key, "targets" | "exclude" | "ignore") && self.written[key] != old.written[key])
-            .collect()
+        keys.filter(|key| {
+            !matches!(*key, "targets" | "exclude" | "enforce" | "ignore") && self.written[key] != old.written[key]
+        })
+        .collect()
     }
 
     /// Returns the project for rendering the old manifests. Also sets `is_new` on the `targets` entries that `old`

@@ -14,12 +14,13 @@ use crate::interruption::Interruption;
 use crate::output::{line, line_error, print_cells};
 
 /// Runs a command.
-pub async fn run(command: FaultCommand) -> Result<(), Failure> {
+pub async fn run(command: FaultCommand, namespace: Option<&str>) -> Result<(), Failure> {
+    let namespace = namespace.unwrap_or("default");
     match command {
-        FaultCommand::Inject(InjectArgs { fault, flags }) => inject(&fault, flags).await,
+        FaultCommand::Inject(InjectArgs { fault, flags }) => inject(&fault, flags, namespace).await,
         FaultCommand::Disk(args) => {
             let InjectArgs { fault, flags } = args.into();
-            inject(&fault, flags).await
+            inject(&fault, flags, namespace).await
         }
         FaultCommand::List(args) => list(&args).await,
         FaultCommand::Heal(args) => heal(&args).await,
@@ -31,7 +32,7 @@ fn open(dir: &DirArgs) -> Result<Cluster, Failure> {
     Ok(Cluster::open(&cluster_dir(dir)?, Lifetime::Detached)?)
 }
 
-async fn inject(fault: &Fault, flags: FaultFlags) -> Result<(), Failure> {
+async fn inject(fault: &Fault, flags: FaultFlags, namespace: &str) -> Result<(), Failure> {
     fault.check().map_err(|problem| Failure::usage("fault", &problem))?;
     let cluster = open(&flags.dir)?;
     let before = manual::active_faults(&cluster).await;
@@ -41,7 +42,7 @@ async fn inject(fault: &Fault, flags: FaultFlags) -> Result<(), Failure> {
     let client = cluster.client()?;
     let commands = Commands::default();
     let cluster = Mutex::new(cluster);
-    let target = FaultContext { cluster: &cluster, client: &client, commands: &commands, slot: 0 };
+    let target = FaultContext { cluster: &cluster, client: &client, commands: &commands, slot: 0, namespace };
     let mut active = fault.inject(&name, &target).await?;
     line(&format!("{name}: {fault}"));
     if fault.needs_links() && active.victims().is_empty() {

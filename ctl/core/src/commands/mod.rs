@@ -62,7 +62,7 @@ pub async fn run(cli: Cli) -> Result<(), Failure> {
     match cli.command {
         Command::Bench(args) => tool("bench", global, args).await,
         Command::Chaos(command) => chaos::run(command).await,
-        Command::Fault(command) => fault::run(command).await,
+        Command::Fault(command) => fault::run(command, global.namespace.as_deref()).await,
         Command::Soak(args) => soak::run(args).await,
         Command::Test(args) => tool("test", global, args).await,
         Command::Explore(args) => tool("explore", global, args).await,

@@ -288,6 +288,7 @@ fn context(args: &TestArgs, project: &Project, working_directory: &Path) -> Resu
         cluster: project.cluster.clone(),
         edge: project.edge.clone(),
         availability: project.availability.clone(),
+        enforced_rules: project.enforce.iter().map(|rule| rule.id()).collect(),
         pod_security: match args.pod_security {
             Some(standard) => [(ANY_NAMESPACE.to_owned(), standard)].into(),
             None => project.pod_security.clone(),

@@ -37,12 +37,14 @@ impl Worker {
 
     fn start(&mut self, number: i32) {
         let container = cri::Container { resources: Some(self.resources()), ..attempt(number, None) };
-        self.views.container_changed(&self.allocated, container);
+        self.views.container_reported(&self.allocated, container);
+        self.views.listed(&self.allocated);
     }
 
     fn exit(&mut self) {
         let current = self.views.all()[0].current.clone().unwrap();
-        self.views.container_changed(&self.allocated, cri::Container { exit: Some(cri::Exit::default()), ..current });
+        self.views.container_reported(&self.allocated, cri::Container { exit: Some(cri::Exit::default()), ..current });
+        self.views.listed(&self.allocated);
     }
 
     fn respond(&mut self, error: Option<&str>) {

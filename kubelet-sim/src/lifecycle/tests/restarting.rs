@@ -16,12 +16,13 @@ fn crashed(times: i32) -> ContainerView {
 fn restart_backoff_doubles_up_to_limit() {
     let pod = pod("Always");
     assert_eq!(decide_single(&pod, &crashed(1), 100).actions, [Action::Start(0, 1)], "the first restart is immediate");
-    for (times, wait) in [(2, 10), (3, 20), (4, 40), (7, 300), (40, 300)] {
+    // The waits include the mean jitter, rounded down.
+    for (times, wait) in [(2, 12), (3, 25), (4, 50), (7, 315), (40, 315)] {
         let early = decide_single(&pod, &crashed(times), 100 + wait - 1);
         assert_eq!((early.actions.len(), early.wake_at.unwrap().as_second()), (0, 100 + wait), "{times}");
         assert_eq!(waiting_reason(&early), "CrashLoopBackOff");
         assert_eq!(early.status.phase, "Running");
-        assert_eq!(decide_single(&pod, &crashed(times), 100 + wait).actions, [Action::Start(0, times)]);
+        assert_eq!(decide_single(&pod, &crashed(times), 101 + wait).actions, [Action::Start(0, times)]);
     }
 }
 

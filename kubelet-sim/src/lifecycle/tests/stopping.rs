@@ -19,13 +19,13 @@ fn deleted_pod_is_stopped_then_removed() {
     );
     assert!(sooner.events.is_empty());
     let exited = view_with(attempt(0, Some((0, 101))));
-    let tearing_down = decide_single(&terminating, &exited, 102);
+    let tearing_down = decide_single(&terminating, &exited, 101);
     assert_eq!(
         (tearing_down.actions.len(), tearing_down.wake_at.is_some(), tearing_down.status.phase.as_str()),
         (0, true, "Succeeded")
     );
     assert_eq!(decide_single(&terminating, &exited, 50).actions, [Action::Finish], "the clock was set back");
-    let last = decide_single(&terminating, &exited, 103);
+    let last = decide_single(&terminating, &exited, 102);
     assert_eq!((last.actions, last.status.phase.as_str()), (vec![Action::Finish], "Succeeded"));
 }
 

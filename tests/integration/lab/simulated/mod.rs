@@ -15,6 +15,7 @@ mod exhaustive;
 mod gitops;
 mod lean;
 mod mutants;
+mod nodes;
 mod old_versions;
 mod placement;
 mod renaming;

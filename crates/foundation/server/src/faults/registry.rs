@@ -109,7 +109,7 @@ impl Target for FaultRegistry {
         match fault.what {
             None | Some(What::Link(_)) => return Err("link faults must be injected into the link-proxy".to_owned()),
             Some(What::Node(_)) => return Err("node faults can only be injected into a multi-node kubelet".to_owned()),
-            Some(What::Disk(_) | What::Clock(_) | What::Watch(_)) => {}
+            Some(What::Disk(_) | What::Clock(_) | What::Watch(_) | What::Runtime(_) | What::Container(_)) => {}
         }
         let mut entries = self.entries();
         entries.insert(fault.name.clone(), Entry { count: Arc::default(), fault });

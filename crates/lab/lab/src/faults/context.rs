@@ -21,6 +21,8 @@ pub struct FaultContext<'a> {
     pub commands: &'a Commands,
     /// The arm's client slot. The link proxy knows the arm's connections as `client-N`, where N is this number.
     pub slot: usize,
+    /// The namespace in which a fault looks for pods.
+    pub namespace: &'a str,
 }
 
 fn with_role(members: &[MemberName], role: Role) -> Vec<MemberName> {

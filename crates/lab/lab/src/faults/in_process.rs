@@ -87,7 +87,9 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
     let members = context.members(victim).await?;
     let harm = match what {
         What::Watch(watch) => watch_harm(watch, &members),
-        What::Link(_) | What::Disk(_) | What::Clock(_) | What::Node(_) => Harm::ControlPlane,
+        What::Link(_) | What::Disk(_) | What::Clock(_) | What::Node(_) | What::Runtime(_) | What::Container(_) => {
+            Harm::ControlPlane
+        }
     };
     let may_exit = *survival == Survival::MayExit;
     let mut injections = Injections { all: Vec::new(), unit: Some(unit), may_exit, harm };

@@ -7,6 +7,7 @@ use squall_server::faults::{LinkFault, What};
 
 use super::api::ApiFault;
 use super::in_process::InProcessFault;
+use super::kill_container::KillContainer;
 use super::processes::{CommandSignal, Signal};
 use super::victim::{LinkEnd, Target, Victim};
 
@@ -19,7 +20,7 @@ pub trait FaultKind: Display + Sized {
     const EFFECT: &'static str;
     /// The track on which random runs schedule the fault.
     const TRACK: Track;
-    /// The fault's relative probability within its track.
+    /// The fault's relative probability within its track. With 0, random runs leave the fault out.
     const WEIGHT: u32;
 
     /// Returns the injector for this fault, with its parameters.
@@ -63,6 +64,8 @@ pub enum Injector<'a> {
     InProcess(InProcessFault<'a>),
     /// Intercepts the requests of a client.
     Api(&'a ApiFault),
+    /// Kills a container.
+    Container(&'a KillContainer),
 }
 
 impl Target {

@@ -28,8 +28,10 @@ mod api;
 mod clock;
 mod cut;
 mod full_disk;
+mod hang;
 mod hold;
 mod kill;
+mod kill_container;
 mod pause;
 mod restart;
 mod slow;
@@ -80,6 +82,8 @@ pub enum Active {
     InProcess(in_process::Injections),
     /// A fault that intercepts a client's API requests until this value is dropped.
     Api(Box<api::ActiveApiFault>),
+    /// A container that was killed.
+    Container(kill_container::KilledContainer),
 }
 
 /// The description of one fault type in the list of all faults.
@@ -169,6 +173,8 @@ faults! {
     Clock => clock,
     Hold => hold,
     Api => api,
+    Hang => hang,
+    KillContainer => kill_container,
 }
 
 /// Splits a type name into lower-case words.
@@ -198,7 +204,7 @@ impl Fault {
                 Some(name)
             }
             Injector::Api(api) => api.command(),
-            Injector::Process(..) | Injector::Link { .. } | Injector::InProcess { .. } => None,
+            Injector::Process(..) | Injector::Link { .. } | Injector::InProcess { .. } | Injector::Container(_) => None,
         }
     }
 
@@ -227,7 +233,11 @@ impl Fault {
     pub fn needs_links(&self) -> bool {
         match self.injector() {
             Injector::Link { .. } => true,
-            Injector::Process(..) | Injector::Command(..) | Injector::InProcess(_) | Injector::Api(_) => false,
+            Injector::Process(..)
+            | Injector::Command(..)
+            | Injector::InProcess(_)
+            | Injector::Api(_)
+            | Injector::Container(_) => false,
         }
     }
 
@@ -243,6 +253,7 @@ impl Fault {
             }
             Injector::InProcess(fault) => in_process::inject(&fault, name, context).await.map(Active::InProcess),
             Injector::Api(api) => api.inject(context).await.map(Box::new).map(Active::Api),
+            Injector::Container(fault) => fault.inject(name, context).await.map(Active::Container),
         }
     }
 }
@@ -256,6 +267,7 @@ impl Active {
             Self::Command(signalled) => signalled.victims(),
             Self::Links(injections) | Self::InProcess(injections) => injections.victims(),
             Self::Api(tapped) => tapped.victims(),
+            Self::Container(killed) => vec![format!("pod {}", killed.pod)],
         }
     }
 
@@ -276,6 +288,7 @@ impl Active {
         match self {
             Self::Process(signalled) => signalled.harm.clone(),
             Self::Command(_) | Self::Api(_) => Harm::ControlPlane,
+            Self::Container(killed) => Harm::Restarts([killed.node.clone()].into()),
             Self::Links(injections) | Self::InProcess(injections) => injections.harm.clone(),
         }
     }
@@ -290,6 +303,7 @@ impl Active {
                 in_process::heal(injections, context, |effects| !effects.contains(&false)).await
             }
             Self::Api(tapped) => Ok(tapped.heal(context).await),
+            Self::Container(killed) => Ok(killed.receipt()),
         }
     }
 }

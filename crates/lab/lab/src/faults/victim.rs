@@ -128,6 +128,11 @@ victim_parser! {
     /// Members that watch the store.
     watchers, &[Role::ControllerManager, Role::Kubelet], "controller-managers and kubelets"
 }
+victim_parser! {
+    /// Nodes.
+    nodes, &[Role::Kubelet], "nodes"
+}
+
 /// Parses a victim that can be the end of a link.
 fn parse_link_member(text: &str) -> Result<Victim, String> {
     const ROLES: &[Role] = &[Role::Apiserver, Role::ControllerManager, Role::Kubelet];

@@ -117,6 +117,7 @@ pub fn section(record: &Record) -> String {
                     @for reason in &verdict.reasons { li { (badge(reason.outcome)) " " (reason.text) } }
                 }
             }
+            @for difference in &record.differences { p { b { "Known difference: " } (prose(difference)) } }
             @let comparison = side_by_side(&updates(record));
             @if !comparison.is_empty() { pre { (comparison.join("\n")) } }
             div.arms { @for arm in &record.arms { (arm_section(record, arm)) } }

@@ -35,6 +35,7 @@ pub fn text(record: &Record) -> String {
     }
     lines.push(String::new());
     lines.extend(check_lines(record));
+    lines.extend(record.differences.iter().map(|difference| format!("known difference: {difference}")));
     lines.join("\n") + "\n"
 }
 

@@ -84,7 +84,7 @@ impl ArmState {
     pub fn fault_context(&self) -> FaultContext<'_> {
         let cluster = &self.runner.cluster;
         let client = &self.runner.client;
-        FaultContext { cluster, client, commands: &self.commands, slot: self.slot }
+        FaultContext { cluster, client, commands: &self.commands, slot: self.slot, namespace: &self.namespace }
     }
 
     /// Records that a fault has ended.

@@ -4,6 +4,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use anyhow::Context;
 use squall_api::core::v1::{Service, ServicePort};
 use squall_api::{Kind, Object};
 use squall_checkers::Destination;
@@ -43,8 +44,26 @@ pub async fn resolve(state: &ArmState, load: &Load) -> anyhow::Result<Option<Res
         Frontend::Cluster(address) => Some(address.port()),
         Frontend::Endpoints(port) => port.port.try_into().ok(),
     };
+    let frontend = match &load.node {
+        Some(node) => {
+            Frontend::Cluster(state.runner.state_reader.with_state(|world| node_port(world, node, &service, port))?)
+        }
+        None => frontend,
+    };
     let to = destination(state, load, &service, frontend);
     Ok(Some(ResolvedService { service: backend.service, port, to }))
+}
+
+/// Returns the address at which `node` serves a port of a Service.
+fn node_port(world: &World, node: &str, service: &Service, port: Option<u16>) -> anyhow::Result<SocketAddr> {
+    let addresses = world.nodes().filter(|found| found.metadata.name == node).flat_map(|found| &found.status.addresses);
+    let address =
+        addresses.filter(|address| address.r#type == "InternalIP").find_map(|found| found.address.parse().ok());
+    let port = service.spec.ports.iter().find(|found| Some(found.port) == port.map(i32::from) && found.node_port > 0);
+    let port = port.with_context(|| {
+        format!("a load with `node` needs a node port, and Service {} has none", service.metadata.name)
+    })?;
+    Ok(SocketAddr::new(address.with_context(|| format!("there is no node {node}"))?, port.node_port.try_into()?))
 }
 
 /// Returns the Service that a load names directly, or that its host and path route to.

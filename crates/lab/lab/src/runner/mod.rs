@@ -21,7 +21,7 @@
 //! - `diagnosis` explains why a condition does not hold.
 //! - `zombies` checks for removed pods that still accept connections.
 //! - [`measurement`] deploys a scenario, and measures how its real containers start and stop.
-//! - `record` defines the result of a run.
+//! - `record` defines the result of a run, and `differences` names where Kubernetes would behave differently.
 
 pub mod application;
 mod arm;
@@ -34,6 +34,7 @@ mod command_exit;
 mod cpu;
 mod destination;
 mod diagnosis;
+mod differences;
 mod drain;
 mod edges;
 mod expectation;

@@ -74,7 +74,7 @@ wire_struct! {
 
     Record {
         scenario, title, explain, version, timing, mutant, backend, seed, history_hash, ready_seconds, seconds,
-        duration, verdict, arms, faults, lanes, notes, logs, journal, history, application,
+        duration, verdict, arms, faults, lanes, notes, logs, journal, history, application, differences,
     }
     Note { at, arm, text, kind }
     ProgramLog { pod, container, address, lines }
@@ -193,6 +193,7 @@ mod tests {
             seed: Some(u64::MAX),
             history_hash: "00ff".to_owned(),
             application: Some("{}".to_owned()),
+            differences: vec!["none".to_owned()],
             ready_seconds: 0.1,
             seconds: 2.5,
             duration: at,

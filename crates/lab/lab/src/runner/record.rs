@@ -59,6 +59,8 @@ pub struct Record {
     pub lanes: Vec<Lane>,
     /// The progress messages of the run, in order.
     pub notes: Vec<Note>,
+    /// The known differences from Kubernetes that the run has touched.
+    pub differences: Vec<String>,
     /// The logs of containers that ran real programs instead of simulated images.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub logs: Vec<ProgramLog>,

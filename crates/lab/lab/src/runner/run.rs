@@ -25,7 +25,7 @@ use super::losses::ProgramLog;
 use super::options::{Backend, FAST_TIMING_DIVISOR, RunOptions};
 use super::record::Record;
 use super::state::{Observer, Runner};
-use super::{cpu, lanes, simulation, zombies};
+use super::{cpu, differences, lanes, simulation, zombies};
 use crate::faults::Fault;
 use crate::scenario::Scenario;
 
@@ -103,6 +103,7 @@ impl StartedRun {
         });
         Ok(Record {
             journal: None,
+            differences: differences::touched(&history, &faults),
             application: runner.application.get().cloned(),
             scenario: scenario.name.clone(),
             title: scenario.title.clone(),

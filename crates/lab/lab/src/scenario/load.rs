@@ -77,6 +77,9 @@ pub struct Load {
     /// Sends the requests through an ingress controller or a load balancer with these settings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub edge: Option<Settings>,
+    /// Sends the requests to the Service's node port on this node. Otherwise they enter through any node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
 }
 
 /// A Service port.
@@ -120,6 +123,7 @@ impl Load {
             stream: false,
             timeout: None,
             edge: None,
+            node: None,
         }
     }
 
@@ -155,6 +159,9 @@ impl Load {
         };
         if self.service.is_empty() && self.host.is_empty() {
             return Err("a load needs a `service` or a `host`".to_owned());
+        }
+        if self.node.is_some() && self.edge.is_some() {
+            return Err("a load cannot have both a `node` and an `edge`".to_owned());
         }
         if !is_valid(&self.host, "/?#") {
             return Err(format!("{:?} is not a valid host name", self.host));

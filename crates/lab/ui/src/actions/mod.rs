@@ -129,7 +129,13 @@ impl<'a> ActionRunner<'a> {
         // A link proxy knows a client only by the addresses in this kubeconfig.
         self.cluster.lock().await.client_kubeconfig(0)?;
         let commands = squall_lab::faults::Commands::default();
-        let ctx = FaultContext { cluster: &self.cluster, client: &self.client, commands: &commands, slot: 0 };
+        let ctx = FaultContext {
+            cluster: &self.cluster,
+            client: &self.client,
+            commands: &commands,
+            slot: 0,
+            namespace: "default",
+        };
         let name = match name {
             Some(name) => name,
             None => {

@@ -24,7 +24,7 @@ const VERSIONS: [(&str, Text); 4] = [
 
 /// The roles of all processes that the card can inject a fault into.
 const ALL_ROLES: &[Role] = &[Role::Apiserver, Role::ControllerManager, Role::Kubelet];
-const FAULTS: [(&str, Text, &[Role]); 11] = [
+const FAULTS: [(&str, Text, &[Role]); 12] = [
     ("kill", ["Kill", "강제 종료"], ALL_ROLES),
     ("pause", ["Freeze", "일시 정지"], ALL_ROLES),
     ("cut", ["Cut off", "네트워크 차단"], ALL_ROLES),
@@ -34,6 +34,7 @@ const FAULTS: [(&str, Text, &[Role]); 11] = [
     ("slowDisk", ["Slow its disk", "디스크 지연"], &[Role::Apiserver]),
     ("fullDisk", ["Fill its disk", "디스크 가득 채우기"], &[Role::Apiserver]),
     ("tear", ["Kill during a write", "쓰기 도중 강제 종료"], &[Role::Apiserver]),
+    ("hang", ["Hang its runtime", "런타임 응답 중단"], &[Role::Kubelet]),
     ("hold", ["Hold back watch events", "watch 이벤트 보류"], &[Role::ControllerManager]),
     ("clock", ["Skew its clock", "시간 오차 주입"], &[Role::Apiserver, Role::ControllerManager]),
 ];
@@ -303,8 +304,8 @@ mod tests {
 
     #[test]
     fn every_lab_fault_has_card_button() {
-        // The card can specify only the process to affect, which is not enough for an API fault.
-        for row in squall_lab::faults::all().into_iter().filter(|row| row.key != "api") {
+        // The card can specify only the process to affect, which is not enough to select a request or a pod.
+        for row in squall_lab::faults::all().into_iter().filter(|row| !matches!(&*row.key, "api" | "killContainer")) {
             assert!(FAULTS.iter().any(|(fault_name, ..)| *fault_name == row.key), "{}", row.key);
         }
     }

@@ -37,10 +37,23 @@ pub fn assumptions(model: &Model) -> Vec<String> {
         .iter()
         .cloned()
         .chain(model.cluster.assumptions())
+        .chain(node_assumptions(model))
         .chain(missing)
         .chain(backends)
         .chain(per_workload)
         .collect()
+}
+
+fn node_assumptions(model: &Model) -> impl Iterator<Item = String> {
+    let servers = || model.workloads.iter().filter(|workload| workload.entry.is_some());
+    let is_pull_assumed = servers().any(|workload| !workload.is_real() && workload.facts.pulls_in.is_none());
+    let seconds = timing::ASSUMED_PULL.as_secs();
+    let pull = format!("a node pulls an image in {seconds} s; otherwise set the app's `pullsIn` in squall.yaml");
+    let mut probes = servers().filter_map(|workload| workload.container().readiness_probe.as_deref());
+    let has_early_probe = probes.any(|probe| probe.initial_delay_seconds < 2 && probe.period_seconds > 2);
+    let probe =
+        "a new container is probed after 1 to 2 s; Kubernetes 1.36 probes earlier, and may then wait a whole period";
+    is_pull_assumed.then_some(pull).into_iter().chain(has_early_probe.then(|| probe.to_owned()))
 }
 
 /// Returns the reasons why a workload's real containers might fail only in the test cluster, such as "its volumes are

@@ -163,7 +163,7 @@ fn start_steps(workload: &Workload, load: Load, kind: ClientKind) -> Vec<Step> {
 /// Returns the steps that keep a client running until no old pod can affect it anymore.
 fn final_steps(workload: &Workload, check: Check) -> Vec<Step> {
     let removal = workload.edge.as_ref().map_or(Duration::ZERO, |edge| edge.profile.removal_delay.min(MAX_DELAY));
-    let aftermath = pause(removal.as_secs() + AFTERMATH_SECONDS);
+    let aftermath = pause(removal.max(images::unprobed_time(workload, check)).as_secs() + AFTERMATH_SECONDS);
     if check != Check::Rollout {
         return vec![wait(rolled_out(workload, None), timing::rollout_timeout(workload)), aftermath];
     }
@@ -314,7 +314,9 @@ fn simulated_hold(workload: &Workload, time: Duration) -> Duration {
 
 fn warm_up_timeout(workload: &Workload) -> Duration {
     let longest = workload.facts.traffic.longest_request.filter(|_| workload.is_real());
-    LOAD_TIMEOUT + workload.facts.answers_in.max(longest).unwrap_or_default() * 2
+    LOAD_TIMEOUT
+        + images::unprobed_time(workload, Check::Rollout)
+        + workload.facts.answers_in.max(longest).unwrap_or_default() * 2
 }
 
 #[cfg(test)]

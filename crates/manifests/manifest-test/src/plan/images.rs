@@ -33,8 +33,6 @@ const UNPROBED_START_SECONDS: u64 = 3;
 pub const SLOW_START_SECONDS: u64 = 40;
 /// In the check `crash`, the new version exits after this many seconds.
 const CRASH_SECONDS: u64 = 8;
-/// The duration of the first image pull on a node, in seconds.
-const PULL_SECONDS: u64 = 3;
 /// The port on which the first container of a path receives forwarded requests. Later containers use the next port
 /// numbers.
 const FIRST_HOP_PORT: u16 = 28_900;
@@ -114,6 +112,12 @@ pub fn start_time(workload: &Workload, member: &Member, check: Option<Check>) ->
     };
     let measured = workload.measured(&member.name).and_then(|measured| measured.starts_in);
     member.starts_in.or(measured).unwrap_or(Duration::from_secs(assumed))
+}
+
+/// Returns for how long a pod of the version that `check` rolls out can count as ready before it listens.
+pub fn unprobed_time(workload: &Workload, check: Check) -> Duration {
+    let unprobed = workload.chain.path.iter().filter(|member| workload.entry.is_some() && !member.is_probed(workload));
+    unprobed.map(|member| start_time(workload, member, Some(check))).max().unwrap_or_default()
 }
 
 /// Returns the entries of the image catalog, which tells the test cluster how each image behaves. `assumed` is the
@@ -246,7 +250,7 @@ fn main_entry(workload: &Workload, hop: usize, check: Option<Check>, assumed: Sh
         _ => usual_start,
     };
     let mut entry = server_entry(name(workload, tag), workload, hop, check, assumed);
-    entry["pullTime"] = duration::format(Duration::from_secs(PULL_SECONDS)).into();
+    entry["pullTime"] = duration::format(timing::pull_time(workload)).into();
     entry["startTime"] = duration::format(start).into();
     entry["answer"] = json!({"status": 200, "body": format!("This is {tag} running in pod {{pod}}\n")});
     entry["probesNeed"] = json!(workload.facts.probes_need);

@@ -73,4 +73,4 @@ pub use shape::{ShapeFinder, has_shapes};
 pub use size::tested_replicas;
 pub use steps::BROKEN_VERSION_SECONDS;
 pub use tasks::Task;
-pub use timing::skipped_toleration;
+pub use timing::{ASSUMED_PULL, skipped_toleration};

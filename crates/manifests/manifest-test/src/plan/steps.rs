@@ -33,7 +33,7 @@ pub const BROKEN_VERSION_SECONDS: u64 = 20;
 /// The timeout for draining a node when a PodDisruptionBudget is known to block the drain.
 const BLOCKED_DRAIN_TIMEOUT: Duration = Duration::from_secs(6);
 /// How long requests continue after a workload has recovered. By then, every node has dropped the old endpoints.
-pub const AFTERMATH_SECONDS: u64 = 2;
+const AFTERMATH_SECONDS: u64 = 2;
 /// The time after which Kubernetes has certainly marked a dead node as not ready, in seconds.
 const DETECTION_SECONDS: u64 = 60;
 /// How long the check `node-dies` keeps a node down, in seconds. The check `failover` adds this time to its timeout
@@ -108,7 +108,17 @@ impl Script<'_> {
             Check::Drain => {
                 let is_blocked = self.observed().all(|workload| self.model.blocking_budget(workload).is_some());
                 let longest = workloads.map(timing::rollout_timeout).max().unwrap_or_default();
-                drains(self.model.cluster.node_count(), if is_blocked { BLOCKED_DRAIN_TIMEOUT } else { longest })
+                // Let an only pod start before the next drain. That drain could move it back to a node that has its
+                // image, and so hide the pull.
+                let single = self.observed().filter(|it| it.has_one_pod() && it.object.namespace == namespace);
+                let recovery = single.flat_map(|it| {
+                    [
+                        wait_unless_blocked(rolled_out(it, None), timing::first_pod_timeout(it)),
+                        aftermath(it, Check::Drain),
+                    ]
+                });
+                let within = if is_blocked { BLOCKED_DRAIN_TIMEOUT } else { longest };
+                drains(self.model.cluster.node_count(), within, &Vec::from_iter(recovery))
             }
             Check::Quota => {
                 let pods: i32 =
@@ -184,7 +194,7 @@ impl Script<'_> {
             matches!(check, Check::Rollout | Check::NoRoom | Check::Failover | Check::Webhook | Check::Quota);
         if applies && is_observed {
             steps.extend((!is_decided).then(|| wait(rolled_out(workload, None), timeout)));
-            steps.push(pause(AFTERMATH_SECONDS));
+            steps.push(aftermath(workload, check));
         }
         let window = applies.then_some(Window { start, end: steps.len() - 1 });
         let workload_arm = WorkloadArm {
@@ -196,6 +206,11 @@ impl Script<'_> {
         };
         (arm(workload.title.clone(), &workload.object.namespace, steps), workload_arm)
     }
+}
+
+/// Waits until the ready pods of a workload really serve, and every node has dropped the old ones.
+pub fn aftermath(workload: &Workload, check: Check) -> Step {
+    Step::sleep(images::unprobed_time(workload, check) + Duration::from_secs(AFTERMATH_SECONDS))
 }
 
 /// Waits for the first version of a workload.
@@ -245,6 +260,8 @@ fn workload_steps(check: Check, workload: &Workload, backend: Backend) -> Vec<St
     let recorded = (workload.strategy == Strategy::Recreate).then(|| wait(created, first_pod_timeout));
     let then_undo = |steps: Vec<Step>| steps.into_iter().chain(recorded).chain(undo(workload)).collect();
     let is_probed = workload.container().readiness_probe.is_some() || workload.container().startup_probe.is_some();
+    let slow_pull = timing::pull_time(workload).saturating_sub(timing::ASSUMED_PULL);
+    let after_pull = |seconds| Step::sleep(slow_pull + Duration::from_secs(seconds));
     let mut steps = match check {
         Check::Rollout if workload.hang() == Some(Hang::SeveralPodsOnDisk) => {
             vec![wait_unless_blocked(rolled_out(workload, None), timeout)]
@@ -263,13 +280,13 @@ fn workload_steps(check: Check, workload: &Workload, backend: Backend) -> Vec<St
             Step::sleep(timing::min_ready_time(workload)),
             pause(BROKEN_VERSION_SECONDS),
         ]),
-        Check::NeverReady | Check::Errors | Check::NoImage => then_undo(vec![roll, pause(BROKEN_VERSION_SECONDS)]),
-        Check::Crash => then_undo(vec![roll, pause(30)]),
+        Check::NeverReady | Check::Errors | Check::NoImage => then_undo(vec![roll, after_pull(BROKEN_VERSION_SECONDS)]),
+        Check::Crash => then_undo(vec![roll, after_pull(30)]),
         Check::SlowStart => then_undo(vec![
             roll,
             wait(first_pod, first_pod_timeout + Duration::from_secs(images::SLOW_START_SECONDS)),
             // Without a probe, the pod counts as ready while it is still starting.
-            pause(if is_probed { AFTERMATH_SECONDS } else { 30 }),
+            pause(if is_probed { AFTERMATH_SECONDS } else { images::SLOW_START_SECONDS }),
         ]),
         Check::Undo => then_undo(vec![roll, pause(5)]),
         Check::Scale => {
@@ -322,17 +339,15 @@ fn workload_steps(check: Check, workload: &Workload, backend: Backend) -> Vec<St
 
 /// Drains each node in turn, and then all nodes at once. Each namespace's arm runs these steps. The barriers ensure
 /// that all arms have drained a node before any arm uncordons it.
-fn drains(nodes: usize, within: Duration) -> Vec<Step> {
+fn drains(nodes: usize, within: Duration, recovery: &[Step]) -> Vec<Step> {
     let drain = |node: &str, within| {
         Step::Drain(Drain { node: node.to_owned(), within, name: node.to_owned(), optional: true })
     };
     let each = (0..nodes).map(node_name).flat_map(|node| {
-        [
-            drain(&node, within),
-            barrier(&format!("{node} is drained")),
-            Step::heal(&node),
-            barrier(&format!("{node} is back")),
-        ]
+        [drain(&node, within), barrier(&format!("{node} is drained")), Step::heal(&node)]
+            .into_iter()
+            .chain(recovery.iter().cloned())
+            .chain([barrier(&format!("{node} is back"))])
     });
     each.chain([drain(ALL_NODES, Duration::from_secs(20))]).collect()
 }

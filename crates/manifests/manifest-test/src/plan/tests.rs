@@ -73,7 +73,10 @@ fn delays_are_kept_unless_they_are_absurd() {
             ["      containers:", "      terminationGracePeriodSeconds: 86400\n      containers:"],
         ];
         assert_eq!(pod(&edits)["containers"][0]["lifecycle"]["preStop"]["exec"]["command"][1], tested);
-        assert_eq!(assumptions(&model(&edited(&edits))).len(), notes);
+        assert_eq!(
+            assumptions(&model(&edited(&edits))).iter().filter(|text| text.contains("shortened")).count(),
+            notes
+        );
     }
 }
 
@@ -116,7 +119,7 @@ fn missing_references_are_stubbed_and_listed() {
         "image: a\n        env: [{name: A, valueFrom: {secretKeyRef: {name: login, key: password}}}]",
     ]];
     assert_eq!(deployed(&edits)[0]["stringData"], yaml("password: assumed"));
-    assert_eq!(assumptions(&model(&edited(&edits))), ["Secret login exists, with password"]);
+    assert_eq!(assumptions(&model(&edited(&edits))).last().unwrap(), "Secret login exists, with password");
 }
 
 #[test]

@@ -31,6 +31,8 @@ const DEFAULT_DEADLINE: Duration = Duration::from_secs(600);
 const ASSUMED_HOOK: Duration = Duration::from_secs(5);
 /// The time for scheduling a pod, pulling its images and starting it.
 const POD_OVERHEAD: Duration = Duration::from_secs(10);
+/// The assumed duration of the first pull of an image on a node.
+pub const ASSUMED_PULL: Duration = Duration::from_secs(3);
 /// The margin of a rollout's timeout. It allows for restart delays, and for the start of a real program.
 const MARGIN: Duration = Duration::from_secs(90);
 /// The margin for a wait that is expected to time out.
@@ -68,6 +70,11 @@ fn declared_hook_time(container: &Container) -> Option<Duration> {
     }
 }
 
+/// Returns the duration of the first pull of a workload's image on a node.
+pub fn pull_time(workload: &Workload) -> Duration {
+    workload.facts.pulls_in.unwrap_or(ASSUMED_PULL)
+}
+
 /// Returns how long one pod takes from its creation until it is available.
 fn start_time(workload: &Workload) -> Duration {
     let probe_time = |probe: &Probe, shorten: &dyn Fn(i32) -> i32| {
@@ -86,7 +93,8 @@ fn start_time(workload: &Workload) -> Duration {
     let gated = workload.edge.iter().filter(|edge| edge.has_readiness_gates);
     let registration = gated.map(|edge| edge.profile.registration_delay);
     let measured = workload.running_containers().filter_map(|container| workload.measured(&container.name)?.starts_in);
-    let waits = containers.chain(measured).chain(workload.facts.starts_in).chain(registration);
+    let waits =
+        containers.chain(measured).chain(workload.facts.starts_in).chain(workload.facts.pulls_in).chain(registration);
     waits.fold(probes, Duration::saturating_add).saturating_add(POD_OVERHEAD)
 }
 

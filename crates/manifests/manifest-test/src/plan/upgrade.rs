@@ -22,7 +22,7 @@ use super::step::{
     DEPLOYED, allow_failure, apply, apply_objects, arm, barrier, barrier_after, ctl, pause, rolled_out, scale, started,
     wait,
 };
-use super::steps::{AFTERMATH_SECONDS, Script, finish};
+use super::steps::{Script, aftermath, finish};
 use super::tasks::{self, Task};
 use super::upgrade_objects::{Adapted, Versions, hook_pod, keeps_address};
 use super::{clients, timing};
@@ -194,7 +194,7 @@ impl Builder<'_> {
                     ending.map(|old| wait(Condition::Gone { image: old.image() }, timing::rollout_timeout(from))),
                 );
             }
-            steps.push(pause(if has_new_pods { AFTERMATH_SECONDS } else { OBSERVATION_SECONDS }));
+            steps.push(if has_new_pods { aftermath(to, deploy.check) } else { pause(OBSERVATION_SECONDS) });
         }
         steps.push(barrier_after(self.check));
         let end = steps.len() - 1;

@@ -1,17 +1,20 @@
 //! Who is affected by a finding, and for how long.
 
+use std::time::Duration;
+
 use serde::{Serialize, Serializer};
 
 use squall_manifest_model::{Availability, Workload};
 use squall_objects::escape::visible;
 use squall_referee::evidence::CauseKind;
 
-use super::phrases::first_few;
+use super::phrases::{first_few, rough_seconds};
 use crate::check::Check;
 use crate::engine::TargetOutcome;
 use crate::finding::{Finding, Severity, Symptom};
 use crate::harm::{self, Loss};
 use crate::observation::{Behavior, ClientKind};
+use crate::plan::ASSUMED_PULL;
 use crate::rule::{Harm, Property};
 
 /// What a finding does to users. Reports rank and group findings by it.
@@ -88,7 +91,7 @@ impl Impact {
             causes: causes.filter(|kind| harm::is_own(finding, &siblings, *kind)).collect(),
             moment,
             sentence: match audience {
-                Some(audience) => sentence(&visible(&audience), finding, harm, loss, behavior),
+                Some(audience) => sentence(&visible(&audience), finding, harm, loss, workload, behavior),
                 None => without_audience(finding, harm),
             },
             acceptable_as: is_acceptable.then(|| visible(&workload.qualified_name())),
@@ -142,7 +145,14 @@ fn without_audience(finding: &Finding, harm: Harm) -> Option<String> {
         .then(|| "the release fails or does not finish, until someone intervenes".to_owned())
 }
 
-fn sentence(audience: &str, finding: &Finding, harm: Harm, loss: Option<Loss>, behavior: &Behavior) -> Option<String> {
+fn sentence(
+    audience: &str,
+    finding: &Finding,
+    harm: Harm,
+    loss: Option<Loss>,
+    workload: &Workload,
+    behavior: &Behavior,
+) -> Option<String> {
     let Some(Loss { check, lost, requests, rate, outage }) = loss else {
         return match harm {
             Harm::LostData | Harm::LastingOutage => Some(format!("{audience} are affected until someone intervenes")),
@@ -153,15 +163,19 @@ fn sentence(audience: &str, finding: &Finding, harm: Harm, loss: Option<Loss>, b
             Harm::Downtime(_) | Harm::Other => None,
         };
     };
+    // A pull lengthens only the time without a ready pod, and hardly matters in a long outage.
+    let has_gap = behavior.observations.get(&check)?.all_causes().any(|cause| cause.breaker == CauseKind::Gap);
+    let is_assumed = workload.facts.pulls_in.is_none() && !workload.is_real();
+    let pull = match is_assumed && has_gap && outage < ASSUMED_PULL * 20 {
+        true => format!(" if an image pull takes {} s", ASSUMED_PULL.as_secs()),
+        false => String::new(),
+    };
     let effect = match rate {
         _ if behavior.observations.get(&check)?.stays_down(check) => "see an outage that does not end".to_owned(),
         // Omit the outage's length. The length only reflects how long the check waits before it undoes the rollout.
         _ if check.has_broken_version() => "lose requests until the rollout is undone".to_owned(),
-        _ if outage.as_secs() > 0 => format!("see an outage of {:.0} s", outage.as_secs_f64()),
-        Some(rate) => {
-            let tenths = (lost * 10).div_ceil(rate.max(1) as usize);
-            format!("lose {}.{} s of requests", tenths / 10, tenths % 10)
-        }
+        _ if outage.as_secs() > 0 => format!("see an outage of {}{pull}", rough_seconds(outage)),
+        Some(rate) => format!("lose {} of requests", rough_seconds(Duration::from_secs(lost as u64) / rate.max(1))),
         None => format!("lose {lost} of {requests} requests"),
     };
     Some(format!("{}, {audience} {effect}", check.when()))

@@ -108,8 +108,8 @@ fn lasting_outage_comes_first_and_is_never_brief() {
 fn each_error_counts_only_its_own_losses() {
     let report = report(&app("site", 2, "example.com"), "{}");
     for page in [brief(&report, Terminal::default()), text(&report, Terminal::default())] {
-        assert!(page.contains("in every rollout, users of example.com lose 1.0 s of requests"), "{page}");
-        assert!(page.contains("when nodes are drained, users of example.com lose 12.0 s of requests"), "{page}");
+        assert!(page.contains("in every rollout, users of example.com lose about 1 s of requests"), "{page}");
+        assert!(page.contains("when nodes are drained, users of example.com lose about 12 s of requests"), "{page}");
     }
 }
 

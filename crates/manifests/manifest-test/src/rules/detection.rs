@@ -31,7 +31,7 @@ impl Detection {
         for (index, (workload, behavior)) in model.workloads.iter().zip(behaviors).enumerate() {
             findings.extend(self.of_workload(&Case { model, index, workload, behavior }));
         }
-        conclude(findings, &[])
+        conclude(model, findings, &[])
     }
 
     /// Returns the findings of the upgrade and of its rollback. `others` are the findings about the new version alone.
@@ -55,7 +55,7 @@ impl Detection {
             failures.extend(in_rollback);
         }
         findings.extend(failures);
-        conclude(findings, others)
+        conclude(transition.new.model, findings, others)
     }
 
     /// Returns those upgrade findings that have a known cause in the manifests.
@@ -126,9 +126,14 @@ impl Detection {
 
 /// Removes each finding that is superseded by a finding in `findings` or `others`. Then decides the severity of the
 /// rest.
-fn conclude(findings: Vec<Finding>, others: &[Finding]) -> Vec<Finding> {
+fn conclude(model: &Model, findings: Vec<Finding>, others: &[Finding]) -> Vec<Finding> {
     let is_hidden = |finding: &Finding| findings.iter().chain(others).any(|other| supersedes(other, finding));
-    findings.iter().filter(|finding| !is_hidden(finding)).cloned().map(decide_severity).collect()
+    findings
+        .iter()
+        .filter(|finding| !is_hidden(finding))
+        .cloned()
+        .map(|finding| decide_severity(model, finding))
+        .collect()
 }
 
 fn supersedes(finding: &Finding, other: &Finding) -> bool {

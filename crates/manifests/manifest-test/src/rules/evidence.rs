@@ -1,5 +1,7 @@
 //! Limits the severity of a finding according to the strength of its evidence.
 
+use squall_manifest_model::Model;
+
 use super::case::Case;
 use crate::finding::{Finding, Severity};
 use crate::rule::Property;
@@ -29,8 +31,9 @@ pub fn add_declared(case: &Case<'_>, mut finding: Finding) -> Finding {
     finding
 }
 
-/// Lowers an error to advice if it rests on a guess, or if its rule is in preview.
-pub fn decide_severity(mut finding: Finding) -> Finding {
+/// Lowers an error to advice if it rests on a guess, or if its rule is in preview. The findings of a rule that the
+/// project file enforces are always errors.
+pub fn decide_severity(model: &Model, mut finding: Finding) -> Finding {
     if finding.severity == Severity::Note {
         return finding;
     }
@@ -39,6 +42,9 @@ pub fn decide_severity(mut finding: Finding) -> Finding {
     finding.message.extend((!conditions.is_empty()).then(|| format!("; this holds only if {conditions}")));
     let settings = finding.guesses.iter().filter_map(|guess| guess.setting.as_ref());
     finding.details.extend(settings.map(|setting| format!("to confirm that, set `{setting}` in squall.yaml")));
+    if model.enforced_rules.contains(&finding.rule.id()) {
+        return Finding { severity: Severity::Error, ..finding };
+    }
     let is_uncertain = !finding.guesses.is_empty() || finding.rule.is_preview;
     finding.advice_if(is_uncertain)
 }

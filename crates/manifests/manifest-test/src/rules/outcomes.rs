@@ -121,7 +121,7 @@ fn finding(rules: &[Rule], model: &Model, traced: &TracedFailure) -> Finding {
         basis
     };
     let finding = finding.caused_by(&failure.key).with_basis(basis).with_decision(&failure.hint, Vec::new());
-    let finding = decide_severity(finding.resting_on(&premise, &premise.reason));
+    let finding = decide_severity(model, finding.resting_on(&premise, &premise.reason));
     // A simulation that rests on a guess cannot verify a fix.
     match (rule.repair)(model, failure).filter(|_| finding.fails()) {
         Some(Repair { changes, trade_off }) => finding.with_fix(changes, Symptom::InApplication, Some(trade_off)),

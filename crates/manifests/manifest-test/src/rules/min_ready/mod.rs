@@ -30,8 +30,6 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(min_ready)];
 
 /// The proposed `minReadySeconds`.
 const MIN_READY_SECONDS: i32 = 10;
-/// A readiness probe that succeeds within this many seconds is too quick to catch most crashing versions.
-const QUICK_PROBE_SECONDS: i32 = 5;
 /// The shortest progress deadline, in seconds, that leaves room for [`MIN_READY_SECONDS`].
 const SUFFICIENT_DEADLINE_SECONDS: i32 = 120;
 
@@ -58,12 +56,8 @@ fn min_ready(case: &Case<'_>) -> Option<Finding> {
     let checks = case.checks_showing(symptom, &[Check::Crash]).filter(|_| is_short)?;
     let pointer = "/spec/minReadySeconds";
     let message = "a version that crashes a few seconds after it is ready replaces the pods that work";
-    // Any positive `minReadySeconds` catches some crashes, and so does a slow readiness probe. In those cases the
-    // finding is only advice, because the simulated crash time of eight seconds is arbitrary.
-    let probe = workload.container().readiness_probe.as_deref();
-    let delay = probe.map_or(0, |probe| probe.initial_delay_seconds.saturating_add(probe.period_seconds));
-    let has_some_delay = workload.fields.min_ready_seconds > 0 || delay > QUICK_PROBE_SECONDS;
-    let finding = case.finding(RULE, pointer, message, checks).advice_if(has_some_delay);
+    // The crash is invented, so the finding is only advice.
+    let finding = case.finding(RULE, pointer, message, checks).advice_if(true);
     let finding = Finding { assumption: Some("a broken version crashes after 8 s"), ..finding };
     Some(
         match workload.fields.progress_deadline_seconds.is_some_and(|deadline| deadline < SUFFICIENT_DEADLINE_SECONDS) {

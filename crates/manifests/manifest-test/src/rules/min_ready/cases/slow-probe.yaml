@@ -1,4 +1,4 @@
-# A slow readiness probe catches some crashes, so the finding depends on the time of the crash.
+# The period is longer than the time until the crash, but a kubelet also probes a container right after its start.
 # expect: advice
 # flags: --only crash
 apiVersion: apps/v1
@@ -17,7 +17,7 @@ spec:
       - name: shop
         image: acme/shop:1
         ports: [{containerPort: 8080}]
-        readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 5, initialDelaySeconds: 1}
+        readinessProbe: {tcpSocket: {port: 8080}}
         lifecycle: {preStop: {sleep: {seconds: 5}}}
 ---
 apiVersion: v1

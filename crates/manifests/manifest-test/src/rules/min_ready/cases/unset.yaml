@@ -1,5 +1,5 @@
 # Each new pod counts as available at once, so a crashing version replaces both pods.
-# expect: error
+# expect: advice
 # flags: --only crash
 apiVersion: apps/v1
 kind: Deployment

@@ -1,5 +1,5 @@
 # The upgrade replaces the old pods before the new ones listen. The check `rollout` would name the probe.
-# expect: note
+# expect: error
 # flags: --only upgrade --from old.yaml
 apiVersion: apps/v1
 kind: Deployment

@@ -1,0 +1,51 @@
+//! The `hang` fault: a node's container runtime stops responding to its kubelet.
+
+use std::fmt::{self, Display};
+
+use clap::Args;
+use fastrand::Rng;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use squall_server::faults::{RuntimeFault, What};
+
+use super::in_process::{InProcessFault, Survival};
+use super::kind::{Effect, FaultKind, Injector, Track};
+use super::victim::{Victim, nodes};
+
+/// Makes the runtime hang. Its containers keep serving, but none can be started or stopped.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
+#[serde(transparent)]
+pub struct Hang {
+    /// Node, such as node-1 or busiest-node
+    #[arg(value_name = "VICTIM", value_parser = nodes::parse)]
+    #[serde(deserialize_with = "nodes::deserialize")]
+    victim: Victim,
+}
+
+const UNIT: &str = "runtime calls held up";
+
+impl FaultKind for Hang {
+    const FORM: &'static str = "VICTIM";
+    const EFFECT: &'static str = "Make a node's container runtime hang, while its containers keep serving";
+    const TRACK: Track = Track::Others;
+    const WEIGHT: u32 = 0;
+
+    fn injector(&self) -> Injector<'_> {
+        let what = What::Runtime(RuntimeFault {});
+        Injector::InProcess(InProcessFault { victim: &self.victim, what, unit: UNIT, survival: Survival::MustSurvive })
+    }
+
+    fn generate(random: &mut Rng) -> Self {
+        Self { victim: Victim::Node(random.usize(..3)) }
+    }
+
+    fn recognize(what: &What) -> Option<Effect> {
+        matches!(what, What::Runtime(_)).then(|| Effect { text: "the runtime hangs".to_owned(), unit: Some(UNIT) })
+    }
+}
+
+impl Display for Hang {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the runtime of {} hangs", self.victim)
+    }
+}

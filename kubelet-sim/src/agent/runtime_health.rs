@@ -1,0 +1,56 @@
+//! Tracks whether the runtime responds (Kubernetes: `updateRuntimeUp` and `runtimeErrors`).
+
+use std::convert::Infallible;
+
+use parking_lot::Mutex;
+use squall_proto::squall::cri::v1 as cri;
+use squall_server::Timing;
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout};
+
+use super::runtime_client::Runtime;
+
+/// The runtime is down if it has not responded for this many seconds (Kubernetes: `maxWaitForContainerRuntime`).
+const MAX_SILENCE_SECONDS: i64 = 30;
+/// A hanging runtime is reported only after this time (Kubernetes: `runtimeRequestTimeout`), because a kubelet asks for
+/// the runtime's version before it writes its node's status.
+pub const REQUEST_TIMEOUT_SECONDS: i64 = 120;
+
+/// Whether a runtime responds.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum RuntimeState {
+    Up,
+    Down,
+}
+
+/// The health of one runtime.
+#[derive(Default)]
+pub struct RuntimeHealth {
+    /// When the first of the current series of failed checks began.
+    failing_since: Mutex<Option<Instant>>,
+    requested: Notify,
+}
+
+impl RuntimeHealth {
+    /// Starts the next check, and returns the result of the earlier ones.
+    pub fn check(&self, timing: &Timing) -> RuntimeState {
+        self.requested.notify_one();
+        let is_down =
+            self.failing_since.lock().is_some_and(|since| since.elapsed() >= timing.seconds(MAX_SILENCE_SECONDS));
+        if is_down { RuntimeState::Down } else { RuntimeState::Up }
+    }
+
+    /// Performs the checks.
+    pub async fn run(&self, runtime: &Runtime, timing: &Timing) -> Infallible {
+        let mut runtime = runtime.clone();
+        loop {
+            self.requested.notified().await;
+            let start = Instant::now();
+            // Without a container, this request does no work.
+            let request = Box::pin(runtime.sync_ports(cri::SyncPortsRequest::default()));
+            let response = timeout(timing.seconds(REQUEST_TIMEOUT_SECONDS), request).await;
+            let mut since = self.failing_since.lock();
+            *since = if matches!(response, Ok(Ok(_))) { None } else { since.or(Some(start)) };
+        }
+    }
+}
