@@ -109,7 +109,7 @@ impl NodeAgent {
         match (was_ready, runtime) {
             (false, RuntimeState::Up) => self.record_conditions(&node),
             (true, RuntimeState::Down) => {
-                self.record(&node, "NodeNotReady", format!("Node {} status is now: NodeNotReady", self.name))
+                self.record(&node, "NodeNotReady", format!("Node {} status is now: NodeNotReady", self.name));
             }
             (true, RuntimeState::Up) | (false, RuntimeState::Down) => {}
         }
