@@ -24,6 +24,7 @@ mod pods;
 mod probe_tasks;
 mod probes;
 mod proxy_lag;
+mod refresh;
 mod relist;
 pub(crate) mod routes;
 pub(crate) mod runtime_client;

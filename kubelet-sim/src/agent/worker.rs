@@ -11,7 +11,6 @@ use squall_api::timing::later;
 use squall_client::{Api, DeleteParams, Reason};
 use squall_platform::task::{self, JoinHandle};
 use squall_proto::squall::cri::v1 as cri;
-use squall_server::Timing;
 use squall_server::faults::mutants::Mutant;
 use tokio::sync::mpsc;
 
@@ -19,6 +18,7 @@ use super::admission::Rejection;
 use super::context::WorkerContext;
 use super::inbox::{Inbox, Message};
 use super::probe_tasks::ProbeTasks;
+use super::refresh::next_refresh;
 use super::relist::Relist;
 use super::status_permits::{StatusPermit, Ticket, with_permit};
 use super::tasks::{ContainerTask, refresh};
@@ -27,15 +27,12 @@ use crate::lifecycle::{
     Action, Addresses, ContainerView, PodEvent, PodResize, ProbeKind, ReadinessRule, Role, Views, all_containers,
     decide, with_ephemeral, with_reported_resources,
 };
-use crate::volumes::sources::{needs_refresh, without_token_volume};
+use crate::volumes::sources::without_token_volume;
 
 /// Maximum number of messages queued for a worker.
 const QUEUE_CAPACITY: usize = 256;
 /// Delay before a failed report is retried.
 const RETRY_DELAY: Duration = Duration::from_millis(50);
-/// The minimum and maximum interval between volume refreshes, in seconds (Kubernetes: `syncFrequency` plus up to 50%
-/// jitter). A refresh rewrites the volume's files from the current config maps, secrets and other sources.
-const REFRESH_SECONDS: (i64, i64) = (60, 90);
 
 /// Starts the worker of a pod. If `rejection` is set, the worker reports the rejection and the pod never runs.
 pub fn start(context: WorkerContext, pod: Arc<Pod>, rejection: Option<Rejection>) -> (Inbox, JoinHandle<()>) {
@@ -80,12 +77,6 @@ async fn sleep_until_some(deadline: Option<tokio::time::Instant>) {
         Some(at) => tokio::time::sleep_until(at).await,
         None => std::future::pending().await,
     }
-}
-
-/// Returns the time of the next volume refresh, or `None` if the pod's volumes cannot change.
-fn next_refresh(timing: &Timing, pod: &Pod) -> Option<tokio::time::Instant> {
-    let wait = timing.seconds(fastrand::i64(REFRESH_SECONDS.0..=REFRESH_SECONDS.1));
-    needs_refresh(pod).then(|| later(tokio::time::Instant::now(), wait))
 }
 
 struct Worker {
