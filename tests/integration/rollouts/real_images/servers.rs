@@ -104,7 +104,12 @@ async fn roll_under_load(host: &Host, registry: &Registry, name: &str) {
         }
     };
     tokio::select! { () = load => {}, () = rollout => {} }
-    assert!(request != HTTP_GET || send().await.unwrap().contains("v2"), "{name}");
+    // A node may route to the old pod for another second.
+let updated = wait_for("the new version to respond", || async {
+let response = send().await.unwrap();
+holds(request != HTTP_GET || response.contains("v2"), response)
+});
+updated.await.unwrap();
 }
 
 /// Returns the `/proc` directories of all processes below a process.
