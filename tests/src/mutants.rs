@@ -10,7 +10,7 @@ const STALE_READ: &str = "a read of";
 
 /// Every built-in scenario, with the finding that is expected when the scenario's protection is disabled. `|` separates
 /// alternative findings.
-pub const SCENARIOS: [(&str, &str); 23] = [
+pub const SCENARIOS: [(&str, &str); 24] = [
     ("controller-killed", "with the same template"),
     ("controller-paused", "no leader writes after another has been elected"),
     ("held-watch", "a ReplicaSet never creates more pods than desired"),
@@ -35,6 +35,7 @@ pub const SCENARIOS: [(&str, &str); 23] = [
     ("job-interrupted", "a Job counts each success once"),
     ("clock-jumps", "a CronJob has one Job for each time"),
     ("volume-moves", "no two nodes hold a volume with ReadWriteOnce"),
+    ("nodes-replaced", "a DaemonSet has a pod on each node"),
 ];
 
 /// Returns whether a run failed with one of the findings in an entry of [`SCENARIOS`].

@@ -66,7 +66,7 @@ pub(super) trait TapResponse {
 impl Handlers {
     /// Tells the tap about a request for a path that is not served. Such a call has no verb, and `request` as its name.
     pub async fn report_unknown_path(&self, request: String) {
-        if self.is_tapped() {
+        if self.is_tapped(None) {
             let agent = self.user_agent().unwrap_or_default().to_owned();
             let (user, groups) = (self.caller.user().to_owned(), self.caller.groups().to_vec());
             let call = Call { id: taps::next_id(), user, groups, agent, name: request, ..Call::default() };
@@ -77,7 +77,7 @@ impl Handlers {
     /// Returns an error if the caller may not make a request, and reports the denial to the tap.
     pub async fn authorize_tapped(&self, verb: Verb, resource: &ResourceRef) -> Result<(), Error> {
         match self.authorize(verb, resource) {
-            Err(error) if self.is_tapped() => {
+            Err(error) if self.is_tapped(None) => {
                 let state =
                     TapState { call: self.call(verb, resource), resource: resource.clone(), stale_revision: None };
                 TapGuard(Some(Box::new(state))).finish(Err(error)).await
@@ -99,7 +99,7 @@ impl Handlers {
             _ => None,
         };
         let target = selected.as_ref().unwrap_or(resource);
-        if !self.is_tapped() {
+        if !self.is_tapped(taps::written_namespace(verb.as_str(), &resource.namespace)) {
             return self.authorize(verb, target).map(|()| TapGuard(None));
         }
         // Boxed so that this future does not enlarge the future of every request.
@@ -118,8 +118,8 @@ impl Handlers {
         .await
     }
 
-    fn is_tapped(&self) -> bool {
-        self.user_agent().is_some_and(|agent| taps::is_tapped(&self.caller, agent))
+    fn is_tapped(&self, written: Option<&str>) -> bool {
+        self.user_agent().is_some_and(|agent| taps::is_tapped(&self.caller, agent, written))
     }
 
     fn call(&self, verb: Verb, resource: &ResourceRef) -> Call {
@@ -136,7 +136,7 @@ impl Handlers {
         let agent = call.agent.clone();
         let termination = async move {
             while wakeups.changed().await.is_ok() {
-                if taps::is_tapped(&caller, &agent)
+                if taps::is_tapped(&caller, &agent, None)
                     && let Some(verdict) = Box::pin(taps::request_ruling(open.clone())).await
                 {
                     return verdict;
@@ -226,7 +226,7 @@ impl Stream {
     async fn next(&mut self) -> Result<Result<Option<Vec<Event>>, Verdict>, Error> {
         if self.pending.is_empty() {
             match self.watcher.next().await? {
-                Some(events) if taps::is_tapped(&self.caller, &self.call.agent) => self.pending = events.into(),
+                Some(events) if taps::is_tapped(&self.caller, &self.call.agent, None) => self.pending = events.into(),
                 events => return Ok(Ok(events)),
             }
         }

@@ -119,7 +119,7 @@ impl ClusterDir {
             Role::Apiserver => self.description.apiservers.clone(),
             Role::ControllerManager => (0..options.controller_managers).collect(),
             Role::Runtime | Role::Kubelet if options.crowd => Vec::new(),
-            Role::Runtime | Role::Kubelet => (0..options.nodes).collect(),
+            Role::Runtime | Role::Kubelet => self.description.nodes(),
             Role::Crowd => (0..usize::from(options.crowd)).collect(),
         };
         let of_role = |role| indices(role).into_iter().map(move |index| MemberName { role, index });

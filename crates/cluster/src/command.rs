@@ -213,8 +213,7 @@ fn gateway(dir: &ClusterDir, member: MemberName) -> Option<SocketAddr> {
 fn fault_flags(dir: &ClusterDir, member: MemberName) -> FaultFlags {
     let applies_link_faults = dir.members_apply_link_faults();
     FaultFlags {
-        // A runtime has no other faults.
-        faults: (applies_link_faults || member.role != Role::Runtime).then(|| faults_socket(member).into()),
+        faults: Some(faults_socket(member).into()),
         link_faults: applies_link_faults.then(|| LINK_FAULTS.into()),
         link_end: applies_link_faults.then(|| End::at_gateway(member).unwrap_or(End::Member(member)).to_string()),
         mutant: dir.options().mutant.clone(),

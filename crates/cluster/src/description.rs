@@ -30,6 +30,9 @@ pub struct Description {
     pub apiservers: Vec<usize>,
     /// The number of the next apiserver.
     pub next_apiserver: usize,
+    /// The numbers of the nodes that were removed. They are not reused.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub removed_nodes: Vec<usize>,
     /// Whether the API servers also listen on one shared address, which their certificates include. A cluster created
     /// by an earlier release gets this address only when it is started with no API server running.
     #[serde(default)]
@@ -59,6 +62,7 @@ impl Description {
             founded: false,
             apiservers,
             next_apiserver: founders,
+            removed_nodes: Vec::new(),
             shared_address: !simulated,
             simulated,
         }
@@ -89,5 +93,15 @@ impl Description {
         self.options.apiservers = self.apiservers.len();
         let last = self.apiservers.iter().max().map_or(0, |last| last + 1);
         self.next_apiserver = self.next_apiserver.max(last);
+    }
+
+    /// Returns the number that the next new node gets.
+    pub fn next_node(&self) -> usize {
+        self.options.nodes + self.removed_nodes.len()
+    }
+
+    /// Returns the numbers of the nodes.
+    pub fn nodes(&self) -> Vec<usize> {
+        (0..self.next_node()).filter(|index| !self.removed_nodes.contains(index)).collect()
     }
 }

@@ -18,7 +18,6 @@ use crate::programs::own_name;
 impl Cluster {
     /// Returns a client for injecting faults into a member.
     pub fn switch(&self, member: MemberName) -> anyhow::Result<FaultClient> {
-        ensure!(member.role != Role::Runtime, "{member} can only be killed, stopped and paused");
         ensure!(
             !self.dir.is_in_multi_node(member),
             "{member} shares a process with other nodes; break {MULTI_NODE}, or create the cluster with --processes"

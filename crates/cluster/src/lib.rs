@@ -61,6 +61,7 @@ mod lock;
 mod member;
 mod member_report;
 mod multi_node;
+mod nodes;
 mod options;
 mod pki;
 mod process;

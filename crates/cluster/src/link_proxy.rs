@@ -44,7 +44,7 @@ pub fn simulated() -> Pin<Box<dyn Future<Output = u8>>> {
 
 async fn run(flags: LinkProxyFlags, stopping: CancellationToken) -> anyhow::Result<()> {
     let proxy = Arc::new(Proxy::default());
-    // Listen for reloads first, because an API server may be added at any time.
+    // Listen for reloads first, because a member may be added at any time.
     let mut reload = Reloads::listen()?;
     squall_server::faults::serve(&flags.faults, proxy.clone())?;
     tracing::info!(name = flags.name, "started");
@@ -59,7 +59,7 @@ async fn run(flags: LinkProxyFlags, stopping: CancellationToken) -> anyhow::Resu
     }
 }
 
-/// The source of notifications that an API server was added.
+/// The source of notifications that a member was added.
 enum Reloads {
     Hangups(Signal),
     /// A simulation has no signals.

@@ -140,7 +140,7 @@ async fn check_members(cluster: &Cluster, client: &Client, failed: &[Failed]) ->
 
 /// Checks that every node is ready. A Node may still show the state from before a restart, so also checks that each
 /// newly started kubelet has renewed its Lease since it started.
-async fn check_nodes(
+pub(crate) async fn check_nodes(
     cluster: &Cluster,
     client: &Client,
     kubelets: impl Iterator<Item = MemberName>,

@@ -85,7 +85,10 @@ impl Cluster {
     /// Removes an API server from the Raft group, whether or not it is running, then stops it and deletes its data.
     pub async fn remove_apiserver(&mut self, member: MemberName) -> anyhow::Result<()> {
         let _lock = self.dir.lock()?;
-        ensure!(member.role == Role::Apiserver, "{member} is not an apiserver; only apiservers can be removed");
+        ensure!(
+            member.role == Role::Apiserver,
+            "{member} is not an apiserver; only apiservers and nodes, such as node-1, can be removed"
+        );
         if !self.members().contains(&member) {
             bail!("this cluster has no member {member}");
         }
@@ -98,8 +101,14 @@ impl Cluster {
         update_kubeconfig(&self.dir)
     }
 
-    /// Stops an apiserver that is no longer in the Raft group, and deletes its files except for its log file.
+    /// Forgets an apiserver that is no longer in the Raft group.
     fn clean_up_member(&mut self, member: MemberName) -> anyhow::Result<()> {
+        self.discard_member(member)?;
+        self.dir.set_apiservers(|apiservers| apiservers.retain(|index| *index != member.index))
+    }
+
+    /// Stops a member, and deletes its files except for its log file.
+    pub(super) fn discard_member(&mut self, member: MemberName) -> anyhow::Result<()> {
         self.stop_members(&[member])?;
         let pki = self.dir.pki();
         let files = [self.dir.record(member), pki.join(format!("{member}.crt")), pki.join(format!("{member}.key"))];
@@ -110,6 +119,6 @@ impl Cluster {
         if data.exists() {
             std::fs::remove_dir_all(&data).with_context(|| format!("removing {}", data.display()))?;
         }
-        self.dir.set_apiservers(|apiservers| apiservers.retain(|index| *index != member.index))
+        Ok(())
     }
 }

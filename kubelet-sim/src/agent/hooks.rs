@@ -14,6 +14,7 @@ use squall_api::intstr::IntOrString;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_input::Input;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
+use squall_server::links::LinkStream;
 use squall_server::transport;
 use squall_server::{Timing, privileged_ports};
 use tonic::Status;
@@ -84,7 +85,7 @@ impl Target {
     /// Runs a TCP probe.
     pub async fn connect(&self, action: &TcpSocketAction) -> Result<(), HandlerError> {
         let address = self.address(&action.host, &action.port)?;
-        let connected = privileged_ports::connect(address).await;
+        let connected = LinkStream::to_pod(None, address, privileged_ports::connect).await;
         connected.map(drop).map_err(|error| HandlerError::Failed(format!("dial tcp {address}: {error}")))
     }
 
@@ -176,7 +177,7 @@ impl Target {
 /// Calls `grpc.health.v1.Health/Check`. Each message has only field 1, so the request is encoded as a plain string (the
 /// service name) and the response is decoded as a plain integer (the status).
 async fn serving_status(address: SocketAddr, service: &str) -> anyhow::Result<&'static str> {
-    let stream = transport::boxed(privileged_ports::connect(address).await?);
+    let stream = transport::boxed(LinkStream::to_pod(None, address, privileged_ports::connect).await?);
     let (mut sender, connection) = transport::http2_client(stream).await?;
     let message = service.to_owned().encode_to_vec();
     let body = [&[0][..], &u32::try_from(message.len())?.to_be_bytes(), &message].concat();

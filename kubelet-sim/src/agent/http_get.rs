@@ -9,6 +9,7 @@ use http_body_util::Full;
 use hyper::header::LOCATION;
 use hyper::{Request, Response};
 use squall_api::core::v1::HttpHeader;
+use squall_server::links::LinkStream;
 use squall_server::transport;
 use squall_server::{privileged_ports, tls};
 use url::{Position, Url};
@@ -67,8 +68,9 @@ impl Get {
 
     async fn send(&self) -> anyhow::Result<Response<()>> {
         let address = self.address;
-        let stream =
-            privileged_ports::connect(address).await.map_err(|error| anyhow!("dial tcp {address}: {error}"))?;
+        let stream = LinkStream::to_pod(None, address, privileged_ports::connect)
+            .await
+            .map_err(|error| anyhow!("dial tcp {address}: {error}"))?;
         if self.uses_tls {
             self.exchange(tls::Client::insecure().handshake(stream, &address.ip().to_string()).await?).await
         } else {

@@ -10,7 +10,6 @@ use super::bound_pods::{BoundPods, ChangeReceiver};
 use super::context::WorkerContext;
 use super::node::NodeAgent;
 use super::pods::PodWorkers;
-use super::runtime_faults::kill_containers;
 use super::runtime_health::RuntimeHealth;
 use super::service;
 
@@ -36,7 +35,6 @@ impl Kubelet {
         tokio::select! {
             never = agent.run(&health) => match never {},
             never = health.run(&context.runtime, &context.timing) => match never {},
-            never = kill_containers(&agent.name, &context.runtime) => match never {},
             never = pods.run(&bound_pods, changes) => match never {},
             served = context.link.run_while_up(service::serve(address, tls, context.clone(), bound_pods.clone())) => {
                 served.err().unwrap_or_else(|| anyhow!("the kubelet's server stopped"))

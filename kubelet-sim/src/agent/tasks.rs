@@ -19,7 +19,9 @@ use super::inbox::{Inbox, Message};
 use super::volumes::PodAddresses;
 use super::{capacity, commands, config};
 use crate::environment::{self, Downward};
-use crate::lifecycle::{HandlerError, ResizeReport, StartError, Termination, TerminationStage, container_resources};
+use crate::lifecycle::{
+    HandlerError, ResizeReport, Role, StartError, Termination, TerminationStage, all_containers, container_resources,
+};
 use crate::service_links;
 use crate::volumes::mounts::image_mounts;
 use crate::volumes::sources::mounted_images;
@@ -298,4 +300,16 @@ fn spawn(inbox: &Inbox, work: impl Future<Output = ()> + Send + 'static) {
 /// Converts nanoseconds since the Unix epoch to a timestamp.
 pub fn timestamp_from_nanos(nanos: i64) -> Timestamp {
     Timestamp::from_nanosecond(nanos.into()).unwrap_or_default()
+}
+
+/// Returns the object that the events of a pod's container refer to.
+pub fn container_reference(pod: &Pod, index: usize) -> ObjectId {
+    let found = all_containers(pod).nth(index);
+    let part = match found {
+        Some((Role::Init | Role::Sidecar, _)) => "initContainers",
+        Some((Role::Ephemeral, _)) => "ephemeralContainers",
+        Some((Role::Main, _)) | None => "containers",
+    };
+    let name = found.map_or("", |(_, container)| &container.name);
+    ObjectId { field_path: format!("spec.{part}{{{name}}}"), ..ObjectId::of(pod) }
 }

@@ -12,6 +12,7 @@ use squall_client::{Api, DeleteParams, Reason};
 use squall_platform::task::{self, JoinHandle};
 use squall_proto::squall::cri::v1 as cri;
 use squall_server::faults::mutants::Mutant;
+use squall_server::faults::{self, PodEffect};
 use tokio::sync::mpsc;
 
 use super::admission::Rejection;
@@ -21,11 +22,11 @@ use super::probe_tasks::ProbeTasks;
 use super::refresh::next_refresh;
 use super::relist::Relist;
 use super::status_permits::{StatusPermit, Ticket, with_permit};
-use super::tasks::{ContainerTask, refresh};
+use super::tasks::{ContainerTask, container_reference, refresh};
 use crate::catalog::ImageKind;
 use crate::lifecycle::{
-    Action, Addresses, ContainerView, PodEvent, PodResize, ProbeKind, ReadinessRule, Role, Views, all_containers,
-    decide, with_ephemeral, with_reported_resources,
+    Action, Addresses, ContainerView, PodEvent, PodResize, ProbeKind, ReadinessRule, Views, all_containers, decide,
+    with_ephemeral, with_reported_resources,
 };
 use crate::volumes::sources::without_token_volume;
 
@@ -107,6 +108,7 @@ impl Worker {
         // Do not decide anything until the first `Containers` or `Pod` message has arrived. After a kubelet restart,
         // `Containers` comes first, so running containers are not started again.
         let mut is_initialized = false;
+        let mut fault_updates = faults::process().updates();
         loop {
             let refresh_at = self.refresh_at.filter(|_| !self.finished);
             let mut permit = None;
@@ -121,6 +123,7 @@ impl Worker {
                     None => return,
                 },
                 () = sleep_until_some(wake.into_iter().chain(self.relist.due()).min()) => {}
+                Ok(()) = fault_updates.changed() => {}
                 () = sleep_until_some(refresh_at) => {
                     self.refresh();
                     continue;
@@ -152,7 +155,7 @@ impl Worker {
 
     fn handle(&mut self, message: Message) {
         let timing = self.context.timing;
-        let now = squall_server::faults::now();
+        let now = faults::now();
         match message {
             Message::Pod(pod) => self.on_pod_change(pod),
             Message::Containers(containers) => {
@@ -291,21 +294,10 @@ impl Worker {
         }
     }
 
-    fn object(&self, index: usize) -> ObjectId {
-        let mut object = ObjectId::of(self.pod.as_ref());
-        let part = match all_containers(&self.pod).nth(index) {
-            Some((Role::Init | Role::Sidecar, _)) => "initContainers",
-            Some((Role::Ephemeral, _)) => "ephemeralContainers",
-            Some((Role::Main, _)) | None => "containers",
-        };
-        let name = self.container(index).map_or("", |container| &container.name);
-        object.field_path = format!("spec.{part}{{{name}}}");
-        object
-    }
-
     fn record(&self, event: PodEvent) {
         let PodEvent { container, event_type, reason, message } = event;
-        let object = container.map_or_else(|| ObjectId::of(self.pod.as_ref()), |index| self.object(index));
+        let object =
+            container.map_or_else(|| ObjectId::of(self.pod.as_ref()), |index| container_reference(&self.pod, index));
         self.context.recorder.record(EventRecord { object, event_type, reason, message });
     }
 
@@ -323,7 +315,8 @@ impl Worker {
             self.address = self.context.addresses.lock().allocate();
         }
         self.allocate();
-        let now = squall_server::faults::now();
+        self.views.force_unready(faults::process().strikes(PodEffect::Unready, &self.pod.metadata.uid));
+        let now = faults::now();
         let addresses =
             Addresses { pod_ip: self.address.as_deref().unwrap_or_default(), host_ip: &self.context.host_ip };
         let mut decision = decide(&self.pod, self.views.all(), addresses, &self.context.timing, now);
@@ -370,7 +363,7 @@ impl Worker {
             inbox: self.inbox.clone(),
             index,
             container: self.container(index)?.clone(),
-            object: self.object(index),
+            object: container_reference(&self.pod, index),
             pod_ip: self.address.clone().unwrap_or_default(),
             is_process: ImageKind::of(&self.views.all().get(index)?.image_id) != ImageKind::Simulated,
         })

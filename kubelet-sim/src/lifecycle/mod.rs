@@ -67,6 +67,8 @@ pub struct ContainerView {
     pub started: bool,
     /// Whether the readiness probe is succeeding. True if the container has no readiness probe.
     pub ready: bool,
+    /// Whether a fault makes the container unready, whatever its probe says.
+    pub is_forced_unready: bool,
     /// The reason why the kubelet must stop the container, if any.
     pub unhealthy: Option<Unhealthy>,
     /// The reason why the container could not be started, if any.

@@ -105,7 +105,7 @@ fn container_status(planner: &Planner<'_>, index: usize, state: ContainerState) 
     let ready = match role {
         // Kubernetes: an init container is ready once it has completed.
         Role::Init => planner.is_initialized(index),
-        Role::Sidecar | Role::Main => is_running && view.started && view.ready,
+        Role::Sidecar | Role::Main => is_running && view.started && view.ready && !view.is_forced_unready,
         Role::Ephemeral => false,
     };
     ContainerStatus {

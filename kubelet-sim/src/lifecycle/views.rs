@@ -220,6 +220,11 @@ impl Views {
         problem.map(|_| warning(Some(index), "FailedPostStartHook", "PostStartHook failed".to_owned()))
     }
 
+    /// Records whether a fault makes all containers unready.
+    pub fn force_unready(&mut self, is_forced: bool) {
+        self.all.iter_mut().for_each(|view| view.is_forced_unready = is_forced);
+    }
+
     /// Records that the preStop hook of a container has finished.
     pub fn pre_stopped(&mut self, index: usize, container: &str) {
         let view = &mut self.all[index];

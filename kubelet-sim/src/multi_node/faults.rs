@@ -99,7 +99,7 @@ impl Faults {
                 host.link().cut();
                 Ok(Effect::Partitioned(host, held))
             }
-            What::Disk(_) | What::Clock(_) | What::Watch(_) | What::Runtime(_) | What::Container(_) => {
+            What::Disk(_) | What::Clock(_) | What::Watch(_) | What::Runtime(_) | What::Pods(_) => {
                 Err("this fault cannot target a single node".to_owned())
             }
         }

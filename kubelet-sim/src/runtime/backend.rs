@@ -1,12 +1,15 @@
 //! The operations that simulated and real containers have in common.
 
+use std::convert::Infallible;
 use std::io;
+use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use squall_platform::task;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
+use squall_server::faults::{self, PodEffect};
 use tokio::sync::{mpsc, watch};
 
 use super::control::{Control, KILLED_EXIT_CODE};
@@ -35,9 +38,36 @@ impl Backend {
         control: watch::Sender<Control>,
     ) -> i32 {
         match self {
-            Self::Simulated(simulated) => simulated.exec(request, stdin, output, log, control).await,
-            Self::Real(process) => process.exec(request, stdin, output).await,
+            Self::Simulated(simulated) => {
+                simulated.freezer.clone().run(pin!(simulated.exec(request, stdin, output, log, control))).await
+            }
+            Self::Real(process) => process.freezer().run(pin!(process.exec(request, stdin, output))).await,
             Self::Gone(_) => KILLED_EXIT_CODE,
+        }
+    }
+
+    /// Freezes and thaws the container with this ID as the faults of this process require, and passes their signals on.
+    pub async fn follow_faults(self, id: &str, signal: impl Fn(Control)) -> Infallible {
+        let faults = faults::process();
+        let mut updates = faults.updates();
+        let mut was_frozen = false;
+        loop {
+            for (effect, control) in [(PodEffect::Terminate, Control::Terminate), (PodEffect::Kill, Control::Kill)] {
+                if faults.strikes(effect, id) {
+                    signal(control);
+                }
+            }
+            let is_frozen = faults.strikes(PodEffect::Freeze, id);
+            match (&self, was_frozen, is_frozen) {
+                (Self::Simulated(simulated), false, true) => simulated.freezer.freeze(),
+                (Self::Simulated(simulated), true, false) => simulated.freezer.thaw(),
+                (Self::Real(process), false, true) => process.freeze(),
+                (Self::Real(process), true, false) => process.thaw(),
+                (Self::Gone(_), ..) | (_, true, true) | (_, false, false) => {}
+            }
+            was_frozen = is_frozen;
+            // This cannot fail: `faults` holds the sender.
+            drop(updates.changed().await);
         }
     }
 

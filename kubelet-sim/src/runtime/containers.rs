@@ -27,7 +27,7 @@ use super::images::{PulledImages, Runnable};
 use super::log::Log;
 use super::network::Network;
 use super::process::{self, InvalidUser, Process, ProcessSpec};
-use super::simulated::{Simulated, app, port_warnings};
+use super::simulated::{Simulated, port_warnings};
 use super::termination_message::TerminationMessageSource;
 use super::usage::Meter;
 
@@ -203,34 +203,38 @@ impl Containers {
                 let (simulated, program, mut warnings) =
                     Simulated::new(request, &info.id, *image, network, paths, second);
                 warnings.extend(warning);
-                let environment = simulated.environment.clone();
                 let log = Arc::new(Log::new());
                 let meter = simulated.meter.clone();
-                let container = app::Container {
-                    program,
-                    environment,
-                    image: simulated.image.clone(),
-                    meter: meter.clone(),
-                    log: log.clone(),
-                    listeners: config.listeners.clone(),
-                };
-                let run = match simulated.hosted.clone() {
-                    Some(program) => app::run_hosted(program, receiver).boxed(),
-                    None => app::run(container, receiver).boxed(),
-                };
+                let run = simulated.run(program, log.clone(), config.listeners.clone(), receiver);
                 StartedContainer { backend: Backend::Simulated(Box::new(simulated)), log, meter, warnings, run }
             }
         };
-        let containers = self.clone();
-        let id = info.id.clone();
+        let supervised = self.clone().supervise(info.id.clone(), backend.clone(), control.clone(), run);
         let mut state = self.state();
-        let task = Some(task::spawn(async move { containers.record_exit(&id, run.await) }).abort_handle());
+        let task = Some(task::spawn(supervised).abort_handle());
         state.containers.insert(
             info.id.clone(),
             ContainerEntry { info: info.clone(), control, log, meter, backend, termination_message, task },
         );
         self.publish(&info);
         Ok(cri::StartContainerReply { container: Some(info), warnings: [volume_warnings, warnings].concat() })
+    }
+
+    /// Runs a container until it exits, and exposes it to faults.
+    async fn supervise(
+        self,
+        id: String,
+        backend: Backend,
+        control: watch::Sender<Control>,
+        run: BoxFuture<'static, Exit>,
+    ) {
+        let signal =
+            |signal| if signal == Control::Kill { self.kill(&id) } else { control.send_modify(|sent| *sent = signal) };
+        tokio::select! {
+            biased;
+            exit = run => self.record_exit(&id, exit),
+            never = backend.follow_faults(&id, signal) => match never {},
+        }
     }
 
     /// Releases the files and logs of a real container's old attempts. Clients can request only the current and the

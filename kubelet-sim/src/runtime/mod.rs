@@ -3,12 +3,13 @@
 //!
 //! There are two backends. `simulated` runs containers whose behavior is described by the image catalog, and `process`
 //! runs real programs. Both backends use `network`, and `containers` picks the backend for each container. `service`
-//! implements the API. `control`, `limits`, `log`, `usage` and `termination_message` contain code that the backends
-//! share. `images` looks up and pulls images, and `image_volumes` provides their files as volumes.
+//! implements the API. `control`, `freezer`, `limits`, `log`, `usage` and `termination_message` contain code that the
+//! backends share. `images` looks up and pulls images, and `image_volumes` provides their files as volumes.
 
 mod backend;
 mod containers;
 mod control;
+mod freezer;
 mod image_volumes;
 mod images;
 mod limits;

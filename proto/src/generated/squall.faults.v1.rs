@@ -24,7 +24,7 @@ pub mod fault {
         #[prost(message, tag = "7")]
         Runtime(super::RuntimeFault),
         #[prost(message, tag = "8")]
-        Container(super::ContainerFault),
+        Pods(super::PodFault),
     }
 }
 /// A fault on the traffic from one end to another. An end is a member (`apiserver-0`), a client (`client-3`), or empty
@@ -129,14 +129,20 @@ pub struct NodeFault {
 /// A kubelet's requests to its runtime hang. The containers and the Service proxy keep running.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RuntimeFault {}
-/// Makes a kubelet kill one container, as SIGKILL from outside would.
+/// A fault on pods. Injecting it again with other victims keeps its receipt.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ContainerFault {
+pub struct PodFault {
+    /// The fault and its victims, for people.
     #[prost(string, tag = "1")]
-    pub node: ::prost::alloc::string::String,
-    /// The runtime's ID of the container.
-    #[prost(string, tag = "2")]
-    pub id: ::prost::alloc::string::String,
+    pub description: ::prost::alloc::string::String,
+    #[prost(enumeration = "PodEffect", tag = "2")]
+    pub effect: i32,
+    /// The runtime's IDs of the containers. For `POD_EFFECT_UNREADY`, the UIDs of the pods.
+    #[prost(string, repeated, tag = "3")]
+    pub ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Applies to the connections that this process opens. Each end is a comma-separated list of addresses.
+    #[prost(message, optional, tag = "4")]
+    pub link: ::core::option::Option<LinkFault>,
 }
 /// How often a fault took effect.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -206,6 +212,9 @@ pub struct Askers {
     /// A substring of the user agent.
     #[prost(string, tag = "3")]
     pub agent: ::prost::alloc::string::String,
+    /// If set, only the writes in this namespace are intercepted.
+    #[prost(string, tag = "4")]
+    pub writes_in: ::prost::alloc::string::String,
 }
 /// An intercepted API request.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -368,6 +377,46 @@ impl NodePart {
         match value {
             "NODE_PART_KUBELET" => Some(Self::Kubelet),
             "NODE_PART_RUNTIME" => Some(Self::Runtime),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum PodEffect {
+    /// Containers and their readiness are left alone.
+    None = 0,
+    /// A runtime sends SIGKILL.
+    Kill = 1,
+    /// A runtime sends the container's stop signal.
+    Terminate = 2,
+    /// A runtime freezes the containers until the fault is healed.
+    Freeze = 3,
+    /// A kubelet reports the containers as not ready.
+    Unready = 4,
+}
+impl PodEffect {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::None => "POD_EFFECT_NONE",
+            Self::Kill => "POD_EFFECT_KILL",
+            Self::Terminate => "POD_EFFECT_TERMINATE",
+            Self::Freeze => "POD_EFFECT_FREEZE",
+            Self::Unready => "POD_EFFECT_UNREADY",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "POD_EFFECT_NONE" => Some(Self::None),
+            "POD_EFFECT_KILL" => Some(Self::Kill),
+            "POD_EFFECT_TERMINATE" => Some(Self::Terminate),
+            "POD_EFFECT_FREEZE" => Some(Self::Freeze),
+            "POD_EFFECT_UNREADY" => Some(Self::Unready),
             _ => None,
         }
     }

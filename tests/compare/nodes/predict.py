@@ -27,7 +27,7 @@ from scenario import (
 )
 
 FAULTS: dict[FaultKind, Json] = {
-    "container": {"killContainer": {"node": VICTIM}},
+    "container": {"kill": f"1 of pods on {VICTIM} container web"},
     "kubelet": {"kill": VICTIM.replace("node", "kubelet")},
     "runtime": {"hang": VICTIM},
     "node": {"kill": VICTIM},

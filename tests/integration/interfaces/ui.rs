@@ -141,6 +141,11 @@ async fn faults_are_injected_and_healed_by_clicking() {
     act_on(&browser, &format!("{line}.cut"), "[name=heal]").await.unwrap();
     browser.wait_until("document.querySelector('#notice').innerText.startsWith('healed cut-1')").await.unwrap();
 
+    act_on(&browser, ".workload h3 button", "[value*='fault unready']").await.unwrap();
+    browser.wait_for_text("Every request fails").await.unwrap();
+    browser.click("#faults li [name=heal]").await.unwrap();
+    browser.wait_for_text("complete: 3 of 3 run v1").await.unwrap();
+
     // A version whose pods are ready but fail every request.
     act_on(&browser, ".workload h3 button", "[value*='kubia:v3']").await.unwrap();
     browser.wait_for_text("complete, but every request to v3 fails").await.unwrap();

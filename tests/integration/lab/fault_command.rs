@@ -86,3 +86,66 @@ async fn node_partition_blocks_logs_and_history_shows_authors() {
     let down = ctl.run("cluster down --delete").await.unwrap();
     assert_eq!(down.code, 0, "{down:?}");
 }
+
+#[tokio::test]
+async fn pods_and_nodes_are_broken_by_hand_and_judged_afterwards() {
+    let (_scratch, ctl) = Scratch::new().unwrap();
+    let wait_for_ready_pods = async |ready: &str| {
+        let counted = wait_for("the ready pods", || async {
+            let found = ctl.run("get deployment web -o jsonpath={.status.readyReplicas}").await.unwrap().stdout;
+            squall_tests::holds(found.trim() == ready, found)
+        });
+        counted.await.unwrap();
+    };
+    for command in [
+        "cluster up --detach --nodes 1",
+        "create deployment web --image=luksa/kubia:v1 --replicas=2",
+        "rollout status deployment web",
+        "fault unready deployment/web",
+    ] {
+        ctl.succeed(command).await.unwrap();
+    }
+    wait_for_ready_pods("").await;
+    // The fault must reach a node that did not exist, and pods that did not exist.
+    for command in [
+        "cluster add node",
+        "drain node-0",
+        "cluster remove node-0",
+        "wait pods --all --for=jsonpath={.status.phase}=Running",
+    ] {
+        ctl.succeed(command).await.unwrap();
+    }
+    wait_for_ready_pods("").await;
+    assert_eq!(ctl.run("get nodes -o name").await.unwrap().stdout, "node/node-1\n");
+    assert_eq!(ctl.run("fault list").await.unwrap().stdout.matches("unready-1 ").count(), 1);
+    ctl.succeed("fault heal unready-1").await.unwrap();
+    wait_for_ready_pods("2").await;
+    // No member knows of this fault, and yet the pods have their images back when it is healed.
+    for command in [
+        "run other --image=luksa/kubia:v1 -n kube-public",
+        "cluster pause runtime-1",
+        "fault fail pod/other -n kube-public",
+        "fault heal --all",
+    ] {
+        ctl.succeed(command).await.unwrap();
+    }
+    assert!(
+        !ctl.run("get pods -n kube-public -o jsonpath={..spec.containers}").await.unwrap().stdout.contains("pause")
+    );
+    assert_eq!(ctl.run("fault pause pod/other").await.unwrap().code, 1);
+    for command in [
+        "cluster kill deployment/web raft-leader",
+        "wait pods --all --for=jsonpath={.status.containerStatuses[0].restartCount}=1",
+    ] {
+        ctl.succeed(command).await.unwrap();
+    }
+    for next in ["cluster down", "cluster up --detach"] {
+        let judged = ctl.run("chaos judge -o json").await.unwrap();
+        assert_eq!(judged.code, 0, "{judged:?}");
+        let record = serde_json::from_str::<Value>(&judged.stdout).unwrap()[0].take();
+        assert_eq!(record["faults"].as_array().unwrap().len(), 7, "{record}");
+        assert!(record["verdict"]["dips"][0]["chargedTo"].to_string().contains("unready-1"), "{record}");
+        ctl.succeed(next).await.unwrap();
+    }
+    ctl.succeed("cluster down --delete").await.unwrap();
+}

@@ -15,6 +15,7 @@ pub mod clients;
 pub mod closed_loop;
 mod counter;
 pub mod definitions;
+pub mod journal_files;
 pub mod ledger;
 pub mod load;
 mod marker;

@@ -85,7 +85,7 @@ struct Shared {
 }
 
 #[derive(Default)]
-struct Recorded {
+pub(crate) struct Recorded {
     /// The initial state of the journal.
     start: World,
     changes: BTreeMap<u64, Change>,
@@ -101,7 +101,7 @@ struct Recorded {
 }
 
 impl Recorded {
-    fn apply_step(&mut self, step: Step, player: &Player, at: Duration) -> Result<(), squall_api::Error> {
+    pub fn apply_step(&mut self, step: Step, player: &Player, at: Duration) -> Result<(), squall_api::Error> {
         match step {
             Step::Missing(revisions) => self.missing = Some(revisions),
             Step::State => {
@@ -152,7 +152,7 @@ impl Recorded {
     }
 
     /// Returns the last revision, or `None` until the journal has started. Fails if revisions are missing.
-    fn last_revision(&self) -> anyhow::Result<Option<u64>> {
+    pub fn last_revision(&self) -> anyhow::Result<Option<u64>> {
         if let Some(missing) = &self.missing {
             bail!("no apiserver's journal has the revisions {} to {}", missing.start(), missing.end());
         }
@@ -160,7 +160,7 @@ impl Recorded {
     }
 
     /// Returns the history of a range of revisions. Earlier changes become part of its initial state.
-    fn history(&mut self, range: RangeInclusive<u64>) -> History {
+    pub fn history(&mut self, range: RangeInclusive<u64>) -> History {
         let start = std::mem::take(&mut self.start);
         let authors = std::mem::take(&mut self.authors);
         let mut history = History { start, authors, ..History::default() };

@@ -138,6 +138,18 @@ impl Traffic {
         self.log.lock().tally.clone()
     }
 
+    /// Returns the response time of each successful request so far, if the requests are recorded.
+    #[must_use]
+    pub fn response_times(&self) -> Vec<Duration> {
+        let log = self.log.lock();
+        log.requests
+            .iter()
+            .flatten()
+            .filter(|request| request.response.is_ok())
+            .map(|request| request.duration)
+            .collect()
+    }
+
     /// Stops the clients after their current requests. Long requests and streams are abandoned, and not counted.
     pub async fn stop(self) -> Tally {
         self.stop_with_requests().await.0

@@ -210,12 +210,13 @@ async fn run_whole(scenario: &Scenario, options: &RunOptions, wants_views: bool)
 async fn run_in_stages(first: Scenario, options: RunOptions) -> anyhow::Result<Record> {
     enter(&options.dir)?;
     let options = RunOptions { dir: RUN_DIRECTORY.into(), ..options };
-    let mut scenario = Scenario { dir: RUN_DIRECTORY.into(), ..first };
+    let located = |stage: Scenario| Scenario { dir: Path::new(RUN_DIRECTORY).join(&stage.dir), ..stage };
+    let mut scenario = located(first);
     let mut run = StartedRun::start(&scenario, &options, Observer::for_notes(|_| {})).await?;
     loop {
         run.run_steps(&scenario).await?;
         let next = continue_in_copy()?;
-        scenario = Scenario { dir: RUN_DIRECTORY.into(), ..next.scenario };
+        scenario = located(next.scenario);
         // The runtimes of a simulation follow changes of this file.
         scenario.catalog(&options.dir)?;
         if next.ending == Ending::Finish {

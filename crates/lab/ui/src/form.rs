@@ -129,8 +129,11 @@ mod tests {
         let inject = |word: &str, of: &str| {
             Form { inject: Some(word.to_owned()), of: Some(of.to_owned()), ..Form::default() }.into_action()
         };
-        // The form has only a victim field, which is not enough to select a request or a pod.
-        for row in squall_lab::faults::all().into_iter().filter(|row| !matches!(&*row.key, "api" | "killContainer")) {
+        // The form has only a field for a member. Faults on pods run as commands.
+        for row in squall_lab::faults::all()
+            .into_iter()
+            .filter(|row| !matches!(&*row.key, "api" | "loseResponse" | "unready" | "fail" | "delete"))
+        {
             let victim = if matches!(&*row.key, "hold" | "hang") { "node-1" } else { "raft-leader" };
             assert!(
                 matches!(inject(&row.key, victim), Ok(Action::Inject(..))),

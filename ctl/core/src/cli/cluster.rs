@@ -37,14 +37,14 @@ pub enum ClusterCommand {
     Resume(MemberArgs),
     /// Restart members, stopping them first if they are running
     Restart(MemberArgs),
-    /// Start another apiserver and add it to the Raft group
-    #[command(after_help = examples(&["cluster add apiserver"]))]
+    /// Start another node, or another apiserver in the Raft group
+    #[command(after_help = examples(&["cluster add node", "cluster add apiserver"]))]
     Add(AddArgs),
-    /// Remove an apiserver from the Raft group and delete its data
+    /// Remove a node, or an apiserver with its data
     #[command(after_help = examples_below(
         "The apiserver does not need to be running. To replace an apiserver whose data is lost, remove it and \
-         add another.",
-        &["cluster remove apiserver-1", "cluster add apiserver"],
+         add another. The pods of a node die with it, unless you drain it first.",
+        &["cluster remove apiserver-1", "cluster add apiserver", "cluster remove node-2"],
     ))]
     Remove(RemoveArgs),
     /// Show the log of a member
@@ -200,7 +200,8 @@ pub struct StatusArgs {
 pub struct MemberArgs {
     /// Member names, like apiserver-0, controller-manager-1, kubelet-2 or runtime-2
     ///
-    /// A node name, like node-2, selects the node's kubelet and its runtime.
+    /// A node name, like node-2, selects the node's kubelet and its runtime. All victims of "fault kill" work too, like
+    /// raft-leader or pod/web-0.
     #[arg(required = true)]
     pub members: Vec<String>,
     #[command(flatten)]
@@ -220,11 +221,13 @@ pub struct AddArgs {
 pub enum MemberRole {
     /// An apiserver
     Apiserver,
+    /// A node
+    Node,
 }
 
 #[derive(Debug, Args)]
 pub struct RemoveArgs {
-    /// Apiserver to remove, like apiserver-1
+    /// Apiserver or node to remove, like apiserver-1 or node-2
     pub member: String,
     #[command(flatten)]
     pub dir: DirArgs,

@@ -1,10 +1,11 @@
 //! The flags of `squall fault`. The subcommand for each fault is derived from [`Fault`].
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
 use squall_lab::faults::{Fault, FullDisk, SlowDisk, Victim};
-use squall_lab::help::examples;
+use squall_lab::help::{examples, examples_below};
 
 use super::cluster::DirArgs;
 use super::lab::StatusOutput;
@@ -16,11 +17,25 @@ pub enum FaultCommand {
     /// Make the disk of an apiserver slow or full (alias of slow-disk and full-disk)
     #[command(hide = true)]
     Disk(DiskArgs),
+    /// Inject the PodChaos and NetworkChaos experiments in a Chaos Mesh file
+    #[command(after_help = examples_below(
+        "Each experiment becomes a fault with the name of its object. The command waits for those that have a duration.",
+        &["fault apply -f pod-kill.yaml", "fault apply -f partition.yaml --dry-run"],
+    ))]
+    Apply(ExperimentArgs),
+    /// Keep a fault on the right pods until it is healed; the other commands start this one in the background
+    #[command(hide = true)]
+    Follow {
+        /// The fault, in JSON
+        fault: String,
+        #[command(flatten)]
+        flags: FaultFlags,
+    },
     /// List the active faults and their effects so far
     List(FaultListArgs),
     /// Heal (end) one fault or all faults
     ///
-    /// Restores network links, disks, clocks and watches. Also restarts stopped members and resumes frozen members.
+    /// Restores network links, disks, clocks, watches and pods. Also restarts stopped members and resumes frozen members.
     #[command(after_help = examples(&["fault heal cut-1", "fault heal apiserver-0", "fault heal --all"]))]
     Heal(HealArgs),
 }
@@ -118,6 +133,18 @@ pub struct HealArgs {
     /// Heal all faults
     #[arg(long, conflicts_with = "name")]
     pub all: bool,
+    #[command(flatten)]
+    pub dir: DirArgs,
+}
+
+#[derive(Debug, Args)]
+pub struct ExperimentArgs {
+    /// File with the experiments
+    #[arg(short, long, value_name = "FILE")]
+    pub filename: PathBuf,
+    /// Only print the equivalent steps of a scenario
+    #[arg(long)]
+    pub dry_run: bool,
     #[command(flatten)]
     pub dir: DirArgs,
 }

@@ -76,17 +76,18 @@ mod tests {
 
     /// Parses a command with its required arguments, and with one more argument if it needs one of several.
     fn parse(parser: &mut clap::Command, command: &clap::Command, path: &str) -> Cli {
-        let required: Vec<String> = command.get_arguments().filter(|arg| arg.is_required_set()).map(sample).collect();
-        let mut extras = std::iter::once(String::new()).chain(command.get_arguments().map(sample));
+        let required: Vec<String> =
+            command.get_arguments().filter(|arg| arg.is_required_set()).flat_map(sample).collect();
+        let mut extras = std::iter::once(Vec::new()).chain(command.get_arguments().map(sample));
         let parsed = extras.find_map(|extra| {
-            let line = format!("{path} {} {extra}", required.join(" "));
-            Cli::from_arg_matches(&parser.try_get_matches_from_mut(line.split_whitespace()).ok()?).ok()
+            let words = path.split(' ').chain(required.iter().chain(&extra).map(String::as_str));
+            Cli::from_arg_matches(&parser.try_get_matches_from_mut(words).ok()?).ok()
         });
         parsed.unwrap_or_else(|| panic!("no sample arguments fit {path}: {required:?}"))
     }
 
-    fn sample(arg: &Arg) -> String {
-        let flag = arg.get_long().map(|long| format!("--{long} ")).unwrap_or_default();
+    fn sample(arg: &Arg) -> Vec<String> {
+        let flag = arg.get_long().map(|long| format!("--{long}"));
         let mut check = clap::Command::new("").arg(Arg::new("value").value_parser(arg.get_value_parser().clone()));
         let listed = arg.get_possible_values();
         let mut values = listed.iter().map(|value| value.get_name()).chain([
@@ -96,9 +97,11 @@ mod tests {
             "node-0",
             "127.0.0.1",
             "a=127.0.0.1",
+            "pods",
+            "POST pods",
         ]);
         let value = values.find(|value| check.try_get_matches_from_mut(["", value]).is_ok());
-        flag + value.filter(|_| arg.get_action().takes_values()).unwrap_or_default()
+        flag.into_iter().chain(value.filter(|_| arg.get_action().takes_values()).map(str::to_owned)).collect()
     }
 
     #[test]

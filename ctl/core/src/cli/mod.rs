@@ -38,8 +38,8 @@ pub use access::{
     TokenOutput, WhoamiArgs,
 };
 pub use chaos::{
-    ChaosCommand, ChaosListArgs, ChaosRandomArgs, ChaosRunArgs, FaultNumber, MergeArgs, ReplayArgs, ReportArgs, Seeds,
-    Shard,
+    ChaosCommand, ChaosListArgs, ChaosRandomArgs, ChaosRunArgs, FaultNumber, JudgeArgs, MergeArgs, ReplayArgs,
+    ReportArgs, Seeds, Shard, SweepArgs,
 };
 pub use cluster::{
     AddArgs, CertificatesArgs, ClusterCommand, DirArgs, DownArgs, JoinArgs, LeaveArgs, LogsArgs, MemberArgs,
@@ -53,7 +53,7 @@ pub use data::{
     CreateConfigMapArgs, CreateRegistrySecretArgs, CreateSecretArgs, CreateSecretCommand, CreateTlsSecretArgs,
     EntryArgs,
 };
-pub use fault::{FaultCommand, FaultFlags, FaultListArgs, HealArgs, InjectArgs};
+pub use fault::{ExperimentArgs, FaultCommand, FaultFlags, FaultListArgs, HealArgs, InjectArgs};
 pub use grpc::GrpcCommand;
 pub use help::{DEFINITION, command};
 pub use hints::with_hint;
@@ -162,7 +162,7 @@ pub enum Command {
     /// Run scenarios that inject faults into a rollout, and give a verdict
     #[command(subcommand)]
     Chaos(ChaosCommand),
-    /// Inject network, disk, clock, watch and process faults into a cluster
+    /// Inject network, disk, clock, watch, process and pod faults into a cluster
     #[command(subcommand)]
     Fault(FaultCommand),
     /// Watch, break and replay the cluster in a web UI

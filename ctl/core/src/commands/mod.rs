@@ -61,7 +61,7 @@ pub async fn run(cli: Cli) -> Result<(), Failure> {
     let global = &cli.global;
     match cli.command {
         Command::Bench(args) => tool("bench", global, args).await,
-        Command::Chaos(command) => chaos::run(command).await,
+        Command::Chaos(command) => chaos::run(command, global.namespace.as_deref()).await,
         Command::Fault(command) => fault::run(command, global.namespace.as_deref()).await,
         Command::Soak(args) => soak::run(args).await,
         Command::Test(args) => tool("test", global, args).await,
@@ -71,7 +71,7 @@ pub async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Demo(args) => demo::run(args).await,
         Command::Ui(args) => ui::run(args).await,
         Command::Watch(args) => watch::run(global, args).await,
-        Command::Cluster(command) => cluster::run(command).await,
+        Command::Cluster(command) => cluster::run(command, global.namespace.as_deref()).await,
         Command::Snapshot(command) => snapshot::run(global, command).await,
         Command::Grpc(command) => grpc::run(global, command).await,
         Command::Image(command) => image::run(command),
@@ -112,6 +112,10 @@ fn linux_command(command: &Command) -> Option<&'static str> {
         Command::Chaos(ChaosCommand::Run(args)) if args.backend == Backend::Processes => {
             "chaos run --backend processes"
         }
+        Command::Chaos(ChaosCommand::Sweep(args)) if args.backend == Backend::Processes => {
+            "chaos sweep --backend processes"
+        }
+        Command::Chaos(ChaosCommand::Sweep(args)) if args.ui => "chaos sweep --ui",
         Command::Chaos(ChaosCommand::Random(args)) if args.backend == Backend::Processes => {
             "chaos random --backend processes"
         }

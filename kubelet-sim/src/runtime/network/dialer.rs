@@ -34,11 +34,13 @@ impl Dialer {
         Self { gateway, links: Arc::new(|_| None), losses, firewall: Firewall::default() }
     }
 
-    /// Connects to a pod. If the pod's node is partitioned, waits until the partition is healed.
-    pub async fn connect(&self, pod: SocketAddr) -> io::Result<LinkStream> {
-        if let Some(link) = (self.links)(pod.ip()) {
+    /// Connects to a pod, from another pod or from the node. During a partition, waits until it is healed.
+    pub async fn connect(&self, from: Option<IpAddr>, pod: SocketAddr) -> io::Result<LinkStream> {
+        // A pod always reaches itself.
+        let ends = if from == Some(pod.ip()) { [None; 2] } else { [from, Some(pod.ip())] };
+        for link in ends.map(|end| end.and_then(&*self.links)).into_iter().flatten() {
             link.wait_until_up().await;
         }
-        self.gateway.dial(pod).await
+        LinkStream::to_pod(from, pod, |pod| self.gateway.dial(pod)).await
     }
 }

@@ -22,9 +22,11 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use futures_util::future::BoxFuture;
 use squall_proto::squall::cri::v1 as cri;
-use squall_server::links::LinkStream;
+use squall_server::links::{LinkStream, is_pod_link_open};
 use squall_sim_shell::network::{Connection, Lookup, PodIdentity, PodNetwork};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use crate::catalog::Image;
 use crate::environment::NAME_SERVER;
 use backends::{rank, socket_address};
 use dialer::Dialer;
@@ -137,12 +139,45 @@ impl Network {
 
     async fn dial(&self, pod: SocketAddr) -> io::Result<LinkStream> {
         self.dialer.firewall.wait_until_allowed(self.pod.address, pod).await;
-        match (self.dialer.connect(pod).await, self.fallback_port) {
+        match (self.dialer.connect(Some(self.pod.address), pod).await, self.fallback_port) {
             (Err(_), Some(port)) if pod.ip() == self.pod.address => {
-                self.dialer.connect(SocketAddr::new(pod.ip(), port)).await
+                self.dialer.connect(Some(self.pod.address), SocketAddr::new(pod.ip(), port)).await
             }
             (result, _) => result,
         }
+    }
+
+    /// Calls a dependency, given as `host` or `host:port`, and waits until one of its pods reacts. Returns `false` if
+    /// the network rejects the call. The call is an empty connection, which a server of any protocol closes.
+    pub async fn call(&self, dependency: &str) -> bool {
+        let (host, port) = dependency.split_once(':').unwrap_or((dependency, ""));
+        let Some(port) = port.parse().ok().or_else(|| self.first_port(host)) else { return true };
+        let Ok((_, pod)) = self.route(host, port) else { return true };
+        match self.dialer.connect(Some(self.pod.address), pod).await {
+            Ok(mut stream) => {
+                // Any reaction will do, even an error.
+                drop((stream.shutdown().await, stream.read_u8().await));
+                true
+            }
+            // The simulated container of a dependency need not listen on the port of its Service.
+            Err(error) => error.kind() != io::ErrorKind::ConnectionReset,
+        }
+    }
+
+    /// Returns a TCP port of a Service. Of a headless Service, only the named ports are known.
+    fn first_port(&self, host: &str) -> Option<u16> {
+        let Lookup::Found(_, addresses) = self.look_up(host) else { return None };
+        let address = addresses.first()?.to_string();
+        let services = self.services.load();
+        let frontends = services.ports.iter().filter(|port| !port.udp).flat_map(|port| &port.frontends);
+        let named = services
+            .names
+            .iter()
+            .filter(|name| name.addresses.contains(&address))
+            .flat_map(|name| name.ports.values().copied());
+        let mut ports =
+            frontends.filter(|frontend| frontend.address == address).map(|frontend| frontend.port).chain(named);
+        Some(ports.find_map(|port| u16::try_from(port).ok()).unwrap_or(Image::DEFAULT_PORT))
     }
 
     /// Returns whether an entry of the Service table applies to the pods on this pod's node.
@@ -239,9 +274,10 @@ impl Network {
         }
     }
 
-    /// Returns whether this pod's node or the node that owns `other` is partitioned.
+    /// Returns whether a fault separates this pod from `other`.
     pub fn is_cut_from(&self, other: IpAddr) -> bool {
         [self.pod.address, other].into_iter().filter_map(&*self.dialer.links).any(|link| link.is_cut())
+            || !is_pod_link_open(self.pod.address, other)
     }
 }
 

@@ -165,7 +165,7 @@ async fn accept(listener: TcpListener, backends: Backends, dialer: Dialer, retri
 async fn forward(client: TcpStream, from: SocketAddr, backends: Vec<SocketAddr>, dialer: Dialer) {
     let limit = if backends.len() == 1 { SOLE_BACKEND_TIMEOUT } else { CONNECT_TIMEOUT };
     for backend in backends {
-        if let Ok(Ok(server)) = tokio::time::timeout(limit, dialer.connect(backend)).await {
+        if let Ok(Ok(server)) = tokio::time::timeout(limit, dialer.connect(None, backend)).await {
             let opened = Instant::now();
             let relaying = relay(client, server);
             let bytes_from_pod = match (dialer.links)(backend.ip()) {

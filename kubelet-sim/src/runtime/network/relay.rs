@@ -12,7 +12,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf, copy_bidirectional};
 /// once. After an error, both sides see a reset.
 pub async fn relay(mut client: TcpStream, pod: LinkStream) -> io::Result<u64> {
     // Disable Nagle's algorithm to avoid delaying small messages.
-    drop((client.set_nodelay(true), pod.socket().map(|socket| socket.set_nodelay(true))));
+    drop((client.set_nodelay(true), pod.set_nodelay()));
     let mut pod = PodEnd { stream: pod, has_read_all: false, write_error: None };
     let copied = copy_bidirectional(&mut client, &mut pod).await;
     if copied.is_err() {

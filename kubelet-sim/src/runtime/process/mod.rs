@@ -36,6 +36,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
+use rustix::process::Signal;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use squall_sandbox::wire::{Isolation, Launch};
@@ -43,6 +44,7 @@ use squall_sim_shell::volumes::bundle::Bundle;
 use tokio::sync::{mpsc, watch::Receiver};
 
 use super::control::{Control, Exit};
+use super::freezer::Freezer;
 use super::limits::cgroup_limits;
 use super::log::Log;
 use super::usage::Meter;
@@ -65,6 +67,8 @@ const NOT_STARTED_EXIT_CODE: i32 = 126;
 
 /// A real container, running or exited. The pod's sandbox lives as long as one of its `Process` values does.
 pub struct Process {
+    /// Holds back commands while the container is frozen.
+    freezer: Freezer,
     supervisor: Arc<Supervisor>,
     sandbox: Option<Arc<Sandbox>>,
     pidfd: Arc<OwnedFd>,
@@ -124,6 +128,7 @@ pub fn start(supervisors: &LazySupervisor, spec: &ProcessSpec) -> io::Result<Run
     let memory = spec.request.resources.unwrap_or_default().memory_limit_bytes.into();
     let limits = Limits { memory, volumes: plan.writable, has_namespaces: sandbox.is_some() };
     let process = Arc::new(Process {
+        freezer: Freezer::default(),
         supervisor,
         sandbox,
         pidfd: child.pidfd.clone(),
@@ -240,6 +245,22 @@ impl Process {
                 NOT_STARTED_EXIT_CODE
             }
         }
+    }
+
+    pub fn freezer(&self) -> Freezer {
+        self.freezer.clone()
+    }
+
+    /// Stops the main process and its descendants with SIGSTOP.
+    pub fn freeze(&self) {
+        self.freezer.freeze();
+        monitor::signal_tree(self.pid, Signal::STOP);
+    }
+
+    /// Undoes [`Self::freeze`].
+    pub fn thaw(&self) {
+        monitor::signal_tree(self.pid, Signal::CONT);
+        self.freezer.thaw();
     }
 
     /// Waits until the ports in the container's sandbox, if it has one, are reachable from outside.

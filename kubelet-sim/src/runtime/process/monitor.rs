@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use rustix::process::{Pid, Signal, kill_process};
 use squall_sandbox::wire::Volume;
 use tokio::time::{Instant, sleep};
 
@@ -89,6 +90,15 @@ pub fn exact_memory(pid: i32, limits: &Limits) -> u64 {
         let rollup = read_proc_file(dir, "smaps_rollup");
         bytes(&rollup, "Pss_Anon:").saturating_add(bytes(&rollup, "Pss_Shmem:"))
     }))
+}
+
+/// Sends a signal to a process and its descendants. The second pass reaches those that were forked during the first.
+pub fn signal_tree(pid: i32, signal: Signal) {
+    let all = (0..2).flat_map(|_| process_tree(pid));
+    for pid in all.filter_map(|dir| Pid::from_raw(dir.file_name()?.to_str()?.parse().ok()?)) {
+        // The process may have exited.
+        kill_process(pid, signal).ok();
+    }
 }
 
 fn processes(pid: i32, limits: &Limits) -> Vec<PathBuf> {

@@ -73,6 +73,18 @@ impl Process {
         match *self {}
     }
 
+    pub fn freezer(&self) -> super::freezer::Freezer {
+        match *self {}
+    }
+
+    pub fn freeze(&self) {
+        match *self {}
+    }
+
+    pub fn thaw(&self) {
+        match *self {}
+    }
+
     pub async fn sync_ports(&self) {
         match *self {}
     }

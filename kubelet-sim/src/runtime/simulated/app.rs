@@ -14,7 +14,9 @@ use super::http_server::HttpServer;
 use super::program::{Command, Program};
 use crate::catalog::Image;
 use crate::runtime::control::{Control, Exit};
+use crate::runtime::freezer::Freezer;
 use crate::runtime::log::Log;
+use crate::runtime::network::Network;
 use crate::runtime::usage::Meter;
 
 /// A simulated container that is ready to run.
@@ -23,6 +25,8 @@ pub struct Container {
     pub program: Program,
     /// The environment that the program runs in.
     pub environment: Environment,
+    pub network: Arc<Network>,
+    pub freezer: Freezer,
     pub image: Arc<Image>,
     pub meter: Arc<Meter>,
     /// The container log.
@@ -33,7 +37,7 @@ pub struct Container {
 
 /// Runs a container until it exits.
 pub async fn run(container: Container, mut control: watch::Receiver<Control>) -> Exit {
-    let Container { program, environment, image, meter, log, listeners } = container;
+    let Container { program, environment, network, freezer, image, meter, log, listeners } = container;
     let server = match program {
         Program::Server(server) => server,
         Program::Pause => {
@@ -62,7 +66,7 @@ pub async fn run(container: Container, mut control: watch::Receiver<Control>) ->
         }
     };
     server.site.create_files(&environment.files);
-    let http_server = Arc::new(HttpServer::new(environment, image.clone(), meter, &server, log));
+    let http_server = Arc::new(HttpServer::new(environment, network, freezer, image.clone(), meter, &server, log));
     let scheduled_exit = async {
         match image.exit_after {
             Some(after) => tokio::time::sleep(after).await,

@@ -6,7 +6,7 @@
 //! - `command` runs scripts and interactive shells with [`squall_sim_shell`], and `terminal` edits their input lines.
 
 mod agnhost;
-pub mod app;
+mod app;
 pub mod command;
 mod http_server;
 mod program;
@@ -17,10 +17,13 @@ mod terminal;
 mod tests;
 
 use std::net::{IpAddr, SocketAddr};
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use squall_server::privileged_ports::{fallback, fallback_notice};
@@ -30,10 +33,11 @@ use squall_sim_shell::hosted::{self, HostedProgram, Launch};
 use squall_sim_shell::network::PodNetwork;
 use squall_sim_shell::value::readable;
 use squall_sim_shell::volumes::paths::DataPaths;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::Instant;
 
-use super::control::Control;
+use super::control::{Control, Exit};
+use super::freezer::Freezer;
 use super::limits::cgroup_limits;
 use super::log::Log;
 use super::network::Network;
@@ -52,6 +56,8 @@ const NOT_SIMULATED: &str = "is not simulated: it does nothing, and ends at once
 pub struct Simulated {
     /// The environment of the container's programs.
     pub environment: Environment,
+    network: Arc<Network>,
+    pub freezer: Freezer,
     pub image: Arc<Image>,
     /// Tracks the container's resource usage.
     pub meter: Arc<Meter>,
@@ -93,9 +99,10 @@ impl Simulated {
         }
         let image = Arc::new(image);
         let meter = Arc::new(Meter::new(second, Instant::now()));
+        let network = Arc::new(network.with_fallback_port(fallback_port));
         let environment = Environment {
             image: image.clone(),
-            network: Arc::new(network.with_fallback_port(fallback_port)),
+            network: network.clone(),
             second,
             variables: request.environment.into(),
             files,
@@ -111,6 +118,8 @@ impl Simulated {
         (
             Self {
                 environment,
+                network,
+                freezer: Freezer::default(),
                 image,
                 meter,
                 hosted: hosted::launch(launch),
@@ -119,6 +128,23 @@ impl Simulated {
             chosen.program,
             warnings,
         )
+    }
+
+    /// Returns the main process of the container.
+    pub fn run(
+        &self,
+        program: Program,
+        log: Arc<Log>,
+        listeners: Arc<Semaphore>,
+        control: watch::Receiver<Control>,
+    ) -> BoxFuture<'static, Exit> {
+        let Self { environment, network, freezer, image, meter, hosted, .. } = self.clone();
+        if let Some(hosted) = hosted {
+            return app::run_hosted(hosted, control).boxed();
+        }
+        let container =
+            app::Container { program, environment, network, freezer: freezer.clone(), image, meter, log, listeners };
+        async move { freezer.run(pin!(app::run(container, control))).await }.boxed()
     }
 
     /// Runs a command, or attaches to the container's process. Returns the exit code.

@@ -56,6 +56,8 @@ impl App {
     async fn start(port: u16, fields: &str) -> Self {
         let image = Arc::new(Catalog::parse(&format!("images: [{{name: a, {fields}}}]")).unwrap().find("a").unwrap());
         let container = Container {
+            network: Arc::new(Network::for_test()),
+            freezer: crate::runtime::freezer::Freezer::default(),
             program: Program::Server(Server { ports: vec![port], site: Site::Image, identity: None }),
             environment: Environment::for_test(image.clone(), Arc::new(Network::for_test())),
             image,

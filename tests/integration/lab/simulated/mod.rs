@@ -18,6 +18,7 @@ mod mutants;
 mod nodes;
 mod old_versions;
 mod placement;
+mod pod_faults;
 mod renaming;
 mod repositories;
 mod run_cache;
@@ -27,6 +28,7 @@ mod seeds;
 mod shapes;
 mod shards;
 mod shortcuts;
+mod sweeps;
 #[cfg(target_os = "linux")]
 mod untrusted;
 mod upgrades;

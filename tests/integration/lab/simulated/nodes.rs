@@ -44,11 +44,11 @@ async fn node_is_not_ready_during_a_fault_and_the_report_names_the_differences()
 async fn only_a_selected_container_is_killed() {
     let _serial = SERIAL.lock().await;
     for (selection, restarts, expected) in [
-        ("selector: app=web, node: node-0, container: kubia", 1, "pass"),
-        ("selector: app=other", 0, "inconclusive"),
-        ("container: other", 0, "inconclusive"),
+        ("pods on node-0 container kubia with app=web", 1, "pass"),
+        ("pods with app=other", 0, "inconclusive"),
+        ("pods container other", 0, "inconclusive"),
     ] {
-        let kill = format!("{{fault: {{killContainer: {{{selection}}}}}}}");
+        let kill = format!("{{fault: {{kill: {selection}}}}}");
         let record = simulate(&format!("{kill}, {{sleep: 5s}}, {{await: {{restarts: {{count: {restarts}}}}}}}")).await;
         assert_eq!(outcome(&record), expected, "{selection}: {}", reasons(&record));
     }

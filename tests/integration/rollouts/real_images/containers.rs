@@ -135,3 +135,27 @@ async fn without_namespaces_images_are_simulated_with_the_remedy() {
     assert!(!host.scratch.path().join("cache").exists());
     host.down().await;
 }
+
+#[tokio::test]
+async fn real_containers_feel_the_faults_on_pods() {
+    let Some(host) = Host::new(User::WithSubordinateIds) else { return };
+    let registry = Registry::start().await.unwrap();
+    let image = registry.push("redis:v1").await.unwrap();
+    host.up(&format!("--real-images={image}")).await;
+    host.create_pod("db", json!({"image": image}), json!({})).await;
+    host.stdout("wait pod/db --for=condition=Ready --timeout=120s").await;
+    let address = host.stdout("get pod db -o jsonpath={.status.podIP}").await;
+    let call = format!("exec 3<>/dev/tcp/{}/6379 && echo PING >&3 && read -u 3", address.trim());
+    let probe = json!({"exec": {"command": ["bash", "-c", call]}, "failureThreshold": 1});
+    host.create_pod("app", json!({"image": image, "readinessProbe": probe}), json!({})).await;
+    for fault in ["pause pod/db", "cut pod/app pod/db", "slow pod/db any --delay 2s", "fail pod/db"] {
+        host.stdout("wait pod/app --for=condition=Ready --timeout=120s").await;
+        host.stdout(&format!("fault {fault}")).await;
+        host.stdout("wait pod/app --for=condition=Ready=false").await;
+        host.stdout("fault heal --all").await;
+    }
+    host.stdout("wait pod/app --for=condition=Ready").await;
+    host.stdout("fault kill pod/db").await;
+    host.stdout("wait pod/db --for=jsonpath={.status.containerStatuses[0].state.terminated.exitCode}=137").await;
+    host.down().await;
+}

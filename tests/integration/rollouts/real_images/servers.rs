@@ -105,11 +105,11 @@ async fn roll_under_load(host: &Host, registry: &Registry, name: &str) {
     };
     tokio::select! { () = load => {}, () = rollout => {} }
     // A node may route to the old pod for another second.
-let updated = wait_for("the new version to respond", || async {
-let response = send().await.unwrap();
-holds(request != HTTP_GET || response.contains("v2"), response)
-});
-updated.await.unwrap();
+    let updated = wait_for("the new version to respond", || async {
+        let response = send().await.unwrap();
+        holds(request != HTTP_GET || response.contains("v2"), response)
+    });
+    updated.await.unwrap();
 }
 
 /// Returns the `/proc` directories of all processes below a process.

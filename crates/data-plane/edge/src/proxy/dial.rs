@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use hyper::client::conn::{http1, http2};
-use squall_platform::net::TcpStream;
 use squall_platform::task::{self, Executor};
+use squall_server::links::LinkStream;
 use squall_server::{privileged_ports, transport};
 
 use crate::headers::Failure;
@@ -14,14 +14,15 @@ use crate::upstream::{Connection, Protocol, Upstream};
 /// The default of ingress-nginx.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
-pub async fn tcp(upstream: &Upstream, pod: SocketAddr) -> Result<TcpStream, Failure> {
+pub async fn tcp(upstream: &Upstream, pod: SocketAddr) -> Result<LinkStream, Failure> {
     // A real network drops the packets. Failing at once gives the same result without the wait.
     if upstream.is_blocked(pod) {
         return Err(Failure::Blocked);
     }
-    let connected = tokio::time::timeout(CONNECT_TIMEOUT, privileged_ports::connect(pod)).await;
+    let connected =
+        tokio::time::timeout(CONNECT_TIMEOUT, LinkStream::to_pod(None, pod, privileged_ports::connect)).await;
     let stream = connected.map_err(|_| Failure::Timeout)?.map_err(|_| Failure::Refused)?;
-    stream.set_nodelay(true).map_err(|_| Failure::Refused)?;
+    stream.set_nodelay().map_err(|_| Failure::Refused)?;
     Ok(stream)
 }
 

@@ -24,7 +24,7 @@ pub use registry::{FaultMatch, FaultRegistry, process};
 pub use service::{Target, serve};
 pub use squall_proto::squall::faults::v1::fault::What;
 pub use squall_proto::squall::faults::v1::{
-    ClockFault, ContainerFault, DiskFault, Fault, InForce, LinkFault, NodeFault, NodePart, Passage, Receipt,
+    ClockFault, DiskFault, Fault, InForce, LinkFault, NodeFault, NodePart, Passage, PodEffect, PodFault, Receipt,
     RuntimeFault, WatchFault,
 };
 pub use watches::wait_for_delivery;

@@ -10,7 +10,8 @@ use squall_platform::process::ProcessLocal;
 use tokio::sync::watch;
 
 use crate::faults::service::Target;
-use crate::faults::{Fault, InForce, Receipt, What};
+use crate::faults::{Fault, InForce, LinkFault, PodEffect, Receipt, What};
+use crate::links::PodLinks;
 
 /// An active fault, and how often it took effect.
 struct Entry {
@@ -87,6 +88,12 @@ impl FaultRegistry {
         self.find(extract, Ord::max)
     }
 
+    /// Returns whether a fault has this effect on the pod or container with this ID, and counts that it took effect.
+    pub fn strikes(&self, effect: PodEffect, id: &str) -> bool {
+        let matches = |what: &What| matches!(what, What::Pods(fault) if fault.effect() == effect && fault.ids.iter().any(|victim| victim == id));
+        self.worst(|what| matches(what).then_some(())).inspect(FaultMatch::count).is_some()
+    }
+
     /// Returns a counter that is incremented with each change of the active faults.
     #[must_use]
     pub fn updates(&self) -> watch::Receiver<u64> {
@@ -99,7 +106,14 @@ impl FaultRegistry {
     }
 }
 
+fn pod_link(fault: &Fault) -> Option<&LinkFault> {
+    if let Some(What::Pods(pods)) = &fault.what { pods.link.as_ref() } else { None }
+}
+
 fn receipt(entry: &Entry) -> Receipt {
+    if let Some(receipt) = PodLinks::of_process().receipt(&entry.fault.name) {
+        return receipt;
+    }
     let count = entry.count.load(Ordering::Relaxed);
     Receipt { count, text: format!("took effect {count} times") }
 }
@@ -109,10 +123,13 @@ impl Target for FaultRegistry {
         match fault.what {
             None | Some(What::Link(_)) => return Err("link faults must be injected into the link-proxy".to_owned()),
             Some(What::Node(_)) => return Err("node faults can only be injected into a multi-node kubelet".to_owned()),
-            Some(What::Disk(_) | What::Clock(_) | What::Watch(_) | What::Runtime(_) | What::Container(_)) => {}
+            Some(What::Disk(_) | What::Clock(_) | What::Watch(_) | What::Runtime(_) | What::Pods(_)) => {}
         }
+        PodLinks::of_process().set(&fault.name, pod_link(&fault).cloned());
         let mut entries = self.entries();
-        entries.insert(fault.name.clone(), Entry { count: Arc::default(), fault });
+        let continued = entries.get(&fault.name).filter(|_| matches!(fault.what, Some(What::Pods(_))));
+        let count = continued.map(|entry| entry.count.clone()).unwrap_or_default();
+        entries.insert(fault.name.clone(), Entry { fault, count });
         self.changed(&entries);
         Ok(())
     }
@@ -121,7 +138,9 @@ impl Target for FaultRegistry {
         let mut entries = self.entries();
         let entry = entries.remove(name)?;
         self.changed(&entries);
-        Some(receipt(&entry))
+        let receipt = receipt(&entry);
+        PodLinks::of_process().set(name, None);
+        Some(receipt)
     }
 
     fn list(&self) -> Vec<InForce> {

@@ -95,17 +95,24 @@ pub fn watch_rechecks() -> watch::Receiver<()> {
     TAPS.watch_rechecks.subscribe()
 }
 
-/// Returns whether any tap matches this client.
+/// Returns whether any tap matches a request of this client. `written` is the namespace, if the request is a write.
 #[must_use]
-pub fn is_tapped(caller: &Caller, agent: &str) -> bool {
-    let matches = |tap: &Arc<Tap>| tap.matches(caller.user(), caller.groups(), agent);
+pub fn is_tapped(caller: &Caller, agent: &str, written: Option<&str>) -> bool {
+    let matches = |tap: &Arc<Tap>| tap.matches(caller.user(), caller.groups(), agent, written);
     TAPS.is_any_open.load(Ordering::Acquire) && TAPS.open.lock().iter().any(matches)
+}
+
+/// Returns the namespace of a request, unless its verb only reads.
+#[must_use]
+pub fn written_namespace<'a>(verb: &str, namespace: &'a str) -> Option<&'a str> {
+    (!matches!(verb, "get" | "list" | "watch")).then_some(namespace)
 }
 
 /// Submits a step to each matching tap in turn, and returns the first verdict.
 pub async fn request_ruling(step: Step) -> Option<Verdict> {
     let call = step.call.as_ref()?;
-    let matches = |tap: &&Arc<Tap>| tap.matches(&call.user, &call.groups, &call.agent);
+    let written = written_namespace(&call.verb, &call.namespace);
+    let matches = |tap: &&Arc<Tap>| tap.matches(&call.user, &call.groups, &call.agent, written);
     let taps: Vec<Arc<Tap>> = TAPS.open.lock().iter().filter(matches).cloned().collect();
     for tap in taps {
         if let Some(verdict) = tap.request_ruling(Step { id: next_id(), ..step.clone() }).await {
@@ -146,11 +153,12 @@ fn update_open_taps(update: impl FnOnce(&mut Vec<Arc<Tap>>)) {
 }
 
 impl Tap {
-    fn matches(&self, user: &str, groups: &[String], agent: &str) -> bool {
+    fn matches(&self, user: &str, groups: &[String], agent: &str, written: Option<&str>) -> bool {
         let filter = &self.filter;
         (filter.user.is_empty() || filter.user == user)
             && (filter.group.is_empty() || groups.contains(&filter.group))
             && agent.contains(&filter.agent)
+            && (filter.writes_in.is_empty() || written == Some(&filter.writes_in))
     }
 
     async fn request_ruling(&self, step: Step) -> Option<Verdict> {

@@ -33,7 +33,7 @@ impl Condition {
 
 /// Returns whether a fault affects the traffic that `from` sends to `to`.
 pub fn affects(fault: &LinkFault, from: &str, to: &str) -> bool {
-    let is = |expected: &str, end: &str| expected.is_empty() || expected == end;
+    let is = |expected: &str, end: &str| expected.is_empty() || expected.split(',').any(|listed| listed == end);
     let along = |from, to| is(&fault.from, from) && is(&fault.to, to);
     from != to && (along(from, to) || (!fault.one_way && along(to, from)))
 }

@@ -40,6 +40,20 @@ impl Lanes {
         self.forward.is_open() && self.back.is_open()
     }
 
+    /// Waits until a packet has passed in each direction, as for a new TCP connection.
+    pub(super) async fn handshake(&self) -> io::Result<()> {
+        self.until_reset(async {
+            for lane in [&self.forward, &self.back] {
+                lane.wait_until_open(&lane.waiting, 1).await;
+                if let Some(due) = lane.delivery_time(1) {
+                    sleep_until(due).await;
+                }
+            }
+            Ok(())
+        })
+        .await
+    }
+
     /// Runs `work`, unless a fault resets the connection first.
     pub async fn until_reset<T>(&self, work: impl Future<Output = io::Result<T>>) -> io::Result<T> {
         tokio::select! {

@@ -5,17 +5,21 @@
 //! - `table` applies named faults to lanes, and counts their effects.
 //! - `member` applies a cluster's faults to the connections of this process. A cluster with a link proxy (see
 //!   `squall-cluster`) leaves that to the proxy.
+//! - `pods` applies the faults whose ends are pods.
 //! - `stream` is a connection that uses lanes only once a fault affects it.
 
 mod condition;
 mod lane;
 mod member;
+mod pods;
 mod stream;
 mod table;
 
 pub use lane::{Lane, Lanes};
 pub use member::{can_clients_connect, read_faults};
 pub(crate) use member::{init, sync};
+pub(crate) use pods::PodLinks;
+pub use pods::is_pod_link_open;
 pub use squall_proto::squall::faults::v1::{LinkEffects, LinkFaults};
 pub use stream::LinkStream;
 pub use table::{LinkTable, receipt};

@@ -16,6 +16,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::lane::Lanes;
 use super::member::{MemberLinks, Peer};
+use super::pods::PodLinks;
 use crate::transport::Duplex;
 
 /// The source address by which a local apiserver knows that a connection does not come from a client.
@@ -29,8 +30,8 @@ const LINGER: Duration = Duration::from_secs(30);
 #[derive(Debug)]
 pub struct LinkStream {
     path: Path,
-    /// `None` if no fault can apply, or if the stream is already relayed.
-    monitor: Option<Box<Monitor>>,
+    /// One for each link that a fault can affect, until the stream is relayed through the lanes of that link.
+    monitors: Vec<Monitor>,
 }
 
 #[derive(Debug)]
@@ -41,12 +42,18 @@ enum Path {
 
 /// What a direct stream needs in order to notice a fault.
 struct Monitor {
-    links: &'static MemberLinks,
-    peer: Peer,
+    link: Link,
     /// The generation of the faults that was last checked.
     generation: u64,
     /// The tasks that may be waiting on the socket, by [`Operation`]. They must move to the pipe when relaying starts.
     wakers: [Waker; 2],
+}
+
+/// A link that a connection uses. One between two pods also uses the link between their nodes.
+#[derive(Clone, Copy)]
+enum Link {
+    Members(&'static MemberLinks, Peer),
+    Pods { links: &'static PodLinks, from: Option<IpAddr>, to: IpAddr },
 }
 
 #[derive(Clone, Copy)]
@@ -61,13 +68,7 @@ impl LinkStream {
         let links = MemberLinks::of_process();
         let peer = Peer::Server(address.ip());
         if let Some(lanes) = links.and_then(|links| links.faulty_lanes(peer)) {
-            Box::pin(lanes.until_reset(async {
-                for lane in [&lanes.forward, &lanes.back] {
-                    lane.wait_until_open(&lane.waiting, 1).await;
-                }
-                Ok(())
-            }))
-            .await?;
+            Box::pin(lanes.handshake()).await?;
         }
         let is_local_apiserver = address.is_ipv4() && address.ip().is_loopback() && address.port() == APISERVER_PORT;
         let socket = if is_local_apiserver && !is_simulated() {
@@ -79,6 +80,26 @@ impl LinkStream {
         Ok(Self::monitored(socket, links, peer))
     }
 
+    /// Connects to the pod at `to`, from the pod at `from` or from outside any pod. The faults between pods apply.
+    pub async fn to_pod<S: Into<Self>, F: Future<Output = io::Result<S>>>(
+        from: Option<IpAddr>,
+        to: SocketAddr,
+        connect: impl FnOnce(SocketAddr) -> F,
+    ) -> io::Result<Self> {
+        let links = PodLinks::of_process();
+        if let Some(lanes) = links.faulty_lanes(from, to.ip()) {
+            Box::pin(lanes.handshake()).await?;
+        }
+        let mut stream: Self = connect(to).await?.into();
+        stream.monitors.push(Monitor::of(Link::Pods { links, from, to: to.ip() }));
+        Ok(stream)
+    }
+
+    /// Disables Nagle's algorithm, unless the stream is already relayed.
+    pub fn set_nodelay(&self) -> io::Result<()> {
+        self.socket().map_or(Ok(()), |socket| socket.set_nodelay(true))
+    }
+
     /// Wraps a connection that an apiserver has accepted. If it comes from a client, faults on clients apply.
     #[must_use]
     pub fn accepted(socket: TcpStream) -> Self {
@@ -87,9 +108,8 @@ impl LinkStream {
     }
 
     fn monitored(socket: TcpStream, links: Option<&'static MemberLinks>, peer: Peer) -> Self {
-        let monitor =
-            |links| Box::new(Monitor { links, peer, generation: 0, wakers: [Waker::noop(); 2].map(Waker::clone) });
-        Self { path: Path::Direct(socket), monitor: links.map(monitor) }
+        let monitors = links.map(|links| Monitor::of(Link::Members(links, peer))).into_iter().collect();
+        Self { path: Path::Direct(socket), monitors }
     }
 
     /// Returns the socket, unless the stream is relayed.
@@ -103,8 +123,11 @@ impl LinkStream {
 
     /// Returns the stream that the next operation must use.
     fn route(&mut self, operation: Operation, context: &Context<'_>) -> Pin<&mut dyn Duplex> {
-        if let Some(lanes) = self.monitor.as_mut().and_then(|monitor| monitor.check(operation, context)) {
-            self.start_relay(lanes);
+        for index in (0..self.monitors.len()).rev() {
+            if let Some(lanes) = self.monitors[index].check(operation, context) {
+                self.start_relay(lanes);
+                self.monitors.remove(index).wakers.into_iter().for_each(Waker::wake);
+            }
         }
         match &mut self.path {
             Path::Direct(socket) => Pin::new(socket),
@@ -117,39 +140,47 @@ impl LinkStream {
         let (pipe, other_end) = duplex(PIPE_BYTES);
         let (closed, broken) = (CancellationToken::new(), CancellationToken::new());
         let relayed = Path::Relayed { pipe, broken: broken.clone(), _closed: closed.clone().drop_guard() };
-        if let Path::Direct(socket) = std::mem::replace(&mut self.path, relayed) {
-            task::spawn(relay(other_end, socket, lanes, closed, broken));
-        }
-        self.monitor.take().into_iter().flat_map(|monitor| monitor.wakers).for_each(Waker::wake);
+        let far = Self { path: std::mem::replace(&mut self.path, relayed), monitors: Vec::new() };
+        task::spawn(relay(other_end, far, lanes, closed, broken));
     }
 }
 
 impl Monitor {
+    fn of(link: Link) -> Self {
+        Self { link, generation: 0, wakers: [Waker::noop(); 2].map(Waker::clone) }
+    }
+
     /// Returns the lanes of the connection if a new fault affects them.
     fn check(&mut self, operation: Operation, context: &Context<'_>) -> Option<Lanes> {
         self.wakers[operation as usize].clone_from(context.waker());
-        let checked = std::mem::replace(&mut self.generation, self.links.generation());
-        if checked == self.generation { None } else { self.links.faulty_lanes(self.peer) }
+        let mut is_new = |generation| std::mem::replace(&mut self.generation, generation) != generation;
+        match self.link {
+            Link::Members(links, peer) => is_new(links.generation()).then(|| links.faulty_lanes(peer))?,
+            Link::Pods { links, from, to } => is_new(links.generation()).then(|| links.faulty_lanes(from, to))?,
+        }
     }
 }
 
 impl std::fmt::Debug for Monitor {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        self.peer.fmt(f)
+        match self.link {
+            Link::Members(_, peer) => peer.fmt(f),
+            Link::Pods { to, .. } => to.fmt(f),
+        }
     }
 }
 
 /// Relays bytes until both directions end. `closed` says that the stream was dropped, and `broken` reports a reset to it.
 async fn relay(
     mut pipe: DuplexStream,
-    mut socket: TcpStream,
+    mut far: LinkStream,
     lanes: Lanes,
     closed: CancellationToken,
     broken: CancellationToken,
 ) {
     let relaying = async {
         let (near_read, near_write) = split(&mut pipe);
-        let (far_read, far_write) = split(&mut socket);
+        let (far_read, far_write) = split(&mut far);
         tokio::try_join!(lanes.forward.forward(near_read, far_write), lanes.back.forward(far_read, near_write))
     };
     let abandoned = async {
@@ -163,14 +194,14 @@ async fn relay(
     if is_broken {
         broken.cancel();
         // Best effort: if this fails, the peer sees a normal close instead of a reset.
-        drop(socket.set_zero_linger());
+        drop(far.socket().map(TcpStream::set_zero_linger));
     }
 }
 
 /// Wraps a connection to which this process applies no faults.
 impl From<TcpStream> for LinkStream {
     fn from(socket: TcpStream) -> Self {
-        Self { path: Path::Direct(socket), monitor: None }
+        Self { path: Path::Direct(socket), monitors: Vec::new() }
     }
 }
 

@@ -21,12 +21,20 @@ struct Entry {
     fault: LinkFault,
     /// The counters of the affected lanes when the fault was injected.
     before: LinkEffects,
+    /// The effects of the faults of the same name that this one has replaced.
+    inherited: LinkEffects,
 }
 
 impl LinkTable {
     /// Returns the lanes between two ends, with the active faults applied.
     pub fn lanes(&mut self, from: &str, to: &str) -> Lanes {
         Lanes { forward: self.lane(from, to), back: self.lane(to, from) }
+    }
+
+    /// Returns whether a fault affects either direction between two ends.
+    #[must_use]
+    pub fn is_faulty(&self, one: &str, other: &str) -> bool {
+        [self.condition(one, other), self.condition(other, one)] != [Condition::HEALTHY; 2]
     }
 
     /// Returns whether any lane starts at an end.
@@ -37,7 +45,8 @@ impl LinkTable {
 
     /// Activates a fault, replacing one of the same name.
     pub fn insert(&mut self, name: &str, fault: LinkFault) {
-        self.faults.insert(name.to_owned(), Entry { before: self.counters(&fault), fault });
+        let inherited = self.faults.get(name).map(|replaced| self.effects(replaced)).unwrap_or_default();
+        self.faults.insert(name.to_owned(), Entry { before: self.counters(&fault), fault, inherited });
         self.apply();
     }
 
@@ -83,13 +92,16 @@ impl LinkTable {
         }
     }
 
-    fn effects(&self, Entry { fault, before }: &Entry) -> LinkEffects {
+    fn effects(&self, Entry { fault, before, inherited }: &Entry) -> LinkEffects {
         let now = self.counters(fault);
+        let total = |counter: fn(&LinkEffects) -> u64| {
+            counter(&now).saturating_sub(counter(before)).saturating_add(counter(inherited))
+        };
         LinkEffects {
-            held_bytes: now.held_bytes.saturating_sub(before.held_bytes),
-            delayed_bytes: now.delayed_bytes.saturating_sub(before.delayed_bytes),
-            waiting_connections: now.waiting_connections.saturating_sub(before.waiting_connections),
-            broken_connections: now.broken_connections.saturating_sub(before.broken_connections),
+            held_bytes: total(|effects| effects.held_bytes),
+            delayed_bytes: total(|effects| effects.delayed_bytes),
+            waiting_connections: total(|effects| effects.waiting_connections),
+            broken_connections: total(|effects| effects.broken_connections),
         }
     }
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::anyhow;
 use squall_platform::net::TcpStream;
 use squall_platform::time::Instant;
+use squall_server::links::LinkStream;
 use squall_server::privileged_ports;
 
 use super::connection::{Connection, ExchangeError};
@@ -106,7 +107,7 @@ impl Client {
     }
 
     /// Opens a TCP connection to the destination.
-    pub(super) async fn connect(&mut self) -> anyhow::Result<TcpStream> {
+    pub(super) async fn connect(&mut self) -> anyhow::Result<LinkStream> {
         self.pod_name = None;
         self.addresses.take();
         let candidates = match (&self.plan.to.route, self.plan.lookup_interval()) {
@@ -125,7 +126,7 @@ impl Client {
                 addresses.get_or_init(|| (local, address));
             };
             let connect = |address| TcpStream::connect_and_report(address, on_local_address);
-            match privileged_ports::connect_with(address, connect).await {
+            match LinkStream::to_pod(None, address, |address| privileged_ports::connect_with(address, connect)).await {
                 Ok(stream) => return Ok(stream),
                 Err(error) => {
                     if matches!(self.plan.to.route, Route::Headless { .. }) {

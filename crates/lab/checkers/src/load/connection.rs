@@ -11,7 +11,7 @@ use http_body_util::{BodyExt, Full};
 use hyper::Request;
 use hyper::body::Incoming;
 use hyper::client::conn::{http1, http2};
-use squall_platform::net::TcpStream;
+use squall_server::links::LinkStream;
 use squall_server::transport;
 use tokio::io::AsyncReadExt;
 
@@ -37,7 +37,7 @@ pub enum Connection {
     },
     /// Plain TCP.
     Tcp {
-        stream: TcpStream,
+        stream: LinkStream,
         /// Whether an earlier exchange has shown that a pod accepted the connection.
         is_settled: bool,
     },
@@ -61,7 +61,7 @@ pub enum ExchangeError {
 
 impl Connection {
     /// Starts to speak `protocol` on a stream.
-    pub async fn start(stream: TcpStream, protocol: Protocol) -> anyhow::Result<Self> {
+    pub async fn start(stream: LinkStream, protocol: Protocol) -> anyhow::Result<Self> {
         // An error of the connection also fails its request, so the driver can ignore it.
         let (sender, driver) = match protocol {
             Protocol::Tcp => return Ok(Self::Tcp { stream, is_settled: false }),
@@ -71,7 +71,7 @@ impl Connection {
             }
             Protocol::Http2 | Protocol::Grpc => {
                 // HTTP/2 writes several small frames in a row, which Nagle's algorithm would delay.
-                stream.set_nodelay(true)?;
+                stream.set_nodelay()?;
                 let (sender, driver) = transport::http2_client(transport::boxed(stream)).await?;
                 (Sender::Http2(sender), driver.map(drop).boxed())
             }

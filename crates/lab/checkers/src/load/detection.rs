@@ -71,7 +71,9 @@ async fn probe(to: &Destination, spec: RequestSpec) -> anyhow::Result<Reaction> 
     };
     let stream = stream?;
     let mut greeting = [0];
-    if let Ok(peeked) = tokio::time::timeout(SETTLE_TIME, stream.peek(&mut greeting)).await {
+    if let Some(socket) = stream.socket()
+        && let Ok(peeked) = tokio::time::timeout(SETTLE_TIME, socket.peek(&mut greeting)).await
+    {
         ensure!(peeked? > 0, "the server closed the connection");
         // An HTTP/1.1 server never speaks first.
         if plan.spec.protocol == Protocol::Http1 {

@@ -14,6 +14,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_api::duration;
 use squall_cluster::{MemberName, ProcessState, Role};
+use squall_platform::time::Instant;
 use squall_referee::evidence::Receipt;
 use squall_server::faults::taps::Askers;
 
@@ -158,6 +159,9 @@ impl ApiFault {
             _ if self.of.is_none() && [&self.user, &self.group, &self.agent].iter().all(|word| word.is_empty()) => {
                 "no client is selected: set `of`, `user`, `group` or `agent`".to_owned()
             }
+            _ if matches!(self.of, Some(Target::Client | Target::Pods(_))) => {
+                "`of` must be a member or a command; select other clients with `user`, `group` or `agent`".to_owned()
+            }
             _ if !self.verb.is_empty() && !VERBS.contains(&self.verb.as_str()) => {
                 format!("unknown verb {:?}: expected one of {}", self.verb, VERBS.join(", "))
             }
@@ -186,15 +190,20 @@ impl ApiFault {
     pub(super) fn command(&self) -> Option<&str> {
         match &self.of {
             Some(Target::Command(name)) => Some(name),
-            Some(Target::Members(_)) | None => None,
+            Some(Target::Members(_) | Target::Client | Target::Pods(_)) | None => None,
         }
     }
 
     async fn client_filter(&self, context: &FaultContext<'_>) -> anyhow::Result<Askers> {
-        let mut client_filter =
-            Askers { user: self.user.clone(), group: self.group.clone(), agent: self.agent.clone() };
+        let mut client_filter = Askers {
+            user: self.user.clone(),
+            group: self.group.clone(),
+            agent: self.agent.clone(),
+            ..Askers::default()
+        };
         match &self.of {
-            None => {}
+            // `action` has rejected the last two.
+            None | Some(Target::Client | Target::Pods(_)) => {}
             Some(Target::Command(name)) => {
                 let known = context
                     .commands
@@ -232,17 +241,34 @@ impl ApiFault {
         let request = self.request.clone();
         let rule =
             FaultRule::new(action, tap::Target { verb, kind, namespace, name, group: String::new(), write, request });
-        let needs_revision = rule.needs_revision();
-        let start_revision = if needs_revision { highest_revision(context).await } else { 0 };
-        let cluster = context.cluster.lock().await;
-        let is_serving =
-            |member: &MemberName| member.role == Role::Apiserver && cluster.state(*member).0 == ProcessState::Running;
-        anyhow::ensure!(cluster.members().iter().any(is_serving), NotRunning(Victim::All(Role::Apiserver).to_string()));
-        let tap = Tap::open(&cluster, &client_filter).await?;
-        drop(cluster);
-        tap.activate(rule, start_revision).await;
-        Ok(ActiveApiFault { tap, client: self.of.clone(), needs_revision, error: None })
+        activate(rule, &client_filter, self.of.clone(), context).await
     }
+}
+
+/// Drops the response to a write in the namespace of the context.
+pub(super) async fn lose_response(write: &Position, context: &FaultContext<'_>) -> anyhow::Result<ActiveApiFault> {
+    let rule =
+        FaultRule::new(Action::LoseResponseToWrite, tap::Target { request: Some(write.clone()), ..Default::default() });
+    activate(rule, &Askers { writes_in: context.namespace.to_owned(), ..Askers::default() }, None, context).await
+}
+
+async fn activate(
+    rule: FaultRule,
+    client_filter: &Askers,
+    client: Option<Target>,
+    context: &FaultContext<'_>,
+) -> anyhow::Result<ActiveApiFault> {
+    let needs_revision = rule.needs_revision();
+    let start_revision = if needs_revision { highest_revision(context).await } else { 0 };
+    let cluster = context.cluster.lock().await;
+    let is_serving =
+        |member: &MemberName| member.role == Role::Apiserver && cluster.state(*member).0 == ProcessState::Running;
+    anyhow::ensure!(cluster.members().iter().any(is_serving), NotRunning(Victim::All(Role::Apiserver).to_string()));
+    let tap = Tap::open(&cluster, client_filter).await?;
+    drop(cluster);
+    let since = Instant::now();
+    tap.activate(rule, start_revision).await;
+    Ok(ActiveApiFault { since, tap, client, needs_revision, error: None })
 }
 
 /// Returns the highest revision among the apiservers.
@@ -255,6 +281,7 @@ async fn highest_revision(context: &FaultContext<'_>) -> u64 {
 
 /// An active API fault.
 pub struct ActiveApiFault {
+    pub since: Instant,
     tap: Tap,
     client: Option<Target>,
     needs_revision: bool,
@@ -304,7 +331,7 @@ impl Display for ApiFault {
         match self.action() {
             Ok(Action::Crash(CrashSide::Before)) => write!(f, "{client} crashes before a write")?,
             Ok(Action::Crash(CrashSide::After)) => write!(f, "{client} crashes after a write")?,
-            Ok(Action::LoseResponse) => write!(f, "{client} gets no response")?,
+            Ok(Action::LoseResponse | Action::LoseResponseToWrite) => write!(f, "{client} gets no response")?,
             Ok(Action::Error(code)) => write!(f, "{client} gets {code}")?,
             Ok(Action::Delay(time)) => write!(f, "{client} waits {}", duration::format(time))?,
             Ok(Action::Hold) => write!(f, "the watches of {client} are held")?,
@@ -313,7 +340,7 @@ impl Display for ApiFault {
             Ok(Action::Close) => write!(f, "the watches of {client} are closed")?,
             Ok(Action::Lag(by)) => write!(f, "the watches of {client} lag by {by} revisions")?,
             Ok(Action::StaleList(_) | Action::Rewind(_)) => write!(f, "{client} gets stale lists")?,
-            Err(_) => write!(f, "the requests of {client} are disrupted")?,
+            Ok(Action::Suspend) | Err(_) => write!(f, "the requests of {client} are disrupted")?,
         }
         let position =
             self.request.as_ref().map(Position::to_string).or(self.write.map(|number| format!("write {number}")));

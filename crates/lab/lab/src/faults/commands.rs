@@ -202,6 +202,18 @@ impl Commands {
         exited.filter_map(|(name, command)| Some((name.clone(), command.exit_status()?.text.clone()))).collect_map()
     }
 
+    /// Returns the names of the `squall` commands that have not exited.
+    pub fn running_clients(&self) -> Vec<String> {
+        let running = self.running();
+        let clients = running.iter().filter(|(_, command)| command.restart_command.is_none() && command.is_alive());
+        clients.map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Returns whether a command has exited with code 0.
+    pub fn has_succeeded(&self, name: &str) -> bool {
+        self.running().get_mut(name).and_then(TrackedCommand::exit_status).is_some_and(|status| status.code == 0)
+    }
+
     /// Returns whether any command is running or will be restarted.
     pub fn any_alive(&self) -> bool {
         self.running().values().any(TrackedCommand::is_alive)

@@ -9,7 +9,7 @@ use squall_client::{Api, Client, wait_for};
 use squall_cluster::{Cluster, End, MULTI_NODE, MemberName, Role, leaders};
 use tokio::sync::Mutex;
 
-use super::{Commands, LinkEnd, Victim};
+use super::{Commands, LinkEnd, NotRunning, Victim};
 
 /// The cluster and commands that a fault can affect.
 pub struct FaultContext<'a> {
@@ -51,6 +51,7 @@ impl FaultContext<'_> {
             Victim::Member(member) => vec![*member],
             Victim::Node(index) => node_members(*index),
             Victim::BusiestNode => node_members(self.busiest_node().await?),
+            Victim::BusiestKubelet => vec![MemberName { role: Role::Kubelet, index: self.busiest_node().await? }],
             Victim::All(Role::Kubelet) if all.contains(&MULTI_NODE) => vec![MULTI_NODE],
             Victim::All(role) => with_role(&all, *role),
             Victim::RaftLeader => vec![self.raft_leader().await?],
@@ -85,13 +86,18 @@ impl FaultContext<'_> {
 
     async fn busiest_node(&self) -> anyhow::Result<usize> {
         let api: Api<Pod> = Api::new(self.client.clone(), "");
-        let found = wait_for("a node with pods", || async {
+        let find = || async {
             let pods = api.list("", "").await.map_err(|error| error.to_string())?;
             let nodes = pods.iter().filter(|pod| is_pod_active(pod)).map(|pod| pod.spec.node_name.as_str());
-            busiest(nodes).ok_or_else(|| "no node has pods".to_owned())
-        });
+            Ok::<_, String>(busiest(nodes))
+        };
         // During a `Recreate` rollout there are briefly no pods, so wait for a pod instead of failing at once.
-        found.await.context("finding the busiest node")
+        let found =
+            wait_for("a node with pods", || async { find().await?.ok_or_else(|| "no node has pods".to_owned()) }).await;
+        if found.is_err() && find().await == Ok(None) {
+            bail!(NotRunning("a node with pods".to_owned()));
+        }
+        found.context("finding the busiest node")
     }
 
     async fn raft_leader(&self) -> anyhow::Result<MemberName> {
@@ -106,6 +112,7 @@ impl FaultContext<'_> {
     pub async fn ends(&self, link_end: &LinkEnd) -> anyhow::Result<Vec<Option<End>>> {
         Ok(match link_end {
             LinkEnd::Any => vec![None],
+            LinkEnd::Pods(pods) => bail!("{pods} has no link to a member"),
             LinkEnd::Client => {
                 std::iter::once(self.slot).chain(self.commands.slots()).map(|slot| Some(End::Client(slot))).collect()
             }

@@ -19,8 +19,10 @@ use crate::help::examples_below;
 #[command(after_help = examples_below(
     "Each peer is a member (apiserver-0), a node (node-1) or a role (raft-leader, controller-leader, apiservers, \
      kubelets). The peer `any` means every peer. The peer `client` means your own commands, kubectl and any other \
-     program outside the cluster. The commands `fault` and `cluster` keep working.",
-    &["fault cut client any", "fault cut raft-leader apiservers --for 5s", "fault cut node-1 any --reset"],
+     program outside the cluster. The commands `fault` and `cluster` keep working. Pods, such as pod/web-0 or \
+     deployment/web, can be cut off from other pods or from `any`.",
+    &["fault cut client any", "fault cut raft-leader apiservers --for 5s", "fault cut node-1 any --reset",
+      "fault cut deployment/web '1 of statefulset/db'"],
 ))]
 pub struct Cut {
     /// Peer at one end of the link
@@ -48,7 +50,7 @@ impl FaultKind for Cut {
     fn injector(&self) -> Injector<'_> {
         let passage = if self.reset { Passage::Reset } else { Passage::Held };
         let fault = LinkFault { passage: passage.into(), one_way: self.one_way, ..LinkFault::default() };
-        Injector::Link { from: &self.from, to: &self.to, fault }
+        Injector::link(&self.from, &self.to, fault)
     }
 
     fn generate(random: &mut Rng) -> Self {

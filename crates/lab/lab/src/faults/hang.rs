@@ -28,7 +28,7 @@ impl FaultKind for Hang {
     const FORM: &'static str = "VICTIM";
     const EFFECT: &'static str = "Make a node's container runtime hang, while its containers keep serving";
     const TRACK: Track = Track::Others;
-    const WEIGHT: u32 = 0;
+    const WEIGHT: u32 = 1;
 
     fn injector(&self) -> Injector<'_> {
         let what = What::Runtime(RuntimeFault {});

@@ -42,8 +42,9 @@ pub enum Survival {
 }
 
 /// The injections that make up one fault.
-#[derive(Default)]
 pub struct Injections {
+    /// When the victims were known, and the first injection began.
+    pub since: Instant,
     /// One injection per member or link.
     pub all: Vec<Injection>,
     /// The unit of the receipt counts, or `None` to use the text that the process reports.
@@ -87,12 +88,12 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
     let members = context.members(victim).await?;
     let harm = match what {
         What::Watch(watch) => watch_harm(watch, &members),
-        What::Link(_) | What::Disk(_) | What::Clock(_) | What::Node(_) | What::Runtime(_) | What::Container(_) => {
+        What::Link(_) | What::Disk(_) | What::Clock(_) | What::Node(_) | What::Runtime(_) | What::Pods(_) => {
             Harm::ControlPlane
         }
     };
     let may_exit = *survival == Survival::MayExit;
-    let mut injections = Injections { all: Vec::new(), unit: Some(unit), may_exit, harm };
+    let mut injections = Injections { since: Instant::now(), all: Vec::new(), unit: Some(unit), may_exit, harm };
     // A node resolves to its kubelet and its container runtime. Skip the runtime, which has no watches or clock to
     // disrupt.
     for member in members.into_iter().filter(|member| member.role != Role::Runtime) {
@@ -162,7 +163,7 @@ pub async fn heal(
             texts.push(text);
             continue;
         }
-        let (had_effect, text) = match heal_with_retry(injection, context).await {
+        let (had_effect, text) = match heal_one(injection, context).await {
             Ok(Some(receipt)) => (receipt.count > 0, describe_receipt(&receipt, injections.unit)),
             Ok(None) => (false, "the process restarted and lost its receipt".to_owned()),
             Err(error) => {
@@ -181,19 +182,22 @@ pub fn describe_receipt(receipt: &squall_server::faults::Receipt, unit: Option<&
     unit.map_or_else(|| receipt.text.clone(), |unit| format!("{} {unit}", receipt.count))
 }
 
-/// Heals one injection. Retries while the process does not respond, because a frozen process responds once it resumes.
-/// Returns `None` if the fault was no longer active.
-async fn heal_with_retry(
+/// Heals one injection. Returns `None` if the fault was no longer active.
+async fn heal_one(
     injection: &Injection,
     context: &FaultContext<'_>,
 ) -> anyhow::Result<Option<squall_server::faults::Receipt>> {
-    let client = match &injection.holder {
-        Holder::Process(client) => client,
-        Holder::AllMembers => return context.cluster.lock().await.heal_link_fault(&injection.name).await,
-    };
+    match &injection.holder {
+        Holder::Process(client) => heal_in(client, &injection.name).await,
+        Holder::AllMembers => context.cluster.lock().await.heal_link_fault(&injection.name).await,
+    }
+}
+
+/// Heals a fault in one process. Retries while it does not respond, because a frozen process responds once it resumes.
+pub async fn heal_in(client: &FaultClient, name: &str) -> anyhow::Result<Option<squall_server::faults::Receipt>> {
     let start = Instant::now();
     loop {
-        match client.heal(&injection.name).await {
+        match client.heal(name).await {
             Err(FaultClientError::NoResponse(_)) if start.elapsed() < HEAL_TIMEOUT => {
                 tokio::time::sleep(RETRY_DELAY).await;
             }

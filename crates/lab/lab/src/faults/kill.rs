@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use squall_referee::evidence::Harm;
 
 use super::kind::{FaultKind, Injector, Track};
+use super::on_pods::PodAction;
 use super::processes::{CommandHealing, CommandSignal, Delivery, Signal, has_exited, start_if_exited};
 use super::{Commands, Target, Victim};
 
@@ -16,7 +17,7 @@ use super::{Commands, Target, Victim};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(transparent)]
 pub struct Kill {
-    /// Member, node or role, such as apiserver-0, node-1, raft-leader or kubelets
+    /// Member, node, role or pods, such as apiserver-0, node-1, raft-leader, pod/web-0 or "1 of deployment/web"
     #[arg(value_name = "VICTIM")]
     victim: Target,
 }
@@ -34,16 +35,16 @@ const COMMAND_SIGNAL: CommandSignal =
 
 impl FaultKind for Kill {
     const FORM: &'static str = "VICTIM";
-    const EFFECT: &'static str = "Kill a process (SIGKILL); healing restarts it";
+    const EFFECT: &'static str = "Kill a process (SIGKILL), which healing restarts, or the containers of pods";
     const TRACK: Track = Track::Processes;
     const WEIGHT: u32 = 2;
 
     fn injector(&self) -> Injector<'_> {
-        self.victim.injector(&SIGNAL, &COMMAND_SIGNAL)
+        self.victim.injector(&SIGNAL, &COMMAND_SIGNAL, PodAction::Kill)
     }
 
     fn generate(random: &mut Rng) -> Self {
-        Self::of(Victim::generate(random))
+        Self { victim: Target::generate(random) }
     }
 }
 

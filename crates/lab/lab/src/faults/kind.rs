@@ -7,9 +7,11 @@ use squall_server::faults::{LinkFault, What};
 
 use super::api::ApiFault;
 use super::in_process::InProcessFault;
-use super::kill_container::KillContainer;
+use super::on_pods::PodAction;
+use super::pods::Pods;
 use super::processes::{CommandSignal, Signal};
 use super::victim::{LinkEnd, Target, Victim};
+use crate::tap::Position;
 
 /// A kind of fault. The type's fields are the fault's parameters in scenarios (serde) and on the command line (clap).
 /// Its [`Display`] implementation names the fault in reports.
@@ -20,7 +22,7 @@ pub trait FaultKind: Display + Sized {
     const EFFECT: &'static str;
     /// The track on which random runs schedule the fault.
     const TRACK: Track;
-    /// The fault's relative probability within its track. With 0, random runs leave the fault out.
+    /// The fault's relative probability within its track.
     const WEIGHT: u32;
 
     /// Returns the injector for this fault, with its parameters.
@@ -49,8 +51,8 @@ pub enum Track {
 pub enum Injector<'a> {
     /// Sends a signal to cluster processes.
     Process(&'static Signal, &'a Victim),
-    /// Sends a signal to the background command with this name.
-    Command(&'static CommandSignal, &'a str),
+    /// Sends a signal to the background command with this name, or to all background `squall` commands.
+    Command(&'static CommandSignal, Option<&'a str>),
     /// Disrupts the network links between two peers.
     Link {
         /// One end.
@@ -64,16 +66,37 @@ pub enum Injector<'a> {
     InProcess(InProcessFault<'a>),
     /// Intercepts the requests of a client.
     Api(&'a ApiFault),
-    /// Kills a container.
-    Container(&'a KillContainer),
+    /// Drops the response to a write.
+    Response(&'a Position),
+    /// Acts on pods. Only a link has a second selection, and a missing end of a link is any peer.
+    Pods(PodAction, [Option<&'a Pods>; 2]),
+}
+
+impl<'a> Injector<'a> {
+    /// Returns the injector for a link between members or between pods.
+    pub fn link(from: &'a LinkEnd, to: &'a LinkEnd, fault: LinkFault) -> Self {
+        match (from, to) {
+            (LinkEnd::Pods(_), LinkEnd::Pods(_) | LinkEnd::Any) | (LinkEnd::Any, LinkEnd::Pods(_)) => {
+                Self::Pods(PodAction::Link(fault), [from.pods(), to.pods()])
+            }
+            _ => Self::Link { from, to, fault },
+        }
+    }
 }
 
 impl Target {
     /// Returns the injector that signals this target.
-    pub fn injector(&self, signal: &'static Signal, command_signal: &'static CommandSignal) -> Injector<'_> {
+    pub fn injector(
+        &self,
+        signal: &'static Signal,
+        command_signal: &'static CommandSignal,
+        action: PodAction,
+    ) -> Injector<'_> {
         match self {
             Self::Members(victim) => Injector::Process(signal, victim),
-            Self::Command(name) => Injector::Command(command_signal, name),
+            Self::Command(name) => Injector::Command(command_signal, Some(name)),
+            Self::Client => Injector::Command(command_signal, None),
+            Self::Pods(pods) => Injector::Pods(action, [Some(pods), None]),
         }
     }
 }

@@ -2,6 +2,7 @@
 //! These peers are called its ends.
 
 use squall_cluster::{Cluster, End, Role};
+use squall_platform::time::Instant;
 use squall_server::faults::{Fault, LinkFault, What};
 
 use super::harm::link_harm;
@@ -38,7 +39,13 @@ pub async fn inject(
     let members = context.cluster.lock().await.members();
     let text = |end: Option<End>| end.map(|end| end.to_string()).unwrap_or_default();
     let links = pairs(&senders, &receivers);
-    let mut injections = Injections { harm: link_harm(link, &links, &members), ..Injections::default() };
+    let mut injections = Injections {
+        harm: link_harm(link, &links, &members),
+        since: Instant::now(),
+        all: Vec::new(),
+        unit: None,
+        may_exit: false,
+    };
     for (from, to) in links {
         let name = format!("{name}/{}", injections.all.len());
         let link = LinkFault { from: text(from), to: text(to), ..link.clone() };

@@ -1,5 +1,5 @@
-//! Lists and heals the faults that a user injected with `squall fault`. There is no central record of these faults, so
-//! every cluster process (member) is queried.
+//! Lists and heals the faults that a user injected with `squall fault`. A member may have lost its faults, or have been
+//! killed in another way, so every cluster process (member) is queried.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -9,9 +9,12 @@ use std::time::Duration;
 use anyhow::Context;
 use serde::Serialize;
 use squall_cluster::{Cluster, MemberName, ProcessState, Role, member_of};
+use squall_referee::evidence::{self, Harm};
 use squall_server::faults::{InForce, LinkFault, Receipt, What};
 
 use super::in_process::describe_receipt;
+use super::manual_log::FaultLog;
+use super::pods::writes::restore_all_images;
 use super::{Fault, recognize};
 
 /// The member under which link faults are listed, even if the cluster has no link proxy.
@@ -42,6 +45,11 @@ pub struct InjectedFault {
     /// The affected link, for a link fault.
     #[serde(skip)]
     pub link: Option<LinkFault>,
+    /// Whether the fault aims at pods. The member is then only one of those that carry it out.
+    #[serde(skip)]
+    pub is_on_pods: bool,
+    #[serde(skip)]
+    has_effect: bool,
     /// The unit of the count in the receipt.
     #[serde(skip)]
     unit: Option<&'static str>,
@@ -50,8 +58,37 @@ pub struct InjectedFault {
 /// Returns all active faults, in member order.
 pub async fn active_faults(cluster: &Cluster) -> Vec<InjectedFault> {
     let mut found = shared_link_faults(cluster).await;
-    found.extend(member_faults(cluster).await);
+    for fault in member_faults(cluster).await {
+        match found.iter_mut().find(|known| known.is_part_of(&fault)) {
+            Some(known) => append_receipt(&mut known.receipt, &fault.receipt),
+            None => found.push(fault),
+        }
+    }
+    found.extend(unreported_pod_faults(cluster, &found.iter().collect::<Vec<_>>()));
     found
+}
+
+/// Returns the active faults on pods that no member has reported, for example because they are all frozen.
+fn unreported_pod_faults(cluster: &Cluster, reported: &[&InjectedFault]) -> Vec<InjectedFault> {
+    // A damaged log is reported when a fault on pods is healed.
+    let mut logged = FaultLog::of(cluster.dir()).read(0).unwrap_or_default();
+    logged.retain(|fault| {
+        fault.is_active()
+            && matches!(fault.record.harm, Harm::Pods(_))
+            && reported.iter().all(|known| known.name != fault.id)
+    });
+    let member = MemberName { role: Role::Runtime, index: 0 };
+    logged
+        .into_iter()
+        .map(|fault| InjectedFault { name: fault.id, is_on_pods: true, ..process_fault(member, &fault.record.text) })
+        .collect()
+}
+
+fn append_receipt(receipts: &mut String, another: &str) {
+    if !receipts.is_empty() && !another.is_empty() {
+        receipts.push_str("; ");
+    }
+    receipts.push_str(another);
 }
 
 /// Returns the link faults that all members apply together.
@@ -68,7 +105,10 @@ async fn member_faults(cluster: &Cluster) -> Vec<InjectedFault> {
         match cluster.state(member).0 {
             ProcessState::Paused => found.push(process_fault(member, "frozen")),
             ProcessState::Stopped => found.push(process_fault(member, "not running")),
-            ProcessState::Running if member.role == Role::Runtime => {}
+            ProcessState::Running if member.role == Role::Runtime => {
+                // A runtime has no other faults. One that an earlier release started may not respond.
+                found.extend(query_member(cluster, member).await.into_iter().filter(|fault| fault.is_on_pods));
+            }
             ProcessState::Running => found.extend(query_member(cluster, member).await),
         }
     }
@@ -117,6 +157,16 @@ pub async fn record_fault_name(cluster: &Cluster, name: &str, before: &[Injected
 }
 
 impl InjectedFault {
+    /// Returns the name without the number that only keeps a fault on pods apart from its predecessors.
+    #[must_use]
+    pub fn shown_name(&self) -> String {
+        if self.is_on_pods { base_name(&self.name) } else { &self.name }.to_owned()
+    }
+
+    fn is_part_of(&self, other: &Self) -> bool {
+        self.is_on_pods && self.name == other.name
+    }
+
     /// Returns whether the fault is a stopped or frozen process.
     #[must_use]
     pub fn is_process_fault(&self) -> bool {
@@ -131,6 +181,8 @@ fn process_fault(member: MemberName, text: &str) -> InjectedFault {
         text: text.to_owned(),
         receipt: String::new(),
         link: None,
+        is_on_pods: false,
+        has_effect: true,
         unit: None,
     }
 }
@@ -153,10 +205,31 @@ fn to_injected_fault(member: MemberName, active: InForce) -> Option<InjectedFaul
     if let Some(What::Node(node)) = &fault.what {
         return Some(process_fault(member_of(node)?, "not running"));
     }
+    let has_effect = active.receipt.as_ref().is_some_and(|receipt| receipt.count > 0);
+    if let Some(What::Pods(pods)) = &fault.what {
+        let receipt = active.receipt.filter(|receipt| pods.link.is_some() && receipt.count > 0);
+        let receipt = receipt.map(|receipt| format!("{} at {member}", receipt.text)).unwrap_or_default();
+        return Some(InjectedFault {
+            name: fault.name,
+            receipt,
+            is_on_pods: true,
+            has_effect,
+            ..process_fault(member, &pods.description)
+        });
+    }
     let effect = recognize(fault.what.as_ref()?)?;
     let receipt = active.receipt.map(|receipt| describe_receipt(&receipt, effect.unit)).unwrap_or_default();
     let link = if let Some(What::Link(link)) = fault.what { Some(link) } else { None };
-    Some(InjectedFault { name: fault.name, member, text: effect.text, receipt, link, unit: effect.unit })
+    Some(InjectedFault {
+        name: fault.name,
+        member,
+        text: effect.text,
+        receipt,
+        link,
+        is_on_pods: false,
+        has_effect,
+        unit: effect.unit,
+    })
 }
 
 /// Returns an unused fault name, such as `cut-1`. The name is the last word of the fault type, followed by a number.
@@ -211,8 +284,27 @@ pub async fn heal(cluster: &mut Cluster, name: Option<&str>) -> Vec<HealResult> 
     let may_be_broken = |fault: &InjectedFault| is_selected(fault) && !started.contains(&fault.member);
     for fault in member_faults(cluster).await.into_iter().filter(may_be_broken) {
         if cluster.state(fault.member).0 == ProcessState::Running {
-            let receipt = receipt(cluster, &fault).await;
-            healed.push(HealResult { fault, receipt });
+            match (receipt(cluster, &fault).await, healed.iter_mut().find(|known| known.fault.is_part_of(&fault))) {
+                (Ok(another), Some(HealResult { receipt: Ok(receipts), fault: known })) => {
+                    known.has_effect |= fault.has_effect;
+                    append_receipt(receipts, &another);
+                }
+                (receipt, _) => healed.push(HealResult { fault, receipt }),
+            }
+        }
+    }
+    let unreported = unreported_pod_faults(cluster, &healed.iter().map(|result| &result.fault).collect::<Vec<_>>());
+    healed.extend(
+        unreported.into_iter().filter(is_selected).map(|fault| HealResult { fault, receipt: Ok(String::new()) }),
+    );
+    // Of the parts of one fault, the first that ends gives the receipt.
+    for has_effect in [true, false] {
+        for HealResult { fault, receipt } in healed.iter_mut().filter(|result| result.fault.has_effect == has_effect) {
+            if let Ok(text) = receipt
+                && let Err(error) = conclude(cluster, fault, text).await
+            {
+                *receipt = Err(error);
+            }
         }
     }
     if name.is_none() {
@@ -225,9 +317,23 @@ pub async fn heal(cluster: &mut Cluster, name: Option<&str>) -> Vec<HealResult> 
     healed
 }
 
+/// Undoes what a healed fault has written to pods, and then records its end.
+async fn conclude(cluster: &Cluster, fault: &InjectedFault, text: &str) -> anyhow::Result<()> {
+    let log = FaultLog::of(cluster.dir());
+    let id = if fault.is_on_pods { &fault.name } else { base_name(&fault.name) };
+    let replaces_images =
+        fault.is_on_pods && log.read(0)?.iter().any(|logged| logged.id == id && logged.replaces_images);
+    if replaces_images {
+        restore_all_images(&cluster.client()?, id).await.context("restoring the images; heal the fault again")?;
+    }
+    let text = if text.is_empty() { &fault.text } else { text }.to_owned();
+    let receipt = evidence::Receipt { took_effect: fault.has_effect || replaces_images, failed: false, text };
+    log.ended(id, (!fault.is_process_fault()).then_some(receipt))
+}
+
 async fn receipt(cluster: &Cluster, fault: &InjectedFault) -> anyhow::Result<String> {
     let receipt = cluster.switch(fault.member)?.heal(&fault.name).await?;
-    Ok(describe_effect(&receipt, fault.unit))
+    Ok(if fault.is_on_pods { fault.receipt.clone() } else { describe_effect(&receipt, fault.unit) })
 }
 
 /// Describes the receipt of a healed fault, and points out if it affected nothing.

@@ -6,14 +6,16 @@
 //! it.
 //!
 //! - `kind` defines the trait that every fault implements.
-//! - Four modules inject faults. `processes` sends signals, `links` cuts and slows links, `in_process` enables faults
-//!   inside a member, and `api` intercepts individual requests.
+//! - Five modules inject faults. `processes` sends signals, `links` cuts and slows links, `in_process` enables faults
+//!   inside a member, `api` intercepts individual requests, and `on_pods` acts on the pods that `pods` selects.
 //! - `harm` determines how a fault affects requests to Services.
 //! - `victim` defines the names of targets, such as `raft-leader`. `context` resolves those names when the fault is
 //!   injected.
 //! - `commands` tracks the commands.
-//! - [`manual`] handles faults that a user injects into a running cluster.
+//! - [`manual`] handles faults that a user injects into a running cluster, and [`manual_log`] records them.
+//! - [`chaos_mesh`] translates Chaos Mesh's experiments.
 
+pub mod chaos_mesh;
 mod commands;
 mod context;
 mod harm;
@@ -21,23 +23,30 @@ mod in_process;
 mod kind;
 mod links;
 pub mod manual;
+pub mod manual_log;
+mod on_pods;
+mod pod_delivery;
+mod pods;
 mod processes;
 mod victim;
 
 mod api;
 mod clock;
 mod cut;
+mod delete;
+mod fail;
 mod full_disk;
 mod hang;
 mod hold;
 mod kill;
-mod kill_container;
+mod lose_response;
 mod pause;
 mod restart;
 mod slow;
 mod slow_disk;
 mod tear;
 mod terminate;
+mod unready;
 
 use std::fmt::{self, Display};
 use std::time::Duration;
@@ -46,6 +55,7 @@ use clap::Subcommand;
 use fastrand::Rng;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use squall_platform::time::Instant;
 use squall_referee::evidence::{Harm, Receipt};
 use squall_server::faults::What;
 
@@ -55,7 +65,9 @@ pub use cut::Cut;
 pub use full_disk::FullDisk;
 pub use kill::Kill;
 pub use kind::{Effect, FaultKind, Track};
+pub use lose_response::LoseResponse;
 pub use pause::Pause;
+pub use pods::Pods;
 pub use slow_disk::SlowDisk;
 pub use terminate::Terminate;
 pub use victim::{LinkEnd, Target, Victim};
@@ -82,8 +94,8 @@ pub enum Active {
     InProcess(in_process::Injections),
     /// A fault that intercepts a client's API requests until this value is dropped.
     Api(Box<api::ActiveApiFault>),
-    /// A container that was killed.
-    Container(kill_container::KilledContainer),
+    /// A fault on pods.
+    Pods(Box<on_pods::ActivePodFault>),
 }
 
 /// The description of one fault type in the list of all faults.
@@ -173,8 +185,11 @@ faults! {
     Clock => clock,
     Hold => hold,
     Api => api,
+    LoseResponse => lose_response,
     Hang => hang,
-    KillContainer => kill_container,
+    Unready => unready,
+    Fail => fail,
+    Delete => delete,
 }
 
 /// Splits a type name into lower-case words.
@@ -199,24 +214,51 @@ impl Fault {
     #[must_use]
     pub fn command(&self) -> Option<&str> {
         match self.injector() {
-            Injector::Command(_, name) => Some(name),
+            Injector::Command(_, name) => name,
             Injector::Link { from: LinkEnd::Command(name), .. } | Injector::Link { to: LinkEnd::Command(name), .. } => {
                 Some(name)
             }
             Injector::Api(api) => api.command(),
-            Injector::Process(..) | Injector::Link { .. } | Injector::InProcess { .. } | Injector::Container(_) => None,
+            Injector::Process(..)
+            | Injector::Link { .. }
+            | Injector::InProcess { .. }
+            | Injector::Response(_)
+            | Injector::Pods(..) => None,
         }
     }
 
     /// Checks that the parameters are consistent with each other.
     pub fn check(&self) -> Result<(), String> {
-        if let Injector::Api(api) = self.injector() { api.action().map(drop) } else { Ok(()) }
+        match self.injector() {
+            Injector::Api(api) => api.action().map(drop),
+            Injector::Link { from, to, .. } if from.pods().or(to.pods()).is_some() => {
+                Err("if one end of a link is pods, the other must be pods or `any`".to_owned())
+            }
+            Injector::Pods(action, ends)
+                if !action.is_signal() && ends.iter().flatten().any(|pods| !pods.containers.is_empty()) =>
+            {
+                Err("this fault affects whole pods; only kill, terminate and pause can select a container".to_owned())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns whether the fault follows pods as they come and go. It then needs [`Active::poll_during`].
+    #[must_use]
+    pub fn follows_pods(&self) -> bool {
+        matches!(self.injector(), Injector::Pods(action, _) if !action.is_instant())
+    }
+
+    /// Returns whether the fault aims at pods.
+    #[must_use]
+    pub fn is_on_pods(&self) -> bool {
+        matches!(self.injector(), Injector::Pods(..))
     }
 
     /// Returns whether the fault only works while [`Active::poll_during`] runs.
     #[must_use]
     pub fn needs_polling(&self) -> bool {
-        matches!(self.injector(), Injector::Api(_))
+        matches!(self.injector(), Injector::Api(_) | Injector::Response(_))
     }
 
     /// Returns whether this is a link fault that names the client.
@@ -237,7 +279,8 @@ impl Fault {
             | Injector::Command(..)
             | Injector::InProcess(_)
             | Injector::Api(_)
-            | Injector::Container(_) => false,
+            | Injector::Response(_)
+            | Injector::Pods(..) => false,
         }
     }
 
@@ -252,8 +295,14 @@ impl Fault {
                 links::inject(from, to, &fault, name, context).await.map(Active::Links)
             }
             Injector::InProcess(fault) => in_process::inject(&fault, name, context).await.map(Active::InProcess),
+            Injector::Response(write) => api::lose_response(write, context).await.map(Box::new).map(Active::Api),
             Injector::Api(api) => api.inject(context).await.map(Box::new).map(Active::Api),
-            Injector::Container(fault) => fault.inject(name, context).await.map(Active::Container),
+            Injector::Pods(action, ends) => {
+                on_pods::ActivePodFault::inject(action, ends, name, self.to_string(), context)
+                    .await
+                    .map(Box::new)
+                    .map(Active::Pods)
+            }
         }
     }
 }
@@ -267,13 +316,29 @@ impl Active {
             Self::Command(signalled) => signalled.victims(),
             Self::Links(injections) | Self::InProcess(injections) => injections.victims(),
             Self::Api(tapped) => tapped.victims(),
-            Self::Container(killed) => vec![format!("pod {}", killed.pod)],
+            Self::Pods(fault) => fault.victims(),
         }
     }
 
-    /// Keeps the fault active until `other` completes.
+    /// Returns when the fault began. Finding its victims may have taken a while, for example without a quorum.
+    #[must_use]
+    pub fn since(&self) -> Instant {
+        match self {
+            Self::Process(signalled) => signalled.since,
+            Self::Command(signalled) => signalled.since,
+            Self::Links(injections) | Self::InProcess(injections) => injections.since,
+            Self::Api(tapped) => tapped.since,
+            Self::Pods(fault) => fault.since,
+        }
+    }
+
+    /// Keeps the fault active until `other` completes. Returns at once if it is already over, as when a container was killed.
     pub async fn poll_during(&mut self, context: &FaultContext<'_>, other: impl Future<Output = ()>) {
-        let Self::Api(tapped) = self else { return other.await };
+        let tapped = match self {
+            Self::Api(tapped) => tapped,
+            Self::Pods(fault) => return fault.follow(context, other).await,
+            Self::Process(_) | Self::Command(_) | Self::Links(_) | Self::InProcess(_) => return other.await,
+        };
         let mut other = std::pin::pin!(other);
         // A poll may kill a client and then restart it. Keep the poll outside the timeout, so that it is never
         // cancelled between the two.
@@ -288,7 +353,7 @@ impl Active {
         match self {
             Self::Process(signalled) => signalled.harm.clone(),
             Self::Command(_) | Self::Api(_) => Harm::ControlPlane,
-            Self::Container(killed) => Harm::Restarts([killed.node.clone()].into()),
+            Self::Pods(fault) => fault.harm(),
             Self::Links(injections) | Self::InProcess(injections) => injections.harm.clone(),
         }
     }
@@ -303,7 +368,7 @@ impl Active {
                 in_process::heal(injections, context, |effects| !effects.contains(&false)).await
             }
             Self::Api(tapped) => Ok(tapped.heal(context).await),
-            Self::Container(killed) => Ok(killed.receipt()),
+            Self::Pods(fault) => fault.heal(context).await,
         }
     }
 }

@@ -10,6 +10,7 @@ use squall_cluster::ProcessState;
 use squall_referee::evidence::Harm;
 
 use super::kind::{FaultKind, Injector, Track};
+use super::on_pods::PodAction;
 use super::processes::{CommandHealing, CommandSignal, Delivery, Signal, for_each_member};
 use super::{Commands, Target, Victim};
 
@@ -17,7 +18,7 @@ use super::{Commands, Target, Victim};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(transparent)]
 pub struct Pause {
-    /// Member, node or role, such as apiserver-0, node-1, raft-leader or kubelets
+    /// Member, node, role or pods, such as apiserver-0, node-1, raft-leader, pod/web-0 or "1 of deployment/web"
     #[arg(value_name = "VICTIM")]
     victim: Target,
 }
@@ -39,16 +40,16 @@ const COMMAND_SIGNAL: CommandSignal =
 
 impl FaultKind for Pause {
     const FORM: &'static str = "VICTIM";
-    const EFFECT: &'static str = "Freeze a process (SIGSTOP); healing resumes it (SIGCONT)";
+    const EFFECT: &'static str = "Freeze a process or pods (SIGSTOP); healing resumes them (SIGCONT)";
     const TRACK: Track = Track::Processes;
     const WEIGHT: u32 = 1;
 
     fn injector(&self) -> Injector<'_> {
-        self.victim.injector(&SIGNAL, &COMMAND_SIGNAL)
+        self.victim.injector(&SIGNAL, &COMMAND_SIGNAL, PodAction::Freeze)
     }
 
     fn generate(random: &mut Rng) -> Self {
-        Self::of(Victim::generate(random))
+        Self { victim: Target::generate(random) }
     }
 }
 
@@ -57,6 +58,12 @@ impl Pause {
     #[must_use]
     pub fn of(victim: Victim) -> Self {
         Self { victim: Target::Members(victim) }
+    }
+}
+
+impl From<Target> for Pause {
+    fn from(victim: Target) -> Self {
+        Self { victim }
     }
 }
 

@@ -72,7 +72,7 @@ pub struct SignalFault {
     members: Vec<MemberName>,
     /// How the fault affects requests to Services.
     pub harm: Harm,
-    since: Instant,
+    pub since: Instant,
     /// The members on which the signal was confirmed to take effect.
     confirmed: Vec<String>,
     error_texts: Vec<String>,
@@ -81,8 +81,8 @@ pub struct SignalFault {
 /// An active signal fault on a command.
 pub struct CommandSignalFault {
     signal: &'static CommandSignal,
-    name: String,
-    since: Instant,
+    names: Vec<String>,
+    pub since: Instant,
 }
 
 /// Calls `act` for each member and returns the errors.
@@ -164,33 +164,37 @@ impl SignalFault {
     }
 }
 
-/// Signals a command.
+/// Signals a command, or all `squall` commands.
 pub fn signal_command(
     signal: &'static CommandSignal,
-    name: &str,
+    name: Option<&str>,
     commands: &Commands,
 ) -> anyhow::Result<CommandSignalFault> {
     let since = Instant::now();
-    (signal.send)(commands, name)?;
-    Ok(CommandSignalFault { signal, name: name.to_owned(), since })
+    let names = name.map_or_else(|| commands.running_clients(), |name| vec![name.to_owned()]);
+    ensure!(!names.is_empty(), NotRunning("the client".to_owned()));
+    names.iter().try_for_each(|name| (signal.send)(commands, name))?;
+    Ok(CommandSignalFault { signal, names, since })
 }
 
 impl CommandSignalFault {
-    /// Returns the command's name.
+    /// Returns the names of the commands.
     pub fn victims(&self) -> Vec<String> {
-        vec![format!("command {}", self.name)]
+        self.names.iter().map(|name| format!("command {name}")).collect()
     }
 
     /// Heals the command.
     pub async fn heal(self, context: &FaultContext<'_>) -> anyhow::Result<Receipt> {
-        match self.signal.healing {
-            CommandHealing::Resume => context.commands.resume(&self.name)?,
-            CommandHealing::Restart => {
-                context.commands.wait_for_exit(&self.name).await?;
-                context.commands.restart(&self.name, &*context.cluster.lock().await)?;
+        for name in &self.names {
+            match self.signal.healing {
+                CommandHealing::Resume => context.commands.resume(name)?,
+                CommandHealing::Restart => {
+                    context.commands.wait_for_exit(name).await?;
+                    context.commands.restart(name, &*context.cluster.lock().await)?;
+                }
             }
         }
-        let text = describe(&format!("the command {}", self.name), self.signal.effect, self.since);
+        let text = describe(&format!("the command {}", self.names.join(", ")), self.signal.effect, self.since);
         Ok(Receipt { took_effect: true, failed: false, text })
     }
 }

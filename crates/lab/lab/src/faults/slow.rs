@@ -63,7 +63,7 @@ impl FaultKind for Slow {
             one_way: self.one_way,
             ..LinkFault::default()
         };
-        Injector::Link { from: &self.from, to: &self.to, fault }
+        Injector::link(&self.from, &self.to, fault)
     }
 
     fn generate(random: &mut Rng) -> Self {
@@ -89,6 +89,18 @@ impl FaultKind for Slow {
             parts.push(format!("{} bytes per second", link.bytes_per_second));
         }
         Some(Effect { text: format!("{}: {}", describe_ends(link), parts.join(", ")), unit: None })
+    }
+}
+
+impl Slow {
+    /// Delays the traffic between two ends by `delay`, and by up to `jitter` more.
+    pub(super) const fn between(from: LinkEnd, to: LinkEnd, delay: Duration, jitter: Duration) -> Self {
+        Self { from, to, delay, jitter, bytes_per_second: 0, one_way: false }
+    }
+
+    /// Delays only the direction from the first end to the second.
+    pub(super) fn one_way(self) -> Self {
+        Self { one_way: true, ..self }
     }
 }
 

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use squall_referee::evidence::Harm;
 
 use super::kind::{FaultKind, Injector, Track};
+use super::on_pods::PodAction;
 use super::processes::{CommandHealing, CommandSignal, Delivery, Signal, for_each_member, has_exited, start_if_exited};
 use super::{Commands, Target, Victim};
 
@@ -16,7 +17,7 @@ use super::{Commands, Target, Victim};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(transparent)]
 pub struct Terminate {
-    /// Member, node or role, such as apiserver-0, node-1, raft-leader or kubelets
+    /// Member, node, role or pods, such as apiserver-0, node-1, raft-leader, pod/web-0 or "1 of deployment/web"
     #[arg(value_name = "VICTIM")]
     victim: Target,
 }
@@ -34,16 +35,16 @@ const COMMAND_SIGNAL: CommandSignal =
 
 impl FaultKind for Terminate {
     const FORM: &'static str = "VICTIM";
-    const EFFECT: &'static str = "Stop a process gracefully (SIGTERM); healing restarts it";
+    const EFFECT: &'static str = "Stop a process (SIGTERM), which healing restarts, or the containers of pods";
     const TRACK: Track = Track::Processes;
     const WEIGHT: u32 = 1;
 
     fn injector(&self) -> Injector<'_> {
-        self.victim.injector(&SIGNAL, &COMMAND_SIGNAL)
+        self.victim.injector(&SIGNAL, &COMMAND_SIGNAL, PodAction::Terminate)
     }
 
     fn generate(random: &mut Rng) -> Self {
-        Self::of(Victim::generate(random))
+        Self { victim: Target::generate(random) }
     }
 }
 
@@ -52,6 +53,12 @@ impl Terminate {
     #[must_use]
     pub fn of(victim: Victim) -> Self {
         Self { victim: Target::Members(victim) }
+    }
+}
+
+impl From<Target> for Terminate {
+    fn from(victim: Target) -> Self {
+        Self { victim }
     }
 }
 

@@ -9,6 +9,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_cluster::{MemberName, Role};
 
+use super::pods::Pods;
+
 /// One or more members, selected by name or by their role when the fault is injected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
@@ -19,6 +21,8 @@ pub enum Victim {
     Node(usize),
     /// The node with the most pods when the fault starts.
     BusiestNode,
+    /// The kubelet of that node.
+    BusiestKubelet,
     /// The apiserver that leads when the fault starts.
     RaftLeader,
     /// The first apiserver that does not lead.
@@ -34,8 +38,9 @@ pub enum Victim {
 }
 
 /// The keywords that select victims by role.
-const KEYWORDS: [(&str, Victim); 9] = [
+const KEYWORDS: [(&str, Victim); 10] = [
     ("busiest-node", Victim::BusiestNode),
+    ("busiest-kubelet", Victim::BusiestKubelet),
     ("raft-leader", Victim::RaftLeader),
     ("raft-follower", Victim::RaftFollower),
     ("controller-leader", Victim::ControllerLeader),
@@ -51,6 +56,7 @@ impl Victim {
     fn roles(&self) -> &'static [Role] {
         match self {
             Self::Node(_) | Self::BusiestNode => &[Role::Kubelet, Role::Runtime],
+            Self::BusiestKubelet => &[Role::Kubelet],
             Self::RaftLeader | Self::RaftFollower | Self::Quorum => &[Role::Apiserver],
             Self::ControllerLeader | Self::ControllerStandby => &[Role::ControllerManager],
             Self::All(role) | Self::Member(MemberName { role, .. }) => match role {
@@ -146,6 +152,7 @@ impl Display for Victim {
             Self::Node(index) => write!(f, "node-{index}"),
             Self::All(_)
             | Self::BusiestNode
+            | Self::BusiestKubelet
             | Self::Quorum
             | Self::RaftLeader
             | Self::RaftFollower
@@ -192,7 +199,7 @@ impl FromStr for Victim {
     }
 }
 
-/// The target of a signal: cluster processes, or a background command that an earlier step started.
+/// The target of a signal: cluster processes, pods, or a background command that an earlier step started.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "String", into = "String")]
 pub enum Target {
@@ -200,12 +207,29 @@ pub enum Target {
     Members(Victim),
     /// A background command, written as `command NAME`. The step that starts the command gives it the name.
     Command(String),
+    /// All `squall` commands that run in the background of the fault's own arm.
+    Client,
+    /// The containers of pods.
+    Pods(Box<Pods>),
+}
+
+impl Target {
+    /// Generates a target that a random run may stop or freeze.
+    pub fn generate(random: &mut Rng) -> Self {
+        if random.u8(..4) == 0 {
+            Self::Pods(Box::new(Pods::generate(random)))
+        } else {
+            Self::Members(Victim::generate(random))
+        }
+    }
 }
 
 impl Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Members(victim) => victim.fmt(f),
+            Self::Client => f.write_str("client"),
+            Self::Pods(pods) => pods.fmt(f),
             Self::Command(name) => write!(f, "command {name}"),
         }
     }
@@ -231,7 +255,12 @@ impl FromStr for Target {
     fn from_str(text: &str) -> Result<Self, String> {
         match text.strip_prefix("command ") {
             Some(name) => Ok(Self::Command(name.to_owned())),
-            None => text.parse().map(Self::Members).map_err(|error| format!("{error}; or a command (command NAME)")),
+            None if text == "client" => Ok(Self::Client),
+            None if Pods::is_meant_by(text) => text.parse().map(Box::new).map(Self::Pods),
+            None => text
+                .parse()
+                .map(Self::Members)
+                .map_err(|error| format!("{error}; or a command (command NAME); or pods (pod/NAME, deployment/NAME)")),
         }
     }
 }
@@ -249,9 +278,17 @@ pub enum LinkEnd {
     Any,
     /// Members.
     Victim(Victim),
+    /// Pods. The other end must be pods too, or any peer.
+    Pods(Box<Pods>),
 }
 
 impl LinkEnd {
+    /// Returns the pods, if this end consists of pods.
+    #[must_use]
+    pub fn pods(&self) -> Option<&Pods> {
+        if let Self::Pods(pods) = self { Some(pods) } else { None }
+    }
+
     /// Generates the two ends of a link for a random run.
     pub fn generate_ends(random: &mut Rng) -> (Self, Self) {
         let all = |role| Self::Victim(Victim::All(role));
@@ -263,6 +300,7 @@ impl LinkEnd {
             (all(Role::Kubelet), Self::Any),
             (all(Role::Kubelet), all(Role::Kubelet)),
             (all(Role::Apiserver), all(Role::Kubelet)),
+            (Self::Pods(Box::new(Pods::generate(random))), Self::Any),
         ];
         ends[random.usize(..ends.len())].clone()
     }
@@ -275,6 +313,7 @@ impl Display for LinkEnd {
             Self::Command(name) => write!(f, "command {name}"),
             Self::Any => f.write_str("any"),
             Self::Victim(victim) => victim.fmt(f),
+            Self::Pods(pods) => pods.fmt(f),
         }
     }
 }
@@ -302,6 +341,7 @@ impl FromStr for LinkEnd {
             "any" => Ok(Self::Any),
             other => match other.strip_prefix("command ") {
                 Some(name) => Ok(Self::Command(name.to_owned())),
+                None if Pods::is_meant_by(other) => other.parse().map(Box::new).map(Self::Pods),
                 None => parse_link_member(other).map(Self::Victim),
             },
         }

@@ -117,7 +117,7 @@ impl<'a> Chart<'a> {
     }
 
     fn faults(&self, height: f64) -> Markup {
-        let in_arm = self.record.faults.iter().filter(|fault| fault.arm == self.arm.name);
+        let in_arm = self.record.faults.iter().filter(|fault| fault.concerns(&self.arm.name));
         html! {
             @for fault in in_arm {
                 @let (from, to) = (self.x(fault.from), self.x(fault.to));

@@ -60,7 +60,8 @@ pub fn document(title: &str, extra_style: &'static str, body: &Markup) -> String
 }
 
 /// Formats text between backticks as code.
-fn prose(text: &str) -> Markup {
+#[must_use]
+pub fn prose(text: &str) -> Markup {
     html! {
         @for (index, part) in text.split('`').enumerate() {
             @if index % 2 == 0 { (part) } @else { code { (part) } }
@@ -117,6 +118,7 @@ pub fn section(record: &Record) -> String {
                     @for reason in &verdict.reasons { li { (badge(reason.outcome)) " " (reason.text) } }
                 }
             }
+            @for rollout in &verdict.unfinished { p.degraded { b { (rollout.namespace) ": " } (prose(&rollout.to_string())) } }
             @for difference in &record.differences { p { b { "Known difference: " } (prose(difference)) } }
             @let comparison = side_by_side(&updates(record));
             @if !comparison.is_empty() { pre { (comparison.join("\n")) } }

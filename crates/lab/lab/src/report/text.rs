@@ -17,12 +17,23 @@ const INDENT: usize = 14;
 pub fn text(record: &Record) -> String {
     let mut lines = vec![headline(record)];
     lines.extend(record.verdict.reasons.iter().map(|reason| format!("  {}: {}", reason.outcome, reason.text)));
+    lines.extend(record.verdict.unfinished.iter().map(|rollout| format!("  NOTE: {}: {rollout}", rollout.namespace)));
     lines.extend(side_by_side(&updates(record)));
     for arm in &record.arms {
         lines.push(String::new());
         lines.extend(arm_lines(record, arm));
     }
     lines.push(String::new());
+    if !record.writes.is_empty() {
+        lines.push("writes".to_owned());
+        lines.extend(
+            record
+                .writes
+                .iter()
+                .map(|write| format!("  {:5.1} s  {}: {}", write.at.as_secs_f64(), write.arm, write.position)),
+        );
+        lines.push(String::new());
+    }
     lines.push("faults".to_owned());
     for fault in &record.faults {
         let from = fault.from.as_secs_f64();
@@ -30,7 +41,9 @@ pub fn text(record: &Record) -> String {
         let effect = if fault.receipt.took_effect { "took effect" } else { "no effect" };
         lines.push(format!(
             "  {from:5.1} to {to:5.1} s  {}: {} ({effect}): {}",
-            fault.arm, fault.text, fault.receipt.text
+            if fault.arm.is_empty() { &fault.name } else { &fault.arm },
+            fault.text,
+            fault.receipt.text
         ));
     }
     lines.push(String::new());
@@ -121,7 +134,7 @@ fn client_cell(record: &Record, arm: &ArmRecord, time: Duration) -> char {
 
 fn fault_cell(record: &Record, arm: &ArmRecord, time: Duration) -> char {
     let half = record.duration / u32::try_from(COLUMNS * 2).unwrap_or(1);
-    let in_arm = record.faults.iter().filter(|fault| fault.arm == arm.name);
+    let in_arm = record.faults.iter().filter(|fault| fault.concerns(&arm.name));
     let mut active = in_arm.filter(|fault| fault.from <= time + half && time <= fault.to + half);
     if active.next().is_some() { '#' } else { ' ' }
 }

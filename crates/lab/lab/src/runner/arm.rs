@@ -24,11 +24,13 @@ use super::launcher::Launcher;
 use super::load::{self, StoppedLoad};
 use super::losses::LostConnections;
 use super::promotion::promote_pauses;
-use super::record::summarize_requests;
+use super::record::{NoteKind, summarize_requests};
 use super::state::Runner;
+use super::{nodes, writes};
 use crate::argo;
 use crate::faults::Commands;
-use crate::scenario::{Arm, Await, Condition, Drain, FaultStep, Prospect, StartLoad, Step, Trigger};
+use crate::scenario::{Arm, Await, Condition, Drain, FaultStep, Prospect, StartLoad, Step};
+use crate::tap::Tap;
 
 /// Runs one arm and holds its progress.
 pub struct ArmRunner {
@@ -47,6 +49,8 @@ pub struct ArmRunner {
     launcher: Launcher,
     /// The reason why the current step's condition did not become true, if any.
     obstacle: Option<Obstacle>,
+    /// Records the writes, once a step has asked for that.
+    writes: Option<Tap>,
 }
 
 impl ArmRunner {
@@ -78,6 +82,7 @@ impl ArmRunner {
             stopped_load: None,
             steps: Vec::new(),
             obstacle: None,
+            writes: None,
         }
     }
 
@@ -158,6 +163,15 @@ impl ArmRunner {
             Step::Run(run) => self.launcher.run_program(run).await,
             Step::Apply(apply) => self.launcher.apply(apply).await,
             Step::Drain(drain) => self.drain(drain).await,
+            Step::AddNodes(step) => nodes::add(&self.state, step.count).await,
+            Step::RemoveNode(step) => nodes::remove(&self.state, step).await,
+            Step::ChaosMesh(step) => bail!("{} was not translated when the scenario was read", step.file),
+            Step::Record(_) => {
+                self.writes = Some(
+                    writes::tap(&*self.state.runner.cluster.lock().await, &self.state.namespace).await?.recording(),
+                );
+                Ok(())
+            }
             Step::Await(step) => self.wait(step).await,
             Step::Sleep(sleep) => {
                 tokio::time::sleep(sleep.time).await;
@@ -189,6 +203,10 @@ impl ArmRunner {
     }
 
     async fn wait(&mut self, Await { condition, within, fail_fast, .. }: &Await) -> anyhow::Result<()> {
+        if *condition == Condition::Settled {
+            // The state before the last write of a background command may look settled too.
+            self.state.runner.catch_up().await;
+        }
         let rollout = Workload::of(condition);
         let blocked = async {
             match (rollout, condition) {
@@ -268,27 +286,12 @@ impl ArmRunner {
     }
 
     async fn fault(&mut self, step: &FaultStep) {
-        let (sender, mut directives) = watch::channel(Directive::Continue);
+        let (sender, directives) = watch::channel(Directive::Continue);
         self.directives.insert(step.name.clone(), sender);
-        let state = self.state.clone();
-        let step = step.clone();
         // Run the fault in a separate task, so that it is still healed if this future is dropped.
-        let (injected, on_injected) = oneshot::channel();
-        let is_now = step.trigger == Trigger::Now;
-        self.fault_tasks.spawn(async move {
-            if !faults::wait_for_trigger(&state, &step, &mut directives).await {
-                return faults::record_untriggered(&state, &step);
-            }
-            let injection = faults::inject(&state, &step).await;
-            // Sending fails for a delayed fault, because the step does not wait for its injection.
-            injected.send(()).ok();
-            if let Some(injection) = injection {
-                faults::run_until_healed(state, step, injection, directives).await;
-            }
-        });
-        if is_now {
-            on_injected.await.ok();
-        }
+        let (prepared, on_prepared) = oneshot::channel();
+        self.fault_tasks.spawn(faults::run(self.state.clone(), step.clone(), directives, prepared));
+        on_prepared.await.ok();
     }
 
     /// Sends `directive` to all faults of the arm.
@@ -354,8 +357,11 @@ impl ArmRunner {
     /// Stops the background commands, and returns the arm's record. The load must have been stopped.
     pub fn finish(self, expected: Vec<ExpectationResult>, losses: &LostConnections) -> ArmRecord {
         for (name, end) in self.state.commands.exited() {
-            self.state.note(format!("{name} {end}"));
+            let kind = if self.state.commands.has_succeeded(&name) { NoteKind::Other } else { NoteKind::CommandFailed };
+            self.state.note_event(kind, format!("{name} {end}"));
         }
+        let entries = self.writes.as_ref().map(Tap::take_entries).unwrap_or_default();
+        self.state.runner.writes.lock().extend(writes::list(&entries, &self.state.name, self.state.runner.start));
         let clients_may_fail = self.arm.clients_may_fail;
         let StoppedLoad { tally, requests, to } = self.stopped_load.unwrap_or_default();
         let requests = summarize_requests(tally, requests, self.state.runner.start, losses);

@@ -127,8 +127,17 @@ impl ArmState {
         let objects =
             object_log.as_ref().filter(|object_log| object_log.revision > 0).map(|object_log| &object_log.state);
         self.runner.state_reader.with_state(|world| {
-            let observation =
-                Observation { world, objects, namespace, commands, responses, failed, acknowledged, exited };
+            let observation = Observation {
+                world,
+                objects,
+                namespace,
+                commands,
+                responses,
+                failed,
+                acknowledged,
+                exited,
+                response_times: &|| self.runner.response_times(&self.name),
+            };
             condition
                 .holds(&observation)
                 .map_err(|text| Unmet { actual: text, prospect: condition.prospect(&observation) })

@@ -34,7 +34,7 @@ const MAX_IDLE_CHECKPOINTS: usize = 8;
 /// A scenario up to some point.
 pub struct Stage<'a> {
     /// The scenario so far. It has the cluster and the steps of the stage before, and may add steps, arms and images.
-    /// The steps that have run are counted, not compared. Its directory is ignored.
+    /// The steps that have run are counted, not compared. Its directory is absolute, or empty for that of the run.
     pub scenario: Scenario,
     /// The name and the text of each file that the added steps use.
     pub files: Vec<(String, &'a str)>,

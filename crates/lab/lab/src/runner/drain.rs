@@ -69,7 +69,11 @@ pub async fn set_scheduling(client: &Client, node: &str, scheduling: Scheduling)
     }
     let nodes: Api<Node> = Api::new(client.clone(), "");
     let patch = json!({"spec": {"unschedulable": scheduling == Scheduling::Cordoned}});
-    nodes.patch(node, &patch).await.map(drop).with_context(|| format!("node {node}"))
+    match nodes.patch(node, &patch).await {
+        // The node was removed after its drain.
+        Err(error) if error.is_not_found() && scheduling == Scheduling::Allowed => Ok(()),
+        result => result.map(drop).with_context(|| format!("node {node}")),
+    }
 }
 
 async fn still_exists(pods: &Api<Pod>, pod: &Pod) -> anyhow::Result<bool> {

@@ -1,5 +1,6 @@
 //! Checks an expectation after an arm's steps have run, and explains why it was not met.
 
+use squall_platform::time::Instant;
 use squall_referee::evidence::{DecidedBy, ExpectationResult};
 
 use super::arm_state::{ArmState, MAX_RECORDING_LAG, Unmet, UserActivity};
@@ -19,14 +20,21 @@ pub async fn check(
         }
         Prospect::Impossible => (format!("can no longer hold: {actual}"), failure_basis(condition)),
     };
-    let reached = tokio::select! {
-        biased;
-        reached = state.wait_until(condition, *within, user_activity) => reached.map_err(describe),
-        failure = state.wait_for_program_failure() => Err((failure, DecidedBy::History)),
-    };
-    let held = match reached {
-        Ok(()) => state.check_stays_true(condition, *stays).await.map_err(|text| (text, DecidedBy::Time(*stays))),
-        Err(unmet) => Err(unmet),
+    let start = Instant::now();
+    let held = loop {
+        let reached = tokio::select! {
+            biased;
+            reached = state.wait_until(condition, within.saturating_sub(start.elapsed()), user_activity) => reached.map_err(describe),
+            failure = state.wait_for_program_failure() => Err((failure, DecidedBy::History)),
+        };
+        if reached.is_err() {
+            break reached;
+        }
+        let stayed = state.check_stays_true(condition, *stays).await.map_err(|text| (text, DecidedBy::Time(*stays)));
+        // Workloads that move again had not settled yet, as when a healed node reports its dead containers.
+        if stayed.is_ok() || *condition != Condition::Settled || start.elapsed() >= *within {
+            break stayed;
+        }
     };
     let text = condition.to_string();
     match held {

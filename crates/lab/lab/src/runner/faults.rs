@@ -1,15 +1,22 @@
 //! Runs the lifecycle of a fault: waits for its trigger, injects it, and heals it.
 
+use std::convert::Infallible;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use squall_referee::evidence::{FaultRecord, Harm, Receipt};
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 
 use super::arm_state::{ArmState, UserActivity};
 use super::record::NoteKind;
+use super::writes;
 use crate::faults::{Active, NotRunning};
 use crate::scenario::{Condition, FaultStep, Healing, Trigger};
+use crate::tap::Tap;
+
+/// How long a write waits for its fault. Finding the victim may need further writes, as when no pod exists.
+const MAX_SUSPENSION: Duration = Duration::from_secs(1);
 
 /// An instruction to the fault tasks of an arm (one of a scenario's concurrent step lists).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,48 +30,84 @@ pub enum Directive {
 }
 
 /// A fault that has been injected and not yet healed.
-pub struct Injection {
+struct Injection {
     active: Active,
     /// When the injection started.
     from: Duration,
 }
 
-/// Waits for the fault's trigger. Returns `false` if the arm's steps finished first.
-pub async fn wait_for_trigger(
-    state: &Arc<ArmState>,
-    step: &FaultStep,
-    directive: &mut watch::Receiver<Directive>,
-) -> bool {
-    match &step.trigger {
-        Trigger::Now => true,
-        Trigger::After(time) => completes_before(directive, Directive::StepsFinished, tokio::time::sleep(*time)).await,
-        Trigger::When(condition, time) => {
-            let triggered = async {
-                wait_until(state, condition).await;
-                tokio::time::sleep(*time).await;
-            };
-            completes_before(directive, Directive::StepsFinished, triggered).await
+/// Runs a fault to its end. Drops `prepared` when the next step of the arm may start.
+pub async fn run(
+    state: Arc<ArmState>,
+    step: FaultStep,
+    mut directives: watch::Receiver<Directive>,
+    prepared: oneshot::Sender<Infallible>,
+) {
+    let tap = match &step.trigger {
+        Trigger::At(position) => {
+            writes::stop_at(&*state.runner.cluster.lock().await, &state.namespace, position).await.map(Some)
         }
+        Trigger::Now | Trigger::After(_) | Trigger::When(..) => Ok(None),
+    };
+    let tap = match tap {
+        Ok(tap) => tap,
+        Err(error) => {
+            return record(
+                &state,
+                &step,
+                ActivePeriod::never(state.runner.now()),
+                Receipt::failed(format!("{error:#}")),
+            );
+        }
+    };
+    let prepared = (step.trigger == Trigger::Now).then_some(prepared);
+    if !completes_before(&mut directives, Directive::StepsFinished, triggered(&state, &step.trigger, tap.as_ref()))
+        .await
+    {
+        return record_untriggered(&state, &step);
+    }
+    let injection = {
+        let mut injecting = pin!(inject(&state, &step));
+        let in_time = tokio::time::timeout(MAX_SUSPENSION, &mut injecting).await;
+        drop(tap);
+        match in_time {
+            Ok(injection) => injection,
+            Err(_) => injecting.await,
+        }
+    };
+    drop(prepared);
+    if let Some(injection) = injection {
+        run_until_healed(state, step, injection, directives).await;
+    }
+}
+
+async fn triggered(state: &ArmState, trigger: &Trigger, tap: Option<&Tap>) {
+    match (trigger, tap) {
+        (Trigger::After(time), _) => tokio::time::sleep(*time).await,
+        (Trigger::When(condition, time), _) => {
+            wait_until(state, condition).await;
+            tokio::time::sleep(*time).await;
+        }
+        (Trigger::At(_), Some(tap)) => tap.suspended().await,
+        (Trigger::Now | Trigger::At(_), _) => {}
     }
 }
 
 /// Injects the fault. Returns `None` and records the error if that fails.
-pub async fn inject(state: &Arc<ArmState>, step: &FaultStep) -> Option<Injection> {
+async fn inject(state: &Arc<ArmState>, step: &FaultStep) -> Option<Injection> {
     let name = format!("{}/{}", state.name, step.name);
-    // Take the start time first, because the fault can take effect before `inject` returns.
-    let from = state.runner.now();
     let active = step.fault.inject(&name, &state.fault_context()).await;
     state.runner.fault_changed.notify_one();
     match active {
         Ok(active) => {
             let kind = NoteKind::FaultInjected { name: step.name.clone() };
             state.note_event(kind, format!("injected: {} ({})", step.fault, step.name));
-            Some(Injection { active, from })
+            Some(Injection { from: active.since().saturating_duration_since(state.runner.start), active })
         }
         Err(error) => {
             let failed = !error.is::<NotRunning>();
             let text = format!("could not be injected: {error:#}");
-            let never = ActivePeriod::never(from);
+            let never = ActivePeriod::never(state.runner.now());
             record(state, step, never, Receipt { took_effect: false, failed, text });
             None
         }
@@ -72,7 +115,7 @@ pub async fn inject(state: &Arc<ArmState>, step: &FaultStep) -> Option<Injection
 }
 
 /// Keeps the fault active until it is due to be healed, and then heals it.
-pub async fn run_until_healed(
+async fn run_until_healed(
     state: Arc<ArmState>,
     step: FaultStep,
     injection: Injection,
@@ -104,10 +147,11 @@ pub async fn run_until_healed(
 }
 
 /// Records a fault that was never triggered.
-pub fn record_untriggered(state: &ArmState, step: &FaultStep) {
+fn record_untriggered(state: &ArmState, step: &FaultStep) {
     let now = state.runner.now();
     let text = match &step.trigger {
         Trigger::When(condition, _) => format!("the trigger condition never held: {condition}"),
+        Trigger::At(position) => format!("the write {position} was never made"),
         Trigger::Now | Trigger::After(_) => "the arm finished before the fault was due".to_owned(),
     };
     record(state, step, ActivePeriod::never(now), Receipt { took_effect: false, failed: false, text });

@@ -13,7 +13,7 @@ use squall_cluster::{MemberName, leaders};
 use squall_platform::is_simulated;
 use squall_platform::task::JoinSet;
 use squall_referee::evidence::{Lane, LeaderRole};
-use squall_referee::history::{RevisionSample, Subject, World};
+use squall_referee::history::{History, RevisionSample, Subject, World};
 use squall_server::flags::LEASE;
 use squall_server::lean;
 
@@ -116,6 +116,20 @@ async fn follow_lease(runner: Arc<Runner>, log: Arc<Mutex<LeaderLog>>) -> Infall
         }
         leases.changed().await;
     }
+}
+
+/// Returns the periods of each controller leader in a history that lasts until `end`.
+pub fn of_controllers(history: &History, end: Duration) -> Vec<Lane> {
+    let mut lanes = Vec::new();
+    let mut observe = |world: &World, at| {
+        if let Some((member, epoch)) = elected(world) {
+            extend(&mut lanes, LeaderRole::Controllers, member.to_string(), epoch, at);
+        }
+    };
+    observe(&history.start, Duration::ZERO);
+    history.walk_where(|object| matches!(object, Subject::Lease(_)), |step| observe(step.world, step.change.at));
+    lanes.last_mut().into_iter().for_each(|lane| lane.to = end);
+    lanes
 }
 
 /// Returns the controller-manager that holds the Lease, and how often the Lease has changed hands.

@@ -69,6 +69,10 @@ impl Launcher {
         };
         let line = format!("$ {}", Step::Apply(step.clone()));
         self.state.note(line.clone());
+        if let Some(name) = &step.background {
+            self.state.commands.add(name, process, None);
+            return Ok(());
+        }
         wait_for_exit(process, &line, Exit::Success).await
     }
 

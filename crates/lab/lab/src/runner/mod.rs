@@ -7,6 +7,8 @@
 //! - `arm` runs the steps of one arm. It uses `arm_state` to check conditions, `drain` to drain nodes, and `faults` to
 //!   inject faults.
 //! - [`application`] hands a whole application to the code that knows its programs.
+//! - `writes` lists the writes of an arm, or stops at one so that a fault can strike there. `nodes` adds and removes nodes.
+//! - [`by_hand`] judges a cluster that no scenario has run on.
 //! - `wakeups` decides when a condition must be checked again.
 //! - `launcher` starts the commands of an arm, and `command_exit` checks how they exited.
 //! - `expectation` checks what an arm expects at its end.
@@ -30,6 +32,7 @@ mod arms;
 mod barriers;
 mod blocked;
 mod branching;
+pub mod by_hand;
 mod command_exit;
 mod cpu;
 mod destination;
@@ -46,6 +49,7 @@ mod launcher;
 mod load;
 mod losses;
 pub mod measurement;
+mod nodes;
 mod options;
 mod promotion;
 pub(crate) mod protocol;
@@ -55,6 +59,7 @@ mod simulation;
 mod state;
 mod view;
 mod wakeups;
+mod writes;
 mod zombies;
 
 pub use branching::{Checkpoints, Stage};
@@ -65,3 +70,4 @@ pub use run::run;
 pub(crate) use run::{CLUSTER_DIRECTORY, StartedRun};
 pub use state::Observer;
 pub use view::{VersionPods, View};
+pub use writes::{Write, Writer};

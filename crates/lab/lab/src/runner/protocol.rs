@@ -14,6 +14,7 @@ use super::losses::{ProgramLine, ProgramLog};
 use super::options::Backend;
 use super::record::{Note, NoteKind, Record};
 use super::view::{VersionPods, View};
+use super::writes::Write;
 use crate::scenario::{Arm, ClusterConfig, Expectation, Images, Scenario, Step};
 use crate::wire::{Wire, encode, wire_enum, wire_json, wire_struct};
 
@@ -74,7 +75,7 @@ wire_struct! {
 
     Record {
         scenario, title, explain, version, timing, mutant, backend, seed, history_hash, ready_seconds, seconds,
-        duration, verdict, arms, faults, lanes, notes, logs, journal, history, application, differences,
+        duration, verdict, arms, faults, lanes, notes, logs, journal, history, application, differences, writes,
     }
     Note { at, arm, text, kind }
     ProgramLog { pod, container, address, lines }
@@ -92,11 +93,12 @@ wire_enum! {
         2 => FaultHealed { name },
         3 => LoadStarted,
         4 => Other,
+        5 => CommandFailed,
     }
 }
 
 // Steps have the form of a scenario file, whose durations are whole milliseconds like the ticks of the virtual clock.
-wire_json!(Step, Expectation, ClusterConfig, Images, TimingProfile, ProcessImages, Backend);
+wire_json!(Step, Expectation, ClusterConfig, Images, TimingProfile, ProcessImages, Backend, Write);
 
 #[cfg(test)]
 mod tests {
@@ -172,6 +174,7 @@ mod tests {
             arms: &mut arms,
             faults: &[],
             faults_may_miss: false,
+            is_settled: true,
             agreed: Ok((7, u64::MAX)),
             checked: Ok(CheckerResults { acknowledged: 1, ..CheckerResults::default() }),
             recorded: Ok((1..=7, history())),
@@ -194,6 +197,7 @@ mod tests {
             history_hash: "00ff".to_owned(),
             application: Some("{}".to_owned()),
             differences: vec!["none".to_owned()],
+            writes: Vec::new(),
             ready_seconds: 0.1,
             seconds: 2.5,
             duration: at,

@@ -15,6 +15,7 @@ use squall_referee::verdict::Verdict;
 
 use super::losses::{LostConnections, ProgramLog};
 use super::options::Backend;
+use super::writes::Write;
 use crate::wire::Wire;
 
 /// The result of running a scenario.
@@ -59,6 +60,9 @@ pub struct Record {
     pub lanes: Vec<Lane>,
     /// The progress messages of the run, in order.
     pub notes: Vec<Note>,
+    /// The writes that followed the step `record: writes`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub writes: Vec<Write>,
     /// The known differences from Kubernetes that the run has touched.
     pub differences: Vec<String>,
     /// The logs of containers that ran real programs instead of simulated images.
@@ -111,6 +115,8 @@ pub enum NoteKind {
     },
     /// The Service under load responds, and the clients have started to send requests.
     LoadStarted,
+    /// A background command has ended with an error or by a signal.
+    CommandFailed,
     /// Anything else.
     #[default]
     Other,

@@ -93,6 +93,7 @@ impl StartedRun {
             arms: &mut observed.arms,
             faults: &faults,
             faults_may_miss: scenario.faults_may_miss,
+            is_settled: true,
             agreed: observed.agreed,
             checked: observed.checked,
             recorded: observed.recorded,
@@ -103,6 +104,7 @@ impl StartedRun {
         });
         Ok(Record {
             journal: None,
+            writes: std::mem::take(&mut runner.writes.lock()),
             differences: differences::touched(&history, &faults),
             application: runner.application.get().cloned(),
             scenario: scenario.name.clone(),
@@ -222,7 +224,7 @@ pub(super) async fn start_cluster(scenario: &Scenario, run_options: &RunOptions)
         controller_managers: config.controller_managers,
         nodes: config.nodes,
         // Any fault but a kill needs a separate process for each node.
-        crowd: lean::is_without_network_faults() && config.nodes > 0,
+        crowd: lean::is_without_network_faults() && config.nodes > 0 && !scenario.changes_nodes(),
         timing: run_options.timing,
         images: scenario.catalog(&run_options.dir)?,
         links: config.links,
@@ -247,7 +249,8 @@ pub(super) fn needs_real_connections(scenario: &Scenario) -> bool {
     let config = &scenario.cluster;
     // With only direct calls, the single apiserver of a lean cluster keeps no log, and so must not be killed.
     let may_kill_any = !config.lean || config.apiservers > 1;
-    let is_simple = |fault: &Fault| matches!(fault, Fault::Kill(kill) if may_kill_any || kill.is_of_node());
+    let is_simple =
+        |fault: &Fault| matches!(fault, Fault::Kill(kill) if !fault.is_on_pods() && may_kill_any || kill.is_of_node());
     config.links || config.checkers > 0 || !scenario.faults().all(|(_, step)| is_simple(&step.fault))
 }
 

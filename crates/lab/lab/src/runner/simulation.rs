@@ -104,8 +104,10 @@ pub(super) fn first_request(
 ) -> anyhow::Result<Vec<u8>> {
     let RunOptions { backend: _, cancel: _, seed, timing, mutant, dir, process_images, program_directory } = options;
     let here = std::env::current_dir().context("finding the working directory")?;
+    let is_in_run_directory = ending == Ending::Pause && !scenario.dir.is_absolute();
+    let files = if is_in_run_directory { scenario.dir.clone() } else { here.join(&scenario.dir) };
     let request = Request {
-        scenario: Scenario { dir: here.join(&scenario.dir), ..scenario.clone() },
+        scenario: Scenario { dir: files, ..scenario.clone() },
         timing: *timing,
         mutant: mutant.clone(),
         dir: here.join(dir),

@@ -21,6 +21,7 @@ use super::edges::Edges;
 use super::options::FAST_TIMING_DIVISOR;
 use super::record::{Note, NoteKind};
 use super::view::{View, pods_by_version};
+use super::writes::Write;
 use crate::objects::Objects;
 use crate::scenario::{Arm, Condition, Scenario};
 
@@ -61,6 +62,8 @@ pub struct Runner {
     pub edges: Edges,
     /// Notified whenever a fault is injected or healed.
     pub fault_changed: Notify,
+    /// The writes that the arms have recorded.
+    pub writes: Mutex<Vec<Write>>,
     timing: TimingProfile,
     /// The number of client slots in use. A slot is a set of link proxy addresses, so a fault can target the clients of
     /// one slot.
@@ -96,6 +99,7 @@ impl Runner {
             barriers: Barriers::default(),
             edges: Edges::default(),
             fault_changed: Notify::new(),
+            writes: Mutex::default(),
             timing,
             used_client_slots: AtomicUsize::default(),
             acknowledged,
@@ -176,6 +180,11 @@ impl Runner {
     /// Returns the request counts of an arm so far. They are zero if the arm has no load.
     pub fn tally(&self, arm: &str) -> Tally {
         self.loads.lock().get(arm).map(Traffic::tally).unwrap_or_default()
+    }
+
+    /// Returns the response times of an arm so far.
+    pub fn response_times(&self, arm: &str) -> Vec<Duration> {
+        self.loads.lock().get(arm).map(Traffic::response_times).unwrap_or_default()
     }
 
     /// Returns the number of acknowledged writes by the checkers.

@@ -41,6 +41,7 @@ const SCENARIOS: &[File] = files![
     "chaos/job-interrupted.yaml",
     "chaos/clock-jumps.yaml",
     "chaos/volume-moves.yaml",
+    "chaos/nodes-replaced.yaml",
 ];
 
 /// The manifests that the scenarios' commands use.

@@ -7,8 +7,10 @@ use serde_json::{Map, Value};
 
 use super::ClusterConfig;
 use super::condition::Condition;
-use super::fault_step::FaultStep;
-use super::step::{Drain, Step};
+use super::fault_step::{FaultStep, Trigger};
+use super::node_steps::Drain;
+use super::request_limits::RequestLimits;
+use super::step::Step;
 
 /// Validates steps in order, and tracks the names that they define.
 pub struct StepValidator {
@@ -35,10 +37,15 @@ impl StepValidator {
         match step {
             Step::Ctl(ctl) => self.commands.extend(ctl.background.clone()),
             Step::Run(run) => drop(self.commands.insert(run.name.clone())),
-            Step::Apply(step) => return step.objects.iter().try_for_each(check_object),
+            Step::Apply(step) => {
+                self.commands.extend(step.background.clone());
+                return step.objects.iter().try_for_each(check_object);
+            }
+            Step::AddNodes(step) => self.nodes = self.nodes.saturating_add(step.count),
+            Step::RemoveNode(step) => return self.check_node(&step.node),
             Step::Drain(drain) => return self.check_drain(drain),
             Step::Await(step) => return self.check_condition(&step.condition),
-            Step::Sleep(_) | Step::Barrier(_) | Step::Application(_) => {}
+            Step::Sleep(_) | Step::Barrier(_) | Step::Application(_) | Step::ChaosMesh(_) | Step::Record(_) => {}
             Step::Load(_) if self.has_load => {
                 return Err("an arm can have only one `load` step; use another arm for another Service".to_owned());
             }
@@ -58,6 +65,10 @@ impl StepValidator {
 
     fn check_fault(&mut self, step: &mut FaultStep) -> Result<(), String> {
         step.fault.check()?;
+        if matches!(&step.trigger, Trigger::At(at) if !["POST", "PUT", "PATCH", "DELETE"].contains(&at.method.as_str()))
+        {
+            return Err("`at` must name a write: POST, PUT, PATCH or DELETE".to_owned());
+        }
         if let Some(command) = step.fault.command() {
             self.check_command(command)?;
         }
@@ -73,10 +84,16 @@ impl StepValidator {
         }
     }
 
+    fn check_node(&self, name: &str) -> Result<(), String> {
+        match name.strip_prefix("node-").and_then(|index| index.parse::<usize>().ok()) {
+            Some(index) if index < self.nodes => Ok(()),
+            _ => Err(format!("this cluster has no node {name:?}: it has {} nodes", self.nodes)),
+        }
+    }
+
     fn check_drain(&mut self, drain: &mut Drain) -> Result<(), String> {
-        let index = drain.node.strip_prefix("node-").and_then(|index| index.parse::<usize>().ok());
-        if drain.node != super::ALL_NODES && index.is_none_or(|index| index >= self.nodes) {
-            return Err(format!("this cluster has no node {:?}: it has {} nodes", drain.node, self.nodes));
+        if drain.node != super::ALL_NODES {
+            self.check_node(&drain.node)?;
         }
         if drain.name.is_empty() {
             drain.name.clone_from(&drain.node);
@@ -97,18 +114,23 @@ impl StepValidator {
     /// Rejects a condition that can never hold or that always holds.
     pub fn check_condition(&self, condition: &Condition) -> Result<(), String> {
         match condition {
-            Condition::Served { .. } | Condition::FailedRequests(_) if !self.has_load => {
+            Condition::Served { .. } | Condition::FailedRequests(_) | Condition::Requests(_) if !self.has_load => {
                 Err("this arm sends no requests: it has no `load` step before this one".to_owned())
             }
             Condition::Acknowledged(_) if !self.has_checkers => {
                 Err("this scenario has no checkers: set `cluster.checkers`".to_owned())
+            }
+            Condition::Requests(limits) if *limits == RequestLimits::default() => {
+                Err("`requests` needs one of failed, p50, p95, p99 and max".to_owned())
             }
             Condition::Command { name, .. } => self.check_command(name),
             Condition::All(conditions) if conditions.is_empty() => Err("an empty `all` always holds".to_owned()),
             Condition::All(conditions) => conditions.iter().try_for_each(|condition| self.check_condition(condition)),
             Condition::Served { .. }
             | Condition::FailedRequests(_)
+            | Condition::Requests(_)
             | Condition::Acknowledged(_)
+            | Condition::Settled
             | Condition::RolledOut(_)
             | Condition::ArgoRollout(_)
             | Condition::Job(_)

@@ -9,11 +9,13 @@ use squall_api::Kind;
 use squall_api::batch::v1::{CronJob, Job};
 use squall_api::core::v1::PersistentVolumeClaim;
 use squall_api::kinds::OneKind;
+use squall_referee::verdict::pending_work;
 
 use super::argo_rollout::ArgoRolloutCondition;
 use super::count::Count;
 use super::expression::ObjectsCondition;
 use super::observation::{Observation, first_image, has_name, matches_count, require};
+use super::request_limits::RequestLimits;
 use super::workload::{ClaimCondition, CronJobCondition, JobCondition, Rollout};
 use crate::faults::CommandState;
 
@@ -122,6 +124,10 @@ pub enum Condition {
     },
     /// This many requests have failed.
     FailedRequests(Count),
+    /// The requests so far keep limits on their failures and their latency.
+    Requests(RequestLimits),
+    /// Every workload has its pods up to date and available, every Job has ended, and no pod is terminating.
+    Settled,
     /// The apiservers acknowledged this many writes from the clients configured in `cluster.checkers`.
     Acknowledged(Count),
     /// All of these conditions hold at once.
@@ -139,6 +145,8 @@ impl Condition {
             Self::RolledOut(rollout) => rollout.holds(observed),
             Self::ArgoRollout(rollout) => rollout.holds(observed),
             Self::Job(job) => job.holds(observed),
+            Self::Requests(limits) => limits.check(observed.failed, (observed.response_times)()),
+            Self::Settled => pending_work(observed.world, observed.namespace).map_or(Ok(()), Err),
             Self::Jobs(jobs) => jobs.holds(observed),
             Self::Claim(claim) => claim.holds(observed),
             Self::Objects(objects) => objects.holds(observed),
@@ -254,6 +262,8 @@ impl Condition {
             | Self::Command { .. }
             | Self::Served { .. }
             | Self::FailedRequests(_)
+            | Self::Requests(_)
+            | Self::Settled
             | Self::Acknowledged(_) => Vec::new(),
         }
     }
@@ -280,6 +290,8 @@ impl Condition {
             | Self::Events { .. }
             | Self::Command { .. }
             | Self::FailedRequests(_)
+            | Self::Requests(_)
+            | Self::Settled
             | Self::Acknowledged(_) => false,
         }
     }
@@ -338,6 +350,8 @@ impl Display for Condition {
             Self::Gone { image } => write!(f, "no pod has the image {image}"),
             Self::Acknowledged(count) => write!(f, "{count} writes are acknowledged"),
             Self::FailedRequests(count) => write!(f, "{count} requests have failed"),
+            Self::Requests(limits) => limits.fmt(f),
+            Self::Settled => f.write_str("all workloads have settled"),
             Self::Command { name, is } => write!(f, "the command {name} is {}", format!("{is:?}").to_lowercase()),
             Self::Served { version, requests } => write!(f, "{requests} requests are served by {version}"),
             Self::All(conditions) => {

@@ -1,13 +1,16 @@
 //! The `fault` step: a fault, its trigger, and when it is healed.
 
+use std::path::Path;
 use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use squall_api::duration;
 
 use super::condition::Condition;
+use super::duration_text::DurationText;
 use crate::faults::Fault;
+use crate::faults::chaos_mesh::{self, Experiment};
+use crate::tap::Position;
 
 /// A fault, and when it is injected and healed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -32,6 +35,8 @@ pub enum Trigger {
     After(Duration),
     /// When the condition has become true and the delay has then passed.
     When(Condition, Duration),
+    /// When this write has been applied, and before its writer learns of that.
+    At(Position),
 }
 
 /// When a fault is healed.
@@ -59,26 +64,49 @@ struct FaultFields {
     after: Option<DurationText>,
     /// Starts the fault when this condition holds.
     when: Option<Condition>,
+    /// Starts the fault at a write in the arm's namespace, such as `POST pods #2`. Writes count from this step on.
+    at: Option<Position>,
     /// Heals the fault after this time.
     r#for: Option<DurationText>,
     /// Heals the fault when this condition holds.
     until: Option<Condition>,
 }
 
-/// A duration, such as `500ms` or `1m30s`.
-#[derive(Serialize, Deserialize, JsonSchema)]
-struct DurationText(
-    #[serde(with = "duration")]
-    #[schemars(with = "String")]
-    Duration,
-);
+/// Injects the experiments in a Chaos Mesh file. Each becomes a fault with the name and the duration of its object.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ChaosMesh {
+    /// A file with `PodChaos` or `NetworkChaos` objects, relative to the scenario's directory.
+    #[serde(rename = "chaosMesh")]
+    pub file: String,
+    /// Starts the experiments after this delay. With `when`, the delay begins once the condition holds.
+    after: Option<DurationText>,
+    /// Starts the experiments when this condition holds.
+    when: Option<Condition>,
+    /// Starts the experiments at this write.
+    at: Option<Position>,
+}
+
+impl ChaosMesh {
+    /// Reads the file, and returns the steps that take the place of this one.
+    pub(super) fn translate(&self, dir: &Path) -> Result<Vec<FaultStep>, String> {
+        let step = |Experiment { name, fault, duration }| {
+            let Self { after, when, at, .. } = self.clone();
+            FaultFields { fault, name, after, when, at, r#for: duration.map(DurationText), until: None }
+                .try_into()
+                .map_err(str::to_owned)
+        };
+        chaos_mesh::read(&dir.join(&self.file))?.into_iter().map(step).collect()
+    }
+}
 
 impl TryFrom<FaultFields> for FaultStep {
     type Error = &'static str;
 
     fn try_from(form: FaultFields) -> Result<Self, Self::Error> {
         let trigger = match (form.after, form.when) {
-            (None, None) => Trigger::Now,
+            (None, None) => form.at.map_or(Trigger::Now, Trigger::At),
+            _ if form.at.is_some() => return Err("a fault with `at` cannot have `when` or `after`"),
             (Some(DurationText(time)), None) => Trigger::After(time),
             (None, Some(condition)) => Trigger::When(condition, Duration::ZERO),
             (Some(DurationText(time)), Some(condition)) => Trigger::When(condition, time),
@@ -95,8 +123,9 @@ impl TryFrom<FaultFields> for FaultStep {
 
 impl From<FaultStep> for FaultFields {
     fn from(step: FaultStep) -> Self {
+        let at = if let Trigger::At(position) = &step.trigger { Some(position.clone()) } else { None };
         let (after, when) = match step.trigger {
-            Trigger::Now => (None, None),
+            Trigger::Now | Trigger::At(_) => (None, None),
             Trigger::After(time) => (Some(DurationText(time)), None),
             Trigger::When(condition, Duration::ZERO) => (None, Some(condition)),
             Trigger::When(condition, time) => (Some(DurationText(time)), Some(condition)),
@@ -106,7 +135,7 @@ impl From<FaultStep> for FaultFields {
             Healing::After(time) => (Some(DurationText(time)), None),
             Healing::When(condition) => (None, Some(condition)),
         };
-        Self { fault: step.fault, name: step.name, after, when, r#for, until }
+        Self { fault: step.fault, name: step.name, after, when, at, r#for, until }
     }
 }
 

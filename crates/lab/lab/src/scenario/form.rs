@@ -8,8 +8,9 @@ use serde::de::{self, DeserializeSeed, Deserializer, IntoDeserializer, MapAccess
 use serde::{Deserialize, de::Error as _};
 use serde_json::Value;
 
-use super::fault_step::FaultStep;
-use super::step::{Application, Apply, Await, Barrier, Ctl, Drain, Heal, Resume, Run, Sleep, StartLoad, Step};
+use super::fault_step::{ChaosMesh, FaultStep};
+use super::node_steps::{AddNodes, Drain, RemoveNode};
+use super::step::{Application, Apply, Await, Barrier, Ctl, Heal, Resume, Run, Sleep, StartLoad, StartRecording, Step};
 
 /// Generates the lists of step keys, and the function that deserializes the step for a key. A key may have one
 /// deprecated alias, which is accepted but not suggested in errors.
@@ -40,6 +41,10 @@ forms! {
     "heal" => Heal(Heal),
     "resume" => Resume(Resume),
     "application" => Application(Application),
+    "addNodes" => AddNodes(AddNodes),
+    "removeNode" => RemoveNode(RemoveNode),
+    "chaosMesh" => ChaosMesh(Box<ChaosMesh>),
+    "record" => Record(StartRecording),
 }
 
 impl<'de> Deserialize<'de> for Step {

@@ -26,6 +26,7 @@ impl Condition {
             Self::Pods { labels, .. } | Self::Restarts { labels, .. } => {
                 matches!(object, Subject::Pod(_)) && has_labels(labels)
             }
+            Self::Settled => !matches!(object, Subject::Event(_)),
             Self::Gone { .. } => matches!(object, Subject::Pod(_)),
             Self::Endpoints { service, .. } => object.is_slice_of(namespace, service),
             Self::Events { reason, .. } => matches!(object, Subject::Event(event) if event.reason == *reason),
@@ -34,6 +35,7 @@ impl Condition {
             | Self::Command { .. }
             | Self::Served { .. }
             | Self::FailedRequests(_)
+            | Self::Requests(_)
             | Self::Acknowledged(_) => false,
         };
         is_read && meta.namespace == namespace
@@ -43,7 +45,11 @@ impl Condition {
     #[must_use]
     pub fn needs_polling(&self) -> bool {
         match self {
-            Self::Command { .. } | Self::Served { .. } | Self::FailedRequests(_) | Self::Acknowledged(_) => true,
+            Self::Command { .. }
+            | Self::Served { .. }
+            | Self::FailedRequests(_)
+            | Self::Requests(_)
+            | Self::Acknowledged(_) => true,
             Self::All(conditions) => conditions.iter().any(Self::needs_polling),
             _ => false,
         }

@@ -3,7 +3,8 @@
 //!
 //! - `read` parses a scenario from YAML, `check` validates it, and `write` prints it.
 //! - `form` deserializes steps, [`command_line`] splits command lines, and `matrix` expands repeated arms.
-//! - `step` and `fault_step` define the steps, and `load` defines the client requests.
+//! - `step`, `fault_step` and `node_steps` define the steps. `load` defines the client requests, and `request_limits`
+//!   what is expected of them.
 //! - `alias` adds deprecated keys to the JSON Schema.
 //! - `condition` defines what steps wait for. `workload` adds the conditions on rollouts, Jobs and
 //!   PersistentVolumeClaims. `observation` holds what conditions can observe, and `count` parses expected counts.
@@ -19,16 +20,19 @@ mod check;
 pub mod command_line;
 mod condition;
 mod count;
+mod duration_text;
 mod expression;
 mod fault_step;
 mod form;
 mod inputs;
 mod load;
 mod matrix;
+mod node_steps;
 mod observation;
 mod prospect;
 mod read;
 mod real_programs;
+mod request_limits;
 mod step;
 mod workload;
 mod write;
@@ -50,14 +54,15 @@ pub use count::Count;
 pub use expression::{Expression, ObjectsCondition};
 pub use fault_step::{FaultStep, Healing, Trigger};
 pub use load::{Load, Port};
+pub use node_steps::{AddNodes, Drain, RemoveNode};
 pub use observation::Observation;
 pub use prospect::Prospect;
 #[cfg(test)]
 pub(crate) use read::ScenarioFile;
 pub use squall_checkers::load::{Connections, Protocol, Status};
 pub use step::{
-    Application, Apply, Await, Barrier, Ctl, Drain, Exit, Expectation, Heal, Objects, Resume, Run, Sleep, StartLoad,
-    Step,
+    Application, Apply, Await, Barrier, Ctl, Exit, Expectation, Heal, Objects, Recording, Resume, Run, Sleep,
+    StartLoad, StartRecording, Step,
 };
 pub use workload::{JobCondition, JobState, Rollout, WorkloadKind};
 
@@ -224,6 +229,12 @@ impl Scenario {
     #[must_use]
     pub fn needs_processes(&self) -> Option<String> {
         real_programs::find(self)
+    }
+
+    /// Returns whether a step adds or removes nodes.
+    #[must_use]
+    pub fn changes_nodes(&self) -> bool {
+        self.arms.iter().flat_map(|arm| &arm.steps).any(|step| matches!(step, Step::AddNodes(_) | Step::RemoveNode(_)))
     }
 
     /// Returns every fault with the name of its arm.

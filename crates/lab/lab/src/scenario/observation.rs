@@ -1,6 +1,7 @@
 //! What conditions can observe, and the helpers that all kinds of conditions use to check it.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use squall_api::apps::v1::{Deployment, ReplicaSet};
 use squall_api::core::v1::{Container, Pod};
@@ -26,6 +27,8 @@ pub struct Observation<'a> {
     pub responses: BTreeMap<String, usize>,
     /// The number of failed requests.
     pub failed: usize,
+    /// Returns the time that each successful request has taken.
+    pub response_times: &'a dyn Fn() -> Vec<Duration>,
     /// The number of acknowledged writes by the checkers, which are the clients that test the store's consistency.
     pub acknowledged: u64,
     /// The commands that have exited and will not be restarted, with a description of each exit.

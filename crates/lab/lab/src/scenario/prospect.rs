@@ -28,6 +28,8 @@ impl Condition {
         let needs_change = |is_missing: bool| if is_missing { Prospect::NeedsChange } else { Prospect::Open };
         match self {
             Self::FailedRequests(count) => counter_prospect(*count, observed.failed),
+            // Waiting would only dilute the bad requests with good ones.
+            Self::Requests(_) if observed.failed > 0 || !observed.responses.is_empty() => Prospect::Impossible,
             Self::Served { version, requests } => {
                 counter_prospect(*requests, observed.responses.get(version).copied().unwrap_or(0))
             }
@@ -57,6 +59,8 @@ impl Condition {
                 failing.map(|condition| condition.prospect(observed)).max().unwrap_or(Prospect::Open)
             }
             Self::Command { .. }
+            | Self::Requests(_)
+            | Self::Settled
             | Self::Claim(_)
             | Self::Objects(_)
             | Self::NoController(_)
@@ -72,7 +76,7 @@ impl Condition {
     #[must_use]
     pub fn counts_failed_requests(&self) -> bool {
         match self {
-            Self::FailedRequests(_) => true,
+            Self::FailedRequests(_) | Self::Requests(_) => true,
             Self::All(conditions) => conditions.iter().any(Self::counts_failed_requests),
             _ => false,
         }
@@ -142,6 +146,7 @@ mod tests {
     fn prospect_detects_conditions_that_cannot_become_true() {
         let world = world();
         let observed = Observation {
+            response_times: &Vec::new,
             objects: None,
             world: &world,
             namespace: "arm",

@@ -112,7 +112,7 @@ fn validate_scenario(file: ScenarioFile, dir: &Path) -> Result<Scenario, Located
     let mut arms: Vec<Arm> = Vec::new();
     for form in file.arms {
         let at = form.referenced;
-        for arm in expand_arm(form.value, at, &file.cluster)? {
+        for arm in expand_arm(form.value, at, &file.cluster, dir)? {
             if arms.iter().any(|other| other.name == arm.name) {
                 return Err((at, format!("duplicate arm name {:?}", arm.name)));
             }
@@ -138,9 +138,9 @@ fn validate_scenario(file: ScenarioFile, dir: &Path) -> Result<Scenario, Located
 }
 
 /// Returns one arm for each combination of the `forEach` values.
-fn expand_arm(form: ArmForm, at: Location, cluster: &ClusterConfig) -> Result<Vec<Arm>, LocatedError> {
+fn expand_arm(form: ArmForm, at: Location, cluster: &ClusterConfig, dir: &Path) -> Result<Vec<Arm>, LocatedError> {
     let combinations = combinations(&form.for_each);
-    let arm = validate_arm(form, cluster)?;
+    let arm = validate_arm(form, cluster, dir)?;
     let fill = |values: &Vec<(String, String)>| {
         // The arm's name is also its default namespace, so make it a valid namespace name.
         let name = substitute(&arm.name, values)?.replace([':', '_'], "-").to_lowercase();
@@ -152,12 +152,24 @@ fn expand_arm(form: ArmForm, at: Location, cluster: &ClusterConfig) -> Result<Ve
 }
 
 /// Validates the steps and expectations of an arm, and names its unnamed faults.
-fn validate_arm(form: ArmForm, cluster: &ClusterConfig) -> Result<Arm, LocatedError> {
+fn validate_arm(form: ArmForm, cluster: &ClusterConfig, dir: &Path) -> Result<Arm, LocatedError> {
     let mut validator = StepValidator::new(cluster);
     let mut steps = Vec::new();
-    for Spanned { value: mut step, referenced: at, .. } in form.steps {
-        validator.check(&mut step).map_err(|problem| (at, problem))?;
-        steps.push(step);
+    for Spanned { value: step, referenced: at, .. } in form.steps {
+        let translated = match step {
+            Step::ChaosMesh(file) => file
+                .translate(dir)
+                .map_err(|problem| (at, problem))?
+                .into_iter()
+                .map(Box::new)
+                .map(Step::Fault)
+                .collect(),
+            other => vec![other],
+        };
+        for mut step in translated {
+            validator.check(&mut step).map_err(|problem| (at, problem))?;
+            steps.push(step);
+        }
     }
     let mut expect = Vec::new();
     for Spanned { value: expectation, referenced: at, .. } in form.expect {

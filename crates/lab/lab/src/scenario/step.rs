@@ -12,8 +12,9 @@ use squall_api::duration;
 use super::alias::key_alias;
 use super::command_line;
 use super::condition::Condition;
-use super::fault_step::FaultStep;
+use super::fault_step::{ChaosMesh, FaultStep};
 use super::load::Load;
+use super::node_steps::{AddNodes, Drain, RemoveNode};
 
 /// The `squall` commands that change nothing.
 const READ_ONLY_COMMANDS: [&str; 14] = [
@@ -57,6 +58,10 @@ pub enum Step {
     Apply(Apply),
     /// Evicts the arm's pods from a node.
     Drain(Drain),
+    /// Starts further nodes.
+    AddNodes(AddNodes),
+    /// Removes a node.
+    RemoveNode(RemoveNode),
     /// Waits until a condition holds.
     Await(Await),
     /// Waits for a fixed time.
@@ -67,6 +72,10 @@ pub enum Step {
     Load(StartLoad),
     /// Injects a fault, immediately or when it is triggered.
     Fault(Box<FaultStep>),
+    /// Injects the experiments in a Chaos Mesh file.
+    ChaosMesh(Box<ChaosMesh>),
+    /// Lists the following writes in the report.
+    Record(StartRecording),
     /// Heals a fault.
     Heal(Heal),
     /// Resumes a suspended command.
@@ -132,6 +141,9 @@ pub struct Apply {
     /// The objects.
     #[serde(rename = "apply")]
     pub objects: Objects,
+    /// Runs the command in the background under this name.
+    #[serde(rename = "as", default, skip_serializing_if = "Option::is_none")]
+    pub background: Option<String>,
 }
 
 /// One object or a list of objects.
@@ -152,26 +164,6 @@ impl Objects {
             Self::One(object) => std::slice::from_ref(object).iter(),
         }
     }
-}
-
-/// Cordons a node and evicts the arm's pods from it. The pods of other arms stay. A `heal` step that names the drain
-/// uncordons the node.
-#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Drain {
-    /// The node's name, such as `node-1`.
-    #[serde(rename = "drain")]
-    pub node: String,
-    /// The timeout for the pods to be deleted.
-    #[serde(default = "within", with = "duration")]
-    #[schemars(with = "String")]
-    pub within: Duration,
-    /// The name by which the drain is healed. Defaults to the node's name.
-    #[serde(default)]
-    pub name: String,
-    /// Whether the arm continues after a timeout.
-    #[serde(default, skip_serializing_if = "is_false")]
-    pub optional: bool,
 }
 
 /// Waits until a condition holds.
@@ -229,6 +221,22 @@ pub struct StartLoad {
     #[serde(default = "within", with = "duration")]
     #[schemars(with = "String")]
     pub within: Duration,
+}
+
+/// Adds something to the report, from this step on.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct StartRecording {
+    /// What to record.
+    pub record: Recording,
+}
+
+/// What a step can record.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum Recording {
+    /// The writes in the arm's namespace, as a fault names them in `at`.
+    Writes,
 }
 
 /// Heals a fault early.
@@ -338,12 +346,19 @@ impl Step {
     pub fn is_mutating(&self) -> bool {
         match self {
             Self::Ctl(step) => step.is_mutating(),
-            Self::Run(_) | Self::Apply(_) | Self::Drain(_) | Self::Application(_) => true,
+            Self::Run(_)
+            | Self::Apply(_)
+            | Self::Drain(_)
+            | Self::AddNodes(_)
+            | Self::RemoveNode(_)
+            | Self::Application(_) => true,
             Self::Await(_)
             | Self::Sleep(_)
             | Self::Barrier(_)
             | Self::Load(_)
             | Self::Fault(_)
+            | Self::ChaosMesh(_)
+            | Self::Record(_)
             | Self::Heal(_)
             | Self::Resume(_) => false,
         }
@@ -352,20 +367,7 @@ impl Step {
     /// Returns the fault that the step injects, if any.
     #[must_use]
     pub fn fault(&self) -> Option<&FaultStep> {
-        match self {
-            Self::Fault(fault) => Some(fault),
-            Self::Ctl(_)
-            | Self::Run(_)
-            | Self::Apply(_)
-            | Self::Drain(_)
-            | Self::Await(_)
-            | Self::Sleep(_)
-            | Self::Barrier(_)
-            | Self::Load(_)
-            | Self::Heal(_)
-            | Self::Resume(_)
-            | Self::Application(_) => None,
-        }
+        if let Self::Fault(fault) = self { Some(fault) } else { None }
     }
 }
 
@@ -382,6 +384,10 @@ impl Display for Step {
                 write!(f, "apply {}", step.objects.iter().map(named).collect::<Vec<_>>().join(", "))
             }
             Self::Drain(step) => write!(f, "drain {}", step.node),
+            Self::AddNodes(step) => write!(f, "add {} nodes", step.count),
+            Self::RemoveNode(step) => write!(f, "remove {}", step.node),
+            Self::ChaosMesh(step) => write!(f, "the experiments in {}", step.file),
+            Self::Record(_) => f.write_str("record writes"),
             Self::Await(step) => write!(f, "await {}", step.condition),
             Self::Sleep(step) => write!(f, "sleep {}", duration::format(step.time)),
             Self::Barrier(step) => write!(f, "barrier {}", step.name),

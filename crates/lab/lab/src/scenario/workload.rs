@@ -375,6 +375,7 @@ mod tests {
 
     fn check(world: &World, condition: &Value) -> Result<(), String> {
         let observation = Observation {
+            response_times: &Vec::new,
             objects: None,
             world,
             namespace: "arm",

@@ -55,6 +55,8 @@ pub struct Tap {
 struct State {
     rule: Option<FaultRule>,
     waiting: Vec<(Until, PendingStep)>,
+    /// Cancelled when the first step has to wait.
+    first_wait: CancellationToken,
     /// The verdict channel of each apiserver, while it is connected.
     verdicts: Vec<Option<TapHandle>>,
     /// The recorded steps, or `None` if recording is disabled.
@@ -113,6 +115,12 @@ impl Tap {
             to_notify
         };
         join_all(to_notify.iter().map(TapHandle::recheck_watches)).await;
+    }
+
+    /// Waits until a rule has made a step wait.
+    pub async fn suspended(&self) {
+        let first_wait = self.shared.lock().first_wait.clone();
+        first_wait.cancelled().await;
     }
 
     /// Returns how often the active fault has taken effect.
@@ -221,7 +229,10 @@ impl Connection {
             let mut state = self.shared.lock();
             let revision = state.revision;
             match state.rule.as_mut().map(|rule| rule.decide(self.apiserver_index, &pending.step, revision)) {
-                Some(Decision::Wait(until)) => return state.waiting.push((until, pending)),
+                Some(Decision::Wait(until)) => {
+                    state.first_wait.cancel();
+                    return state.waiting.push((until, pending));
+                }
                 Some(Decision::Reply(verdict)) => verdict,
                 None => None,
             }

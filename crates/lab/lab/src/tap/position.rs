@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use squall_server::faults::taps::{Call, Stage, Step};
+use squall_server::identity::NODES;
 
 /// The annotation that marks a ConfigMap as a leader election record.
 pub const LEADER_ANNOTATION: &str = "control-plane.alpha.kubernetes.io/leader";
@@ -58,6 +59,23 @@ impl Position {
             part => format!("{}/{part}", call.plural),
         };
         Some(Self { method: method.to_owned(), resource, name, number: None })
+    }
+
+    /// Returns the position of a write that has just succeeded, without the names that differ between runs. Leaves out
+    /// bookkeeping, and a kubelet's removal of a pod that somebody else has deleted.
+    #[must_use]
+    pub fn of_applied_write(step: &Step) -> Option<Self> {
+        let call = step.call.as_ref().filter(|call| is_write(call) && !is_bookkeeping(call))?;
+        let is_removal = call.verb == "delete" && call.groups.iter().any(|group| group == NODES);
+        if step.stage() != Stage::Done || step.code >= 400 || is_removal {
+            return None;
+        }
+        let mut position = Self::of(step)?;
+        // The names of these kinds are random, or contain a hash of something that may contain a time.
+        if matches!(call.kind.as_str(), "Pod" | "EndpointSlice" | "ReplicaSet" | "ControllerRevision") {
+            position.name.clear();
+        }
+        Some(position)
     }
 
     /// Returns whether `other` matches this position, ignoring the occurrence number.

@@ -52,6 +52,10 @@ pub enum Action {
     /// Lists that accept any revision are served from this revision, and later events are withheld until the fault is
     /// healed.
     Rewind(u64),
+    /// The response to a successful write is withheld until the fault is healed, and so are the components' later writes.
+    Suspend,
+    /// Like [`Self::LoseResponse`], but only successful writes count toward the position.
+    LoseResponseToWrite,
 }
 
 /// Selects which requests of a client a fault affects. An empty field matches every request.
@@ -144,6 +148,10 @@ impl FaultRule {
     pub(super) fn decide(&mut self, member: usize, step: &Step, revision: u64) -> Decision {
         let (Some(call), Some(position)) = (&step.call, Position::of(step)) else { return PASS };
         let decision = match step.stage() {
+            _ if self.action == Action::Suspend => self.suspend(call, step),
+            _ if self.action == Action::LoseResponseToWrite => {
+                Decision::Reply(self.is_at_write(step).then_some(Verdict::Lose(true)))
+            }
             Stage::Done if self.pending_responses.remove(&(member, call.id)) => self.on_response(step),
             _ if !self.matches(call, step, &position) => PASS,
             Stage::Asked => self.on_request(member, call, &position, revision),
@@ -210,8 +218,27 @@ impl FaultRule {
             Action::Delay(time) => Decision::Wait(Until::Time(time)),
             Action::StaleList(by) => stale_list(revision.saturating_sub(by).max(1)),
             Action::Rewind(to) => stale_list(to),
-            Action::Hold | Action::Skip | Action::Expire | Action::Close | Action::Lag(_) => PASS,
+            Action::Hold
+            | Action::Skip
+            | Action::Expire
+            | Action::Close
+            | Action::Lag(_)
+            | Action::Suspend
+            | Action::LoseResponseToWrite => PASS,
         }
+    }
+
+    fn is_at_write(&mut self, step: &Step) -> bool {
+        Position::of_applied_write(step).is_some_and(|position| self.is_at_position(&position, true))
+    }
+
+    fn suspend(&mut self, call: &Call, step: &Step) -> Decision {
+        let is_suspended = match self.hits {
+            0 => self.is_at_write(step),
+            // The fault that is injected meanwhile may have to write, as the admin.
+            _ => step.stage() == Stage::Asked && call.user.starts_with("system:"),
+        };
+        if is_suspended { Decision::Wait(Until::Healed) } else { PASS }
     }
 
     fn on_response(&self, step: &Step) -> Decision {

@@ -12,7 +12,7 @@ use squall_referee::evidence::{
 use squall_referee::history::{Author, Change, ChangeType, History, RevisionSample, Subject, World};
 use squall_referee::invariants;
 use squall_referee::judge::{Judgement, ViolationRecord};
-use squall_referee::verdict::{Dip, Outage, Outcome, Reason, Verdict};
+use squall_referee::verdict::{Dip, Outage, Outcome, Reason, Unfinished, Verdict};
 
 use super::codec::{Wire, put_bytes, take_bytes};
 use super::{wire_enum, wire_struct};
@@ -38,7 +38,8 @@ wire_struct! {
     CheckerResults { acknowledged, unknown, reads, steps, watched, longest_silence_seconds, violations }
     CpuSample { from, to, ran, waited, available }
 
-    Verdict { outcome, reasons, referee, checked, dips, outages, agreed, cpu }
+    Verdict { outcome, reasons, is_cluster_at_fault, referee, checked, dips, outages, unfinished, agreed, cpu }
+    Unfinished { namespace, workload, state, obstacle }
     Reason { outcome, text }
     Judgement { revisions, changes, invariants, violations }
     ViolationRecord { revision, writer, at, invariant, message }
@@ -101,6 +102,7 @@ wire_enum! {
         3 => Resets(nodes),
         4 => Stalls(nodes),
         5 => StaleEndpoints(nodes),
+        6 => Pods(pods),
     }
     LeaderRole { 0 => Raft, 1 => Controllers }
     Outcome { 0 => Pass, 1 => Degraded, 2 => Inconclusive, 3 => Fail }

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The record of a fault in a scenario.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct FaultRecord {
-    /// The arm that injected the fault.
+    /// The arm that injected the fault. It is empty if a user did.
     pub arm: String,
     /// The fault's name.
     pub name: String,
@@ -33,6 +33,12 @@ pub struct FaultRecord {
 }
 
 impl FaultRecord {
+    /// Returns whether the fault belongs on the timeline of an arm.
+    #[must_use]
+    pub fn concerns(&self, arm: &str) -> bool {
+        self.arm.is_empty() || self.arm == arm
+    }
+
     /// Returns when the victims recovered. A `restart` fault starts them again at once, so this is its start time
     /// instead of the time of healing.
     #[must_use]
@@ -41,8 +47,8 @@ impl FaultRecord {
     }
 }
 
-/// How a fault affects requests to Services. Each set holds the names of the affected nodes.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+/// How a fault affects requests to Services. The sets hold the names of the affected nodes or pods.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Harm {
     /// No node is affected, only the control plane.
@@ -61,14 +67,24 @@ pub enum Harm {
     /// The nodes keep serving, but do not receive endpoint updates.
     #[serde(rename = "deafens")]
     StaleEndpoints(BTreeSet<String>),
+    /// These pods, given as `namespace/name`, stop, freeze, become unready or cannot be reached.
+    Pods(BTreeSet<String>),
 }
 
 impl Harm {
-    /// Returns the affected nodes, or `None` if only the control plane is affected.
+    /// Returns whether the fault aims at the pod with this name, or with `None`, at any pod of the namespace.
+    #[must_use]
+    pub fn aims_at(&self, namespace: &str, pod: Option<&str>) -> bool {
+        let Self::Pods(pods) = self else { return false };
+        let mut victims = pods.iter().filter_map(|victim| victim.split_once('/'));
+        victims.any(|(its_namespace, name)| its_namespace == namespace && pod.is_none_or(|pod| pod == name))
+    }
+
+    /// Returns the affected nodes, or `None` if no whole node is affected.
     #[must_use]
     pub fn nodes(&self) -> Option<&BTreeSet<String>> {
         match self {
-            Self::ControlPlane => None,
+            Self::ControlPlane | Self::Pods(_) => None,
             Self::Stops(nodes)
             | Self::Restarts(nodes)
             | Self::Resets(nodes)
@@ -79,7 +95,7 @@ impl Harm {
 }
 
 /// The evidence of whether a fault took effect.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Receipt {
     /// Whether the fault had an effect.

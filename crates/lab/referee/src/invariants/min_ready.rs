@@ -3,6 +3,9 @@
 //! The recorder receives changes late, with a different delay for each kind, so its timestamps are not exact. Instead,
 //! samples of the Raft leader's revision give the earliest and latest time of each write. A pod is reported only if it
 //! became available too early even with the most favorable times.
+//!
+//! A newly elected controller has not seen its pods become ready, so it relies on the times that their kubelets report.
+//! After an outage of the store, these are earlier than the writes. Such a pod may have been ready since its creation.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -51,10 +54,16 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     for pod in history.start.pods().filter(|pod| is_pod_ready(pod)) {
         ready_since.insert(pod.metadata.uid.clone(), None);
     }
+    let mut created = BTreeMap::new();
+    // For each ReplicaSet, the election of the controller that last wrote its status.
+    let mut observers = BTreeMap::new();
     let mut findings = Vec::new();
     history.walk(|step| match &step.change.object {
         Subject::Pod(pod) => {
             let uid = &pod.metadata.uid;
+            if step.previous.is_none() {
+                created.insert(uid.clone(), history.not_before(step.change.revision));
+            }
             if step.change.change_type == ChangeType::Removed || !is_pod_ready(pod) {
                 ready_since.remove(uid);
             } else {
@@ -64,10 +73,20 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
         Subject::ReplicaSet(set) if set.spec.min_ready_seconds > 0 => {
             let min_ready = second * u32::try_from(set.spec.min_ready_seconds).unwrap_or(0);
             let latest_time = history.not_after(step.change.revision);
-            let before = match &step.previous {
-                Some(Subject::ReplicaSet(previous)) => previous.status.available_replicas,
-                _ => 0,
+            let (before, is_new_status) = match &step.previous {
+                Some(Subject::ReplicaSet(previous)) => {
+                    (previous.status.available_replicas, previous.status != set.status)
+                }
+                _ => (0, false),
             };
+            let election = history.authors.get(&step.change.revision).and_then(|author| author.elected.as_ref());
+            if is_new_status && observers.insert(set.metadata.uid.clone(), election).flatten() != election {
+                for pod in step.world.pods_of(&set.metadata.uid) {
+                    if let Some(since) = ready_since.get_mut(&pod.metadata.uid) {
+                        *since = created.get(&pod.metadata.uid).copied();
+                    }
+                }
+            }
             let now = set.status.available_replicas;
             let long_ready = step
                 .world

@@ -23,8 +23,8 @@ impl Span {
     }
 }
 
-/// Returns the cause of losing pods on `nodes`. A fault that affected all of these nodes takes precedence over a user's
-/// change, because such a fault is expected to lose pods.
+/// Returns the cause of losing pods on `nodes`. A fault on all of these nodes, or on pods, takes precedence over a
+/// user's change, because such a fault is expected to lose pods.
 pub fn pod_loss_cause(
     arm: Option<&ArmRecord>,
     faults: &[FaultRecord],
@@ -32,7 +32,9 @@ pub fn pod_loss_cause(
     nodes: &BTreeSet<String>,
 ) -> String {
     let affects_nodes = |fault: &FaultRecord| fault.harm.nodes().is_some_and(|affected| nodes.is_subset(affected));
-    latest_fault(faults, during, affects_nodes).map_or_else(|| fallback(arm, faults, during), describe_fault)
+    let affects_pods = |fault: &FaultRecord| arm.is_some_and(|arm| fault.harm.aims_at(arm.namespace(), None));
+    latest_fault(faults, during, |fault| affects_nodes(fault) || affects_pods(fault))
+        .map_or_else(|| fallback(arm, faults, during), describe_fault)
 }
 
 /// Returns the cause when no node fault applies: the user's last change, or else any active fault.

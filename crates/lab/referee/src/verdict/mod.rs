@@ -8,6 +8,7 @@
 //!   `listings`, `pod_exits` and `pod_lifetimes`, and `connection_cause` for requests that had reached a pod.
 //! - `service_port` finds the pods that requests cannot reach after a change to the ports of their Service.
 //! - `floor` checks the minimum number of ready pods of an arm.
+//! - `unfinished` finds the rollouts that had not finished at the end.
 //! - `overload` decides whether the machine was too busy for timeouts to be meaningful.
 
 mod attribution;
@@ -24,6 +25,7 @@ mod pod_exits;
 mod pod_lifetimes;
 mod request_cause;
 mod service_port;
+mod unfinished;
 
 use std::fmt::{self, Display};
 use std::ops::RangeInclusive;
@@ -34,11 +36,13 @@ pub use outage::Outage;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_collections::Order;
+pub use unfinished::{Unfinished, pending_work};
 
 use crate::evidence::{
     ArmRecord, CheckerResults, CpuSample, DecidedBy, ExpectationResult, FaultRecord, Lane, LeaderRole, Problem,
 };
 use crate::history::History;
+use crate::invariants::{self, Scope};
 use crate::judge::{Judgement, judge};
 
 /// The outcome of a scenario, from best to worst.
@@ -97,6 +101,9 @@ pub struct Verdict {
     pub outcome: Outcome,
     /// Every reason, worst first.
     pub reasons: Vec<Reason>,
+    /// Whether the cluster itself misbehaved, whatever the arms expected.
+    #[serde(skip)]
+    pub is_cluster_at_fault: bool,
     /// The result of checking the invariants, or `None` if the history is incomplete.
     pub referee: Option<Judgement>,
     /// The results of the store consistency checks, or `None` if the scenario had no checking clients.
@@ -105,6 +112,8 @@ pub struct Verdict {
     pub dips: Vec<Dip>,
     /// The periods in which a Service under load had no ready endpoint, and their causes.
     pub outages: Vec<Outage>,
+    /// The rollouts that had not finished at the end. They do not affect the outcome, because a scenario may intend them.
+    pub unfinished: Vec<Unfinished>,
     /// The revision and hash of the final state that all apiservers share.
     pub agreed: Option<(u64, String)>,
     /// The period with the worst CPU contention, or `None` if it is unknown.
@@ -120,6 +129,8 @@ pub struct Evidence<'a> {
     pub faults: &'a [FaultRecord],
     /// Whether it is enough that one fault takes effect. Otherwise every fault must take effect.
     pub faults_may_miss: bool,
+    /// Whether the cluster has had the time to clean up. Otherwise, what is wrong with its final state proves nothing.
+    pub is_settled: bool,
     /// The `(revision, state hash)` that all apiservers share at the end.
     pub agreed: Result<(u64, u64), Problem>,
     /// The results of the store consistency checks.
@@ -158,10 +169,17 @@ pub fn compute_verdict(evidence: Evidence<'_>) -> (Verdict, History) {
     match &judgement {
         Ok(judgement) => judgement.violations.iter().for_each(|violation| {
             let leader = describe_leader(evidence.lanes, violation.at);
-            reasons.add(Outcome::Fail, format!("{violation}; {leader}"));
+            let mut rules = invariants::ALL.iter().map(|invariant| &invariant.rule);
+            let is_final =
+                rules.any(|rule| rule.name == violation.invariant && matches!(rule.scope, Scope::FinalState));
+            match is_final && !evidence.is_settled {
+                true => reasons.add(Outcome::Inconclusive, format!("{violation}; the cluster has not settled yet")),
+                false => reasons.add(Outcome::Fail, format!("{violation}; {leader}")),
+            }
         }),
         Err(error) => reasons.add(Outcome::Inconclusive, format!("the history is incomplete: {error}")),
     }
+    let is_cluster_at_fault = reasons.all.iter().any(|reason| reason.outcome == Outcome::Fail);
     for arm in evidence.arms.iter() {
         add_arm_reasons(arm, &mut reasons);
         outages
@@ -174,10 +192,12 @@ pub fn compute_verdict(evidence: Evidence<'_>) -> (Verdict, History) {
     let verdict = Verdict {
         outcome: reasons.first().map_or(Outcome::Pass, |worst| worst.outcome),
         reasons,
+        is_cluster_at_fault,
         referee: judgement.ok(),
         checked: checked.filter(|checked| checked.acknowledged > 0),
         dips,
         outages,
+        unfinished: unfinished::rollouts(&history.state_at(Duration::MAX)),
         agreed: agreed.map(|(revision, hash)| (revision, format!("{hash:016x}"))),
         cpu: overload::worst(evidence.cpu, Duration::ZERO),
     };
@@ -343,6 +363,7 @@ mod tests {
         let waited = if run.is_busy { Duration::from_secs(4) } else { Duration::ZERO };
         let [from, to, ran, available] = [0, 3, 1, 6].map(Duration::from_secs);
         let (verdict, _) = compute_verdict(Evidence {
+            is_settled: true,
             arms: &mut [run.arm],
             faults: &[fault(run.took_effect)],
             faults_may_miss: false,

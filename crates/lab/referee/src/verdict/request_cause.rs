@@ -217,6 +217,7 @@ impl<'a> CauseFinder<'a> {
             Harm::Stops(nodes) | Harm::Restarts(nodes) => {
                 nodes.contains(&lifetime.node) && lifetime.from <= fault.recovered_at()
             }
+            Harm::Pods(_) => fault.harm.aims_at(self.arm.namespace(), Some(&lifetime.pod)),
             Harm::Resets(_) => true,
             Harm::ControlPlane | Harm::Stalls(_) | Harm::StaleEndpoints(_) => false,
         };
@@ -224,7 +225,9 @@ impl<'a> CauseFinder<'a> {
     }
 
     fn stalling_fault(&self, during: Span) -> Option<&FaultRecord> {
-        latest_fault(self.faults, during, |fault| matches!(fault.harm, Harm::Stalls(_)))
+        latest_fault(self.faults, during, |fault| {
+            matches!(fault.harm, Harm::Stalls(_)) || fault.harm.aims_at(self.arm.namespace(), None)
+        })
     }
 
     /// Returns a fault that stopped a node while requests were still routed to its pods or through it.
@@ -236,7 +239,7 @@ impl<'a> CauseFinder<'a> {
                 was_in_flight || self.routed_to(nodes, during, fault.recovered_at())
             }
             Harm::Resets(_) => true,
-            Harm::ControlPlane | Harm::Stalls(_) | Harm::StaleEndpoints(_) => false,
+            Harm::ControlPlane | Harm::Pods(_) | Harm::Stalls(_) | Harm::StaleEndpoints(_) => false,
         };
         latest_fault(self.faults, during, ends)
     }
@@ -305,7 +308,7 @@ impl<'a> CauseFinder<'a> {
             && match fault.harm {
                 Harm::StaleEndpoints(_) | Harm::Stalls(_) => true,
                 Harm::ControlPlane => self.listings.iter().any(stayed_listed),
-                Harm::Stops(_) | Harm::Restarts(_) | Harm::Resets(_) => false,
+                Harm::Stops(_) | Harm::Restarts(_) | Harm::Resets(_) | Harm::Pods(_) => false,
             }
     }
 }

@@ -12,6 +12,7 @@ use squall_api::meta::parse_resource_version;
 use squall_client::{Api, Client};
 use squall_cluster::{Cluster, MemberName, Role};
 use squall_lab::faults::manual::{HealResult, heal, unused_name};
+use squall_lab::faults::manual_log::FaultLog;
 use squall_lab::faults::{Fault, FaultContext};
 use tokio::sync::{Mutex, Notify, mpsc, oneshot, watch};
 
@@ -125,7 +126,11 @@ impl<'a> ActionRunner<'a> {
 
     /// Injects a fault, and returns the names of the processes or nodes that it affects.
     async fn inject(&self, fault: &Fault, name: Option<String>) -> anyhow::Result<Vec<String>> {
-        ensure!(!fault.needs_polling(), "this fault must be run as a command: fault {} --help", fault.name());
+        ensure!(
+            !fault.needs_polling() && !fault.is_on_pods(),
+            "this fault must be run as a command: fault {} --help",
+            fault.name()
+        );
         // A link proxy knows a client only by the addresses in this kubeconfig.
         self.cluster.lock().await.client_kubeconfig(0)?;
         let commands = squall_lab::faults::Commands::default();
@@ -143,7 +148,9 @@ impl<'a> ActionRunner<'a> {
                 unused_name(&*self.cluster.lock().await, fault, &faults)
             }
         };
-        Ok(fault.inject(&name, &ctx).await?.victims())
+        let active = fault.inject(&name, &ctx).await?;
+        FaultLog::of(self.cluster.lock().await.dir()).started(&name, fault, &active)?;
+        Ok(active.victims())
     }
 
     /// Heals the faults with this name, or all faults, and returns a message for each.

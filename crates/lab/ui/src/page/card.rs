@@ -123,7 +123,7 @@ fn faults(name: &str, role: Role, state: ProcessState, ctx: &RenderContext<'_>) 
         .iter()
         .filter(|fault| match &fault.link {
             Some(link) => is_own(&link.from) || is_own(&link.to),
-            None => !fault.is_process_fault() && display_name(fault.member) == name,
+            None => !fault.is_process_fault() && !fault.is_on_pods && display_name(fault.member) == name,
         })
         .collect();
     own.dedup_by_key(|fault| base_name(&fault.name).to_owned());
@@ -232,7 +232,10 @@ fn pod_card(pod: &Pod, ctx: &RenderContext<'_>) -> Card {
     };
     let commands =
         [(["Delete", "삭제"], "delete"), (["Logs", "로그"], "logs"), (["Describe", "상세 정보"], "describe")];
-    let actions = html! { @for (text, subcommand) in commands { (run_button(text, &[subcommand, &name, "-n", &pod.namespace], ctx)) } };
+    let actions = html! {
+        (pod_faults(&name, &pod.namespace, ctx))
+        @for (text, subcommand) in commands { (run_button(text, &[subcommand, &name, "-n", &pod.namespace], ctx)) }
+    };
     Card { title: qualified_name(&pod.namespace, &pod.name), about, actions }
 }
 
@@ -277,6 +280,14 @@ fn app_card(app: &App<'_>, ctx: &RenderContext<'_>) -> Card {
             (command_button(["Scale down", "파드 줄이기"], &["scale"], &[&replicas(-1)]))
         }
         (command_button(["Describe", "상세 정보"], &["describe"], &[]))
+        @if name.parse::<squall_lab::faults::Pods>().is_ok() {
+            (pod_faults(&name, app.namespace, ctx))
+            form.field method="post" action="do" {
+                input type="hidden" name="run" value={ (command_line(&args(&["fault", "cut"]))) " " };
+                input name="word" type="text" placeholder="deployment/db" aria-label=(ctx.text(["other pods", "상대 파드"])) spellcheck="false";
+                button { (ctx.text(["Cut off from", "이 파드와 연결 끊기"])) }
+            }
+        }
     };
     let status = crate::status_line::StatusLine { explanation: None, ..ctx.status_line(app) };
     Card {
@@ -284,6 +295,18 @@ fn app_card(app: &App<'_>, ctx: &RenderContext<'_>) -> Card {
         about: workloads::render_status(&status, ctx),
         actions,
     }
+}
+
+/// Renders the buttons that break a pod, or all pods of a workload.
+fn pod_faults(pods: &str, namespace: &str, ctx: &RenderContext<'_>) -> Markup {
+    let faults: [(Text, &[&str]); 5] = [
+        (["Kill its containers", "컨테이너 강제 종료"], &["kill", pods]),
+        (["Freeze its containers", "컨테이너 일시 정지"], &["pause", pods]),
+        (["Make it unready", "준비 상태 해제"], &["unready", pods]),
+        (["Cut its network", "네트워크 끊기"], &["cut", pods, "any"]),
+        (["Delay its traffic", "트래픽 지연"], &["slow", pods, "any", "--delay=20ms"]),
+    ];
+    html! { @for (text, args) in faults { (run_button(text, &[&["fault"], args, &["-n", namespace]].concat(), ctx)) } }
 }
 
 /// Renders a button that runs a command.
@@ -305,7 +328,10 @@ mod tests {
     #[test]
     fn every_lab_fault_has_card_button() {
         // The card can specify only the process to affect, which is not enough to select a request or a pod.
-        for row in squall_lab::faults::all().into_iter().filter(|row| !matches!(&*row.key, "api" | "killContainer")) {
+        for row in squall_lab::faults::all()
+            .into_iter()
+            .filter(|row| !matches!(&*row.key, "api" | "loseResponse" | "unready" | "fail" | "delete"))
+        {
             assert!(FAULTS.iter().any(|(fault_name, ..)| *fault_name == row.key), "{}", row.key);
         }
     }

@@ -103,7 +103,11 @@ pub fn region(ctx: &RenderContext<'_>) -> Region {
 
 fn member(report: &MemberReport, ctx: &RenderContext<'_>) -> Markup {
     let (class, label) = MemberState::of(report, ctx).class_and_label(report.member.role);
-    let is_broken = ctx.env.faults.iter().any(|fault| fault.member == report.member && !fault.is_process_fault());
+    let is_broken = ctx
+        .env
+        .faults
+        .iter()
+        .any(|fault| fault.member == report.member && !fault.is_process_fault() && !fault.is_on_pods);
     html! {
         button.member.(class).broken[is_broken] id=(report.member) data-thing={ "member/" (report.member) } {
             b { (report.member) }
@@ -143,7 +147,7 @@ pub fn faults(ctx: &RenderContext<'_>) -> Region {
 /// Renders a fault with its effect so far.
 pub fn render_fault(fault: &InjectedFault, ctx: &RenderContext<'_>) -> Markup {
     html! {
-        @if fault.link.is_none() { b { (display_name(fault.member)) } " " }
+        @if fault.link.is_none() && !fault.is_on_pods { b { (display_name(fault.member)) } " " }
         (ctx.language.translate_fault(&fault.text))
         @if !fault.receipt.is_empty() { span.soft { " (" (fault.receipt) ")" } }
     }

@@ -60,7 +60,7 @@ pub fn apply(file: &str) -> Step {
 /// Applies objects that are part of the scenario.
 pub fn apply_objects(objects: impl IntoIterator<Item = Value>) -> Step {
     let objects = objects.into_iter().filter_map(|object| object.as_object().cloned());
-    Step::Apply(Apply { objects: Objects::Many(objects.collect()) })
+    Step::Apply(Apply { objects: Objects::Many(objects.collect()), background: None })
 }
 
 /// Returns the resource name of a workload in kubectl-style commands, such as `deployment`.

@@ -13,6 +13,8 @@ use super::shrink::{Cause, Search};
 use crate::failure::Failure;
 use crate::output::line_error;
 
+/// The journal that the web UI shows, in the directory of a cluster.
+pub const JOURNAL: &str = "data/apiserver-0/journal";
 /// The name of the file in which a shrunk scenario is saved.
 const SHRUNK_FILE: &str = "shrunk.yaml";
 
@@ -201,9 +203,9 @@ pub fn print_note(note: &Note) {
 }
 
 /// Keeps the directory of a run, and returns the path of its journal.
-fn keep(dir: TempDir, log: &mut Log) -> PathBuf {
+pub fn keep(dir: TempDir, log: &mut Log) -> PathBuf {
     let cluster = dir.keep().join("cluster");
-    let journal = cluster.join("data/apiserver-0/journal");
+    let journal = cluster.join(JOURNAL);
     log.line(format!("the logs are in {}", cluster.join("logs").display()));
     if squall_platform::linux::IS_AVAILABLE {
         log.line(format!("inspect any revision with: {} ui {}", own_name(), journal.display()));

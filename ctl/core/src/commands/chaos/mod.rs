@@ -5,6 +5,8 @@
 //!
 //! `run` and `random` turn their flags into jobs, which `batch` runs. A `job` is one scenario under one seed, and
 //! `shrink` finds the faults that cause its failure. `outputs` writes the results.
+//!
+//! `sweep` repeats an update with each fault at each step, and `sweeper` runs its scenarios.
 
 mod batch;
 mod job;
@@ -14,6 +16,8 @@ mod random;
 mod replay;
 mod run;
 mod shrink;
+mod sweep;
+mod sweeper;
 
 pub use job::print_note;
 pub use replay::REPLAY_START_TIMEOUT;
@@ -22,19 +26,24 @@ use std::path::Path;
 
 use serde_json::json;
 use squall_client::files;
+use squall_cluster::{Cluster, Lifetime};
+use squall_lab::runner::by_hand;
 use squall_lab::scenario::{Scenario, built_in};
 
-use crate::cli::{ChaosCommand, ChaosListArgs};
+use crate::cli::{ChaosCommand, ChaosListArgs, JudgeArgs};
+use crate::context::cluster_dir;
 use crate::failure::{EXIT_USAGE, Failure};
 use crate::output::{line, print_cells};
 
 /// Runs a command.
-pub async fn run(command: ChaosCommand) -> Result<(), Failure> {
+pub async fn run(command: ChaosCommand, namespace: Option<&str>) -> Result<(), Failure> {
     match command {
         ChaosCommand::List(args) => list(&args),
         ChaosCommand::Explain { scenario } => explain(&scenario).map_err(usage_error),
         ChaosCommand::Run(args) => run::run(args).await,
         ChaosCommand::Random(args) => random::run(args).await,
+        ChaosCommand::Sweep(args) => sweep::run(&args, namespace).await,
+        ChaosCommand::Judge(args) => judge(&args),
         ChaosCommand::Merge(args) => merge::merge(&args),
         ChaosCommand::Replay(args) => replay::replay(args).await,
     }
@@ -95,4 +104,16 @@ fn explain(name_or_path: &str) -> Result<(), Failure> {
         line(&format!("\nThe scenario fails with the mutant {mutant}, which disables a safety mechanism."));
     }
     Ok(())
+}
+
+fn judge(args: &JudgeArgs) -> Result<(), Failure> {
+    outputs::check(&args.outputs).map_err(usage_error)?;
+    let cluster =
+        Cluster::open(&cluster_dir(&args.dir)?, Lifetime::Detached).map_err(|error| usage_error(error.into()))?;
+    let mut results = outputs::Results::new(&args.outputs, args.output);
+    match by_hand::judge(&cluster) {
+        Ok(record) => results.print_and_add(record),
+        Err(error) => results.add_failure(error.into()),
+    }
+    results.finish()
 }

@@ -2,14 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
-use squall_lab::report::{Summary, html, junit};
+use squall_lab::report::{Summary, html, junit, text};
 use squall_lab::runner::Record;
 use squall_referee::history::History;
 use squall_referee::verdict::Outcome;
+use squall_sweep::map::Map;
 
 use crate::cli::{ReportArgs, StatusOutput};
 use crate::failure::Failure;
-use crate::output::{line, line_error, print_cells};
+use crate::output::{line, line_error, print_cells, text as print};
 
 /// Checks up front that the output files can be written.
 pub fn check(args: &ReportArgs) -> Result<(), Failure> {
@@ -60,14 +61,27 @@ impl<'a> Results<'a> {
         }
     }
 
+    /// Adds a run, and prints its report unless the output is JSON.
+    pub fn print_and_add(&mut self, record: Record) {
+        if !self.is_json() {
+            print(&text::text(&record));
+        }
+        self.add(record.scenario.clone(), record);
+    }
+
     /// Adds a scenario that could not run, which counts as inconclusive.
     pub fn add_failure(&mut self, failure: Failure) {
         self.runs.push(Summary::incomplete(failure.text()));
         self.failures.push(failure);
     }
 
-    /// Writes the results.
+    /// Writes the results, and fails with the exit code of the worst run.
     pub fn finish(self) -> Result<(), Failure> {
+        verdict(&self.write()?)
+    }
+
+    /// Writes the results, and returns them.
+    pub fn write(self) -> Result<Vec<Summary>, Failure> {
         if let Some(records) = &self.records {
             line(&serde_json::to_string_pretty(records).map_err(Failure::error)?);
         }
@@ -78,7 +92,7 @@ impl<'a> Results<'a> {
             print_table(&self.runs);
         }
         write_files(&self.runs, self.args)?;
-        verdict(&self.runs)
+        Ok(self.runs)
     }
 }
 
@@ -91,10 +105,24 @@ pub fn write_files(runs: &[Summary], args: &ReportArgs) -> Result<(), Failure> {
 
 /// Returns `Ok` if every run passed. Otherwise, fails with the exit code of the worst outcome.
 pub fn verdict(runs: &[Summary]) -> Result<(), Failure> {
-    match runs.iter().map(|run| run.outcome).max() {
-        None | Some(Outcome::Pass) => Ok(()),
-        Some(other) => Err(Failure::silent().with_code(other.exit_code())),
+    exit_with(runs.iter().map(|run| run.outcome).max().unwrap_or(Outcome::Pass))
+}
+
+/// Fails with the exit code of an outcome other than a pass.
+pub fn exit_with(outcome: Outcome) -> Result<(), Failure> {
+    if outcome == Outcome::Pass { Ok(()) } else { Err(Failure::silent().with_code(outcome.exit_code())) }
+}
+
+/// Prints the map of a sweep, and writes the output files requested by the flags.
+pub fn write_map(map: &mut Map, args: &ReportArgs, output: Option<StatusOutput>) -> Result<(), Failure> {
+    map.conclude();
+    match output {
+        Some(StatusOutput::Json) => line(&serde_json::to_string_pretty(map).map_err(Failure::error)?),
+        None => squall_sweep::text::text(map).lines().for_each(line),
     }
+    write(args.report.as_ref(), || Ok(squall_sweep::html::html(map)))?;
+    write(args.junit.as_ref(), || Ok(junit::junit(&map.test_cases())))?;
+    write(args.results.as_ref(), || serde_json::to_string(map).map_err(Failure::error))
 }
 
 /// Prints one row for each run. The row of a run that did not pass includes the first reason for its verdict.

@@ -17,7 +17,7 @@ use crate::output::line_error;
 /// The `--mutant` value that selects the mutant declared by the scenario.
 const OWN_MUTANT: &str = "own";
 /// The seed of a simulation if the command line has none.
-const DEFAULT_SEED: u64 = 1;
+pub const DEFAULT_SEED: u64 = 1;
 
 /// A validated scenario from the command line.
 struct Selected {
@@ -100,7 +100,7 @@ fn job(selected: &Selected, seed: u64, args: &ChaosRunArgs) -> Job {
     }
 }
 
-fn check_images_of(scenario: &Scenario, name_or_path: &str) -> Result<(), Failure> {
+pub fn check_images_of(scenario: &Scenario, name_or_path: &str) -> Result<(), Failure> {
     let dir = tempfile::tempdir().map_err(Failure::error)?;
     match scenario.catalog(dir.path())? {
         Some(file) => check_images(&file).map_err(|error| Failure::error(format!("{name_or_path}: images: {error:#}"))),
@@ -109,7 +109,7 @@ fn check_images_of(scenario: &Scenario, name_or_path: &str) -> Result<(), Failur
 }
 
 /// Returns the scenario, reduced to one arm if `arm` is set.
-fn select_arm(scenario: Scenario, name_or_path: &str, arm: Option<&str>) -> Result<Scenario, Failure> {
+pub fn select_arm(scenario: Scenario, name_or_path: &str, arm: Option<&str>) -> Result<Scenario, Failure> {
     let Some(arm) = arm else { return Ok(scenario) };
     let names: Vec<String> = scenario.arms.iter().map(|arm| arm.name.clone()).collect();
     let missing = || Failure::error(format!("{name_or_path} has no arm {arm:?}; its arms are {}", names.join(", ")));
@@ -117,7 +117,7 @@ fn select_arm(scenario: Scenario, name_or_path: &str, arm: Option<&str>) -> Resu
 }
 
 /// Resolves the `--mutant` flag. Fails if the mutant does not exist.
-fn mutant_of(scenario: &Scenario, requested: Option<&str>) -> Result<Option<String>, Failure> {
+pub fn mutant_of(scenario: &Scenario, requested: Option<&str>) -> Result<Option<String>, Failure> {
     let own = || {
         scenario.mutant.as_deref().ok_or_else(|| Failure::error(format!("{} does not declare a mutant", scenario.name)))
     };

@@ -3,6 +3,7 @@
 
 mod hosts;
 mod real_images;
+mod signals;
 mod status;
 
 use std::collections::BTreeSet;
@@ -14,14 +15,16 @@ use std::time::Duration;
 use squall_checkers::agreement::{Comparison, compare};
 use squall_client::DIR;
 use squall_cluster::{
-    Cluster, Failed, Lifetime, MemberName, Options, Part, Role, ended, own_name, stop_all_in, stop_orphans_of,
-    wait_until_usable,
+    Cluster, Failed, Lifetime, MemberName, Options, Part, ProcessState, Role, ended, own_name, stop_all_in,
+    stop_orphans_of, wait_until_usable,
 };
+use squall_lab::faults::manual_log::FaultLog;
 use squall_platform::time::Instant;
 
+use super::fault::warn;
 use crate::cli::{
-    AddArgs, CertificatesArgs, ClusterCommand, DirArgs, DownArgs, LogsArgs, MemberArgs, MemberRole, RemoveArgs,
-    TopologyArgs, UpArgs,
+    AddArgs, CertificatesArgs, ClusterCommand, DirArgs, DownArgs, LogsArgs, MemberRole, RemoveArgs, TopologyArgs,
+    UpArgs,
 };
 use crate::context::{cluster_dir, other_kubeconfig};
 use crate::failure::Failure;
@@ -29,6 +32,7 @@ use crate::interruption::Interruption;
 use crate::output::{line, line_error, text};
 use crate::topology::{DEFAULT_APISERVERS, DEFAULT_CONTROLLER_MANAGERS};
 use real_images::RealImages;
+use signals::Signal;
 
 /// Default number of nodes in a cluster.
 const DEFAULT_NODES: usize = 3;
@@ -38,17 +42,17 @@ const READY_TIMEOUT: Duration = Duration::from_secs(60);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Runs a command.
-pub async fn run(command: ClusterCommand) -> Result<(), Failure> {
+pub async fn run(command: ClusterCommand, namespace: Option<&str>) -> Result<(), Failure> {
     match command {
         ClusterCommand::Up(args) => up(args).await,
         ClusterCommand::Status(args) => status::status(args).await,
         ClusterCommand::Check(args) => check(&args).await,
         ClusterCommand::Metrics(args) => metrics(&args).await,
-        ClusterCommand::Kill(args) => for_each_member(&args, "killed", Cluster::kill),
-        ClusterCommand::Stop(args) => for_each_member(&args, "stopped", Cluster::stop),
-        ClusterCommand::Pause(args) => for_each_member(&args, "paused", |cluster, member| cluster.pause(member)),
-        ClusterCommand::Resume(args) => for_each_member(&args, "resumed", |cluster, member| cluster.resume(member)),
-        ClusterCommand::Restart(args) => for_each_member(&args, "restarted", Cluster::restart),
+        ClusterCommand::Kill(args) => signals::send(Signal::Kill, &args, namespace).await,
+        ClusterCommand::Stop(args) => signals::send(Signal::Stop, &args, namespace).await,
+        ClusterCommand::Pause(args) => signals::send(Signal::Pause, &args, namespace).await,
+        ClusterCommand::Resume(args) => signals::send(Signal::Resume, &args, namespace).await,
+        ClusterCommand::Restart(args) => signals::send(Signal::Restart, &args, namespace).await,
         ClusterCommand::Add(args) => add(&args).await,
         ClusterCommand::Remove(args) => remove(&args).await,
         ClusterCommand::Logs(args) => logs(&args),
@@ -71,6 +75,13 @@ async fn up(args: UpArgs) -> Result<(), Failure> {
     let is_new = !Cluster::exists(&cluster_dir(&args.dir)?);
     let mut cluster = find_or_create(&args)?;
     let started = cluster.start_all()?;
+    let log = FaultLog::of(cluster.dir());
+    let logged = if started == cluster.members() {
+        log.cluster_started()
+    } else {
+        started.iter().try_for_each(|member| log.ended(&member.to_string(), None))
+    };
+    logged.unwrap_or_else(warn);
     if !args.detach {
         cluster.enter_foreground()?;
     }
@@ -184,6 +195,11 @@ fn find_or_create(args: &UpArgs) -> Result<Cluster, Failure> {
     } else {
         Cluster::create(dir, RealImages::enable(&args.real_images, dir, expected.clone())?, lifetime)?
     };
+    let nodes = cluster.options().nodes;
+    let hint = match args.topology.nodes.filter(|requested| *requested != nodes) {
+        Some(_) => format!("it has {nodes} nodes now, so omit --nodes to start it; or "),
+        None => String::new(),
+    };
     // Compare the options even for a new cluster, because another command may have created it at the same time.
     let real = RealImages::of(cluster.options())?;
     let has_patterns =
@@ -191,8 +207,8 @@ fn find_or_create(args: &UpArgs) -> Result<Cluster, Failure> {
     let images = real.map_or_else(|| cluster.options().images.clone(), |real| real.include);
     if !has_patterns || !matches_flags(&Options { images, ..cluster.options().clone() }, &args.topology, &expected) {
         return Err(Failure::error(format!(
-            "the cluster in {} was created with different options; remove it with \"{} cluster down --delete\", or use \
-             another directory with --dir",
+            "the cluster in {} was created with different options; {hint}remove it with \"{} cluster down --delete\", \
+             or use another directory with --dir",
             dir.display(),
             own_name()
         )));
@@ -276,6 +292,15 @@ async fn add(args: &AddArgs) -> Result<(), Failure> {
     let mut cluster = open(&args.dir)?;
     let before = cluster.members();
     let added = match args.role {
+        MemberRole::Node => {
+            let index = cluster.add_node()?;
+            tokio::select! {
+                ready = cluster.wait_for_node(index) => ready?,
+                signal = interruption.wait() => return Err(Failure::error(format!("interrupted by {signal}: node-{index} was added"))),
+            }
+            line(&format!("node-{index} added: it is ready"));
+            return Ok(());
+        }
         MemberRole::Apiserver => tokio::select! {
             added = cluster.add_apiserver() => Ok(added?),
             signal = interruption.wait() => Err(signal),
@@ -303,28 +328,19 @@ fn interrupted_add(dir: &DirArgs, before: &[MemberName], signal: &str) -> Result
 
 async fn remove(args: &RemoveArgs) -> Result<(), Failure> {
     let mut cluster = open(&args.dir)?;
-    let member: MemberName = args.member.parse().map_err(Failure::error)?;
-    cluster.remove_apiserver(member).await?;
-    line(&format!("{member} removed"));
-    Ok(())
-}
-
-fn for_each_member(
-    args: &MemberArgs,
-    past_tense: &str,
-    action: impl Fn(&mut Cluster, MemberName) -> anyhow::Result<()>,
-) -> Result<(), Failure> {
-    let mut cluster = open(&args.dir)?;
-    // Check all names before acting on any member.
-    let named: Vec<Vec<MemberName>> = args.members.iter().map(|name| cluster.named(name)).collect::<Result<_, _>>()?;
-    let mut failures = Vec::new();
-    for member in named.into_iter().flatten() {
-        match action(&mut cluster, member) {
-            Ok(()) => line(&format!("{member} {past_tense}")),
-            Err(error) => failures.push(error.into()),
-        }
+    let before = cluster.members();
+    match args.member.strip_prefix("node-").and_then(|index| index.parse().ok()) {
+        Some(index) => cluster.remove_node(index).await?,
+        None => cluster.remove_apiserver(args.member.parse().map_err(Failure::error)?).await?,
     }
-    Failure::all(failures)
+    let log = FaultLog::of(cluster.dir());
+    for member in before.iter().copied().filter(|member| !cluster.has(*member)) {
+        // The removal is a fault that is over at once, and it ends the member's other faults.
+        let logged = log.member_changed(member, ProcessState::Stopped, format!("{member} removed"), &before);
+        logged.and_then(|()| log.ended(&member.to_string(), None)).unwrap_or_else(warn);
+    }
+    line(&format!("{} removed", args.member));
+    Ok(())
 }
 
 fn logs(args: &LogsArgs) -> Result<(), Failure> {

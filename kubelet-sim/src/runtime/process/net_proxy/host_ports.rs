@@ -63,7 +63,7 @@ async fn forward(shared: Arc<Shared>, client: TcpStream, pod: SocketAddr) {
     let is_in_cluster = matches!(pod, SocketAddr::V4(pod) if shared.network.is_in_node_network(*pod.ip()));
     if is_in_cluster
         && let Some(address) = bound_address(Transport::Tcp, pod)
-        && let Ok(server) = shared.network.dialer().connect(address).await
+        && let Ok(server) = shared.network.dialer().connect(None, address).await
     {
         // Both sides see an error as a reset.
         drop(relay(client, server).await);

@@ -123,8 +123,7 @@ impl Request {
             return self.drop_syn();
         }
         let dialing = async {
-            network.run_while_connected(pod.ip(), async {}).await;
-            network.dialer().connect(bound_address(Transport::Tcp, pod)?).await.ok()
+            network.dialer().connect(Some((*self.from.ip()).into()), bound_address(Transport::Tcp, pod)?).await.ok()
         };
         let has_responded = match timeout(CONNECT_TIMEOUT, dialing).await {
             Ok(Some(outside)) => match self.complete_handshake().await {

@@ -74,7 +74,10 @@ impl HttpServer {
                 accepted = listener.accept() => {
                     if let Ok((stream, from)) = accepted {
                         let open = self.activity.begin(Work::Connection);
-                        connections.spawn(self.clone().handle_connection(stream, from.ip(), open));
+                        let server = self.clone();
+                        connections.spawn(async move {
+                            server.freezer.run(pin!(server.handle_connection(stream, from.ip(), open))).await;
+                        });
                     }
                     // A busy listener must not hide the shutdown.
                     if NOT_LISTENING.contains(&self.activity.phase()) {
@@ -89,7 +92,7 @@ impl HttpServer {
     }
 
     /// Serves a connection. Rare protocols are boxed to keep the task of an ordinary connection small.
-    async fn handle_connection(self: Arc<Self>, stream: TcpStream, client: IpAddr, _open: WorkGuard) {
+    async fn handle_connection(self: &Arc<Self>, stream: TcpStream, client: IpAddr, _open: WorkGuard) {
         // For agnhost (the Kubernetes test image), also simulate the behavior towards TLS and non-HTTP clients. Other
         // servers always expect HTTP.
         let protocol = match self.site {

@@ -13,13 +13,16 @@ use hyper::header::{CONNECTION, HeaderValue};
 use hyper::{Request, Response, StatusCode, Version};
 use squall_api::timing::later;
 use squall_sim_shell::environment::cluster_time;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout};
 
 use super::reply::{Body, Encoding, Reply};
 use super::shutdown::{Phase, Work, WorkGuard};
 use super::{HttpServer, headers, upstream};
 use crate::runtime::simulated::agnhost;
 use crate::runtime::simulated::site::{self, Site, SiteResponse};
+
+/// How long a server waits for a dependency. A probe usually gives up sooner.
+const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A request that cannot be answered at once.
 struct SlowRequest {
@@ -48,7 +51,9 @@ impl HttpServer {
             self.activity.record_arrival(now);
         }
         let version = request.version();
-        let reply = self.answer(&request, client, now);
+        let has_dependencies = is_probe && !self.image.probes_need.is_empty();
+        let unavailable = if has_dependencies { Box::pin(self.unavailable_dependency()).await } else { None };
+        let reply = self.answer(&request, client, now, unavailable);
         let is_spared = self.image.spares_probes && is_probe;
         let usual = if is_spared { Duration::ZERO } else { self.image.response_time };
         let duration = usual.max(headers::hold(request.headers()));
@@ -70,12 +75,29 @@ impl HttpServer {
         Ok(response)
     }
 
+    /// Calls the Services that a probe needs, and returns the first that does not respond.
+    async fn unavailable_dependency(&self) -> Option<&str> {
+        for service in &self.image.probes_need {
+            if !self.environment.network.is_up(service)
+                || timeout(CALL_TIMEOUT, self.network.call(service)).await != Ok(true)
+            {
+                return Some(service);
+            }
+        }
+        None
+    }
+
     /// Returns the answer of the server's site, and records the request.
-    fn answer(&self, request: &Request<Incoming>, client: IpAddr, now: Instant) -> Reply {
+    fn answer(
+        &self,
+        request: &Request<Incoming>,
+        client: IpAddr,
+        now: Instant,
+        unavailable_service: Option<&str>,
+    ) -> Reply {
         self.meter.add(self.image.request_cost(), now);
         let is_probe = headers::is_probe(request.headers());
         let client = client.to_string();
-        let mut needed = self.image.probes_need.iter().filter(|_| is_probe);
         let SiteResponse { status, body, exit } = self.site.respond(
             &self.image,
             site::Request {
@@ -85,9 +107,7 @@ impl HttpServer {
                 client: &client,
                 pod: &self.environment.network.pod().name,
                 is_probe,
-                unavailable_service: needed
-                    .find(|service| !self.environment.network.is_up(service))
-                    .map(String::as_str),
+                unavailable_service,
                 age: cluster_time(now.saturating_duration_since(self.started_at), self.environment.second),
                 files: &self.environment.files,
             },

@@ -22,7 +22,9 @@ use tokio::time::Instant;
 use super::program::{Server, TlsIdentity};
 use super::site::Site;
 use crate::catalog::Image;
+use crate::runtime::freezer::Freezer;
 use crate::runtime::log::Log;
+use crate::runtime::network::Network;
 use crate::runtime::usage::Meter;
 use shutdown::Activity;
 
@@ -31,6 +33,8 @@ pub struct HttpServer {
     image: Arc<Image>,
     meter: Arc<Meter>,
     environment: Environment,
+    network: Arc<Network>,
+    freezer: Freezer,
     site: Site,
     identity: Option<TlsIdentity>,
     log: Arc<Log>,
@@ -43,11 +47,21 @@ pub struct HttpServer {
 
 impl HttpServer {
     /// Creates a server that does not listen yet.
-    pub fn new(environment: Environment, image: Arc<Image>, meter: Arc<Meter>, server: &Server, log: Arc<Log>) -> Self {
+    pub fn new(
+        environment: Environment,
+        network: Arc<Network>,
+        freezer: Freezer,
+        image: Arc<Image>,
+        meter: Arc<Meter>,
+        server: &Server,
+        log: Arc<Log>,
+    ) -> Self {
         Self {
             image,
             meter,
             environment,
+            network,
+            freezer,
             site: server.site,
             identity: server.identity.clone(),
             log,

@@ -1,17 +1,24 @@
 //! `squall fault`: injects faults into a running cluster.
 
+mod follower;
+
 use std::time::Duration;
 
+use futures_util::future::join_all;
+use serde_json::json;
+use squall_api::manifest;
 use squall_cluster::{Cluster, Lifetime, own_name};
+use squall_lab::faults::chaos_mesh::{self, Experiment};
 use squall_lab::faults::manual::{self, HealResult, InjectedFault};
+use squall_lab::faults::manual_log::FaultLog;
 use squall_lab::faults::{Commands, Fault, FaultContext};
 use tokio::sync::Mutex;
 
-use crate::cli::{DirArgs, FaultCommand, FaultFlags, FaultListArgs, HealArgs, InjectArgs};
+use crate::cli::{DirArgs, ExperimentArgs, FaultCommand, FaultFlags, FaultListArgs, HealArgs, InjectArgs};
 use crate::context::cluster_dir;
-use crate::failure::Failure;
+use crate::failure::{EXIT_USAGE, Failure};
 use crate::interruption::Interruption;
-use crate::output::{line, line_error, print_cells};
+use crate::output::{line, line_error, print_cells, text};
 
 /// Runs a command.
 pub async fn run(command: FaultCommand, namespace: Option<&str>) -> Result<(), Failure> {
@@ -21,6 +28,10 @@ pub async fn run(command: FaultCommand, namespace: Option<&str>) -> Result<(), F
         FaultCommand::Disk(args) => {
             let InjectArgs { fault, flags } = args.into();
             inject(&fault, flags, namespace).await
+        }
+        FaultCommand::Apply(args) => apply(&args, namespace).await,
+        FaultCommand::Follow { fault, flags } => {
+            inject_here(&serde_json::from_str(&fault).map_err(Failure::error)?, flags, namespace).await
         }
         FaultCommand::List(args) => list(&args).await,
         FaultCommand::Heal(args) => heal(&args).await,
@@ -32,19 +43,49 @@ fn open(dir: &DirArgs) -> Result<Cluster, Failure> {
     Ok(Cluster::open(&cluster_dir(dir)?, Lifetime::Detached)?)
 }
 
-async fn inject(fault: &Fault, flags: FaultFlags, namespace: &str) -> Result<(), Failure> {
+async fn apply(args: &ExperimentArgs, namespace: &str) -> Result<(), Failure> {
+    let experiments =
+        chaos_mesh::read(&args.filename).map_err(|problem| Failure::error(problem).with_code(EXIT_USAGE))?;
+    if args.dry_run {
+        let step = |it: &Experiment| json!({"fault": it.fault, "name": it.name, "for": it.duration.map(squall_api::duration::format)});
+        let mut steps = experiments.iter().map(step).collect();
+        manifest::remove_nulls(&mut steps);
+        text(&manifest::to_yaml(&steps));
+        return Ok(());
+    }
+    let injections = experiments.iter().map(|Experiment { name, fault, duration }| {
+        let name = Some(name.clone()).filter(|name| !name.is_empty());
+        inject(fault, FaultFlags { name, duration: *duration, dir: DirArgs { dir: args.dir.dir.clone() } }, namespace)
+    });
+    Failure::all(join_all(injections).await.into_iter().filter_map(Result::err).collect())
+}
+
+/// Injects a fault, and heals it if it has a duration.
+pub async fn inject(fault: &Fault, flags: FaultFlags, namespace: &str) -> Result<(), Failure> {
     fault.check().map_err(|problem| Failure::usage("fault", &problem))?;
+    if fault.follows_pods() && flags.duration.is_none() {
+        return follower::start(fault, &flags, namespace).await;
+    }
+    inject_here(fault, flags, namespace).await
+}
+
+async fn inject_here(fault: &Fault, flags: FaultFlags, namespace: &str) -> Result<(), Failure> {
     let cluster = open(&flags.dir)?;
     let before = manual::active_faults(&cluster).await;
     let name = flags.name.unwrap_or_else(|| manual::unused_name(&cluster, fault, &before));
     // A link proxy knows a client only by the addresses in this kubeconfig.
     let proxied_kubeconfig = cluster.options().links.then(|| cluster.client_kubeconfig(0)).transpose()?;
+    let log = FaultLog::of(cluster.dir());
     let client = cluster.client()?;
     let commands = Commands::default();
     let cluster = Mutex::new(cluster);
     let target = FaultContext { cluster: &cluster, client: &client, commands: &commands, slot: 0, namespace };
-    let mut active = fault.inject(&name, &target).await?;
-    line(&format!("{name}: {fault}"));
+    // The follower of a fault that was just healed must not clean up a new one with the same name.
+    let id = if fault.is_on_pods() { format!("{name}/{}", fastrand::u32(..)) } else { name.clone() };
+    let mut active = fault.inject(&id, &target).await?;
+    log.started(&id, fault, &active).unwrap_or_else(warn);
+    let remark = if fault.is_on_pods() && active.victims().is_empty() { " (no pod matches yet)" } else { "" };
+    line(&format!("{name}: {fault}{remark}"));
     if fault.needs_links() && active.victims().is_empty() {
         line_error("warning: the fault has no effect, because both ends are the same member");
     }
@@ -54,19 +95,33 @@ async fn inject(fault: &Fault, flags: FaultFlags, namespace: &str) -> Result<(),
             kubeconfig.display()
         ));
     }
-    if flags.duration.is_none() && !fault.needs_polling() {
+    if flags.duration.is_none() && !fault.needs_polling() && !fault.is_on_pods() {
         return Ok(manual::record_fault_name(&*cluster.lock().await, &name, &before).await?);
     }
     let mut interruption = Interruption::listen()?;
-    if flags.duration.is_none() {
+    if flags.duration.is_none() && fault.needs_polling() {
         line_error("the fault is active until you press Ctrl-C");
     }
+    let mut is_healed = false;
     // An interruption heals the fault early.
-    let end = async { drop(tokio::time::timeout(flags.duration.unwrap_or(Duration::MAX), interruption.wait()).await) };
+    let end = async {
+        tokio::select! {
+            _ = tokio::time::timeout(flags.duration.unwrap_or(Duration::MAX), interruption.wait()) => {}
+            () = follower::healed(&flags.dir, &id), if fault.follows_pods() => is_healed = true,
+        }
+    };
     active.poll_during(&target, end).await;
+    let (victims, harm) = (active.victims(), active.harm());
     let receipt = active.heal(&target).await?;
+    log.summarize(&id, victims, harm, receipt.clone()).unwrap_or_else(warn);
+    if is_healed {
+        line(&format!("{name} was ended by another command"));
+        return Ok(());
+    }
+
+    let ending = if fault.is_on_pods() && !fault.follows_pods() { "done" } else { "healed" };
     let no_effect = if receipt.took_effect || receipt.failed { "" } else { "no effect: " };
-    line(&format!("{name} healed: {no_effect}{}", receipt.text));
+    line(&format!("{name} {ending}: {no_effect}{}", receipt.text));
     Ok(())
 }
 
@@ -81,7 +136,10 @@ async fn list(args: &FaultListArgs) -> Result<(), Failure> {
         return Ok(());
     }
     let mut cells = vec![["NAME", "MEMBER", "FAULT", "EFFECT"].map(str::to_owned).to_vec()];
-    cells.extend(found.into_iter().map(|fault| vec![fault.name, fault.member.to_string(), fault.text, fault.receipt]));
+    cells.extend(found.into_iter().map(|fault| match fault.is_on_pods {
+        true => vec![fault.shown_name(), "pods".to_owned(), fault.text, fault.receipt],
+        false => vec![fault.name, fault.member.to_string(), fault.text, fault.receipt],
+    }));
     print_cells(&cells, 3);
     Ok(())
 }
@@ -99,7 +157,8 @@ async fn heal(args: &HealArgs) -> Result<(), Failure> {
     }
     let mut failures = Vec::new();
     for HealResult { fault, receipt } in healed {
-        let InjectedFault { name, text, member, .. } = fault;
+        let name = fault.shown_name();
+        let InjectedFault { text, member, .. } = fault;
         match receipt {
             Ok(receipt) if receipt.is_empty() => line(&format!("{name} healed ({text})")),
             Ok(receipt) => line(&format!("{name} healed ({text}): {receipt}")),
@@ -109,4 +168,10 @@ async fn heal(args: &HealArgs) -> Result<(), Failure> {
         }
     }
     Failure::all(failures)
+}
+
+/// Reports that the log of faults could not be written. That must not keep a cluster from being operated.
+#[expect(clippy::needless_pass_by_value, reason = "it is passed to `unwrap_or_else`")]
+pub fn warn(error: anyhow::Error) {
+    line_error(&format!("warning: \"chaos judge\" will not know of this: {error:#}"));
 }

@@ -1,0 +1,86 @@
+//! Follows the writes in the namespace of an arm, to list them or to stop at one of them.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use squall_cluster::Cluster;
+use squall_platform::time::Instant;
+use squall_server::faults::taps::Askers;
+use squall_server::identity::NODES;
+
+use crate::tap::{Action, FaultRule, Position, Tap, TapEntry, Target};
+
+/// A write that has succeeded.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Write {
+    /// The arm that has recorded it.
+    pub arm: String,
+    /// When it was applied.
+    #[serde(with = "squall_api::duration")]
+    #[schemars(with = "String")]
+    pub at: Duration,
+    /// The value of `at` that starts a fault at this write.
+    pub position: Position,
+    /// Who made it.
+    pub writer: Writer,
+    /// The kind and the name of the object, such as `replicaset/web-5d8f`.
+    pub object: String,
+    /// The object's `spec.replicas` afterwards.
+    pub replicas: Option<i64>,
+}
+
+/// Who made a write.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum Writer {
+    /// A command or a program.
+    Client,
+    /// A controller or the scheduler.
+    Controller,
+    /// A kubelet.
+    Kubelet,
+}
+
+/// Intercepts the writes in a namespace.
+pub async fn tap(cluster: &Cluster, namespace: &str) -> anyhow::Result<Tap> {
+    Tap::open(cluster, &Askers { writes_in: namespace.to_owned(), ..Askers::default() }).await
+}
+
+/// Returns a tap that is [suspended](Tap::suspended) once the write at a position has been applied.
+pub async fn stop_at(cluster: &Cluster, namespace: &str, position: &Position) -> anyhow::Result<Tap> {
+    let tap = tap(cluster, namespace).await?;
+    tap.activate(FaultRule::new(Action::Suspend, Target { request: Some(position.clone()), ..Target::default() }), 0)
+        .await;
+    Ok(tap)
+}
+
+/// Numbers the successful writes among the entries of a tap.
+pub fn list(entries: &[TapEntry], arm: &str, start: Instant) -> Vec<Write> {
+    let mut counts: BTreeMap<Position, usize> = BTreeMap::new();
+    let write = |TapEntry { at, step, .. }: &TapEntry| {
+        let (call, position) = (step.call.as_ref()?, Position::of_applied_write(step)?);
+        let number = Some(*counts.entry(position.clone()).and_modify(|count| *count += 1).or_insert(1));
+        let is_in = |group: &str| call.groups.iter().any(|own| own == group);
+        let writer = match (is_in(NODES), is_in("system:controllers")) {
+            (true, _) => Writer::Kubelet,
+            (false, true) => Writer::Controller,
+            (false, false) => Writer::Client,
+        };
+        let (name, json) = step.objects.first().map_or((&call.name, &call.body), |object| (&object.name, &object.json));
+        Some(Write {
+            arm: arm.to_owned(),
+            at: at.saturating_duration_since(start),
+            position: Position { number, ..position },
+            writer,
+            object: format!("{}/{name}", call.kind.to_lowercase()),
+            replicas: serde_json::from_slice::<Value>(json).ok().and_then(|object| {
+                // A Scale omits 0.
+                object["spec"]["replicas"].as_i64().or((call.subresource == "scale").then_some(0))
+            }),
+        })
+    };
+    entries.iter().filter_map(write).collect()
+}

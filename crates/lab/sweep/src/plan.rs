@@ -1,0 +1,95 @@
+//! Enumerates the cells of a sweep, without ever listing them: there may be millions of pairs.
+
+use fastrand::Rng;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// One fault at one step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+pub struct Strike {
+    /// The index in the steps of the update.
+    pub step: usize,
+    /// The index in the faults of the sweep.
+    pub fault: usize,
+}
+
+/// The cells of a sweep.
+pub struct Plan {
+    /// The number of steps of each update.
+    pub steps: Vec<usize>,
+    /// The number of faults.
+    pub faults: usize,
+    /// Whether each cell has two strikes instead of one.
+    pub has_pairs: bool,
+}
+
+impl Plan {
+    /// Returns the number of cells.
+    #[must_use]
+    pub fn size(&self) -> usize {
+        self.sizes().sum()
+    }
+
+    /// Returns the update and the strikes of every cell, in a random order. A sweep that ends early is thus a fair sample.
+    pub fn shuffled(&self, seed: u64) -> impl Iterator<Item = (usize, Vec<Strike>)> {
+        let mut random = Rng::with_seed(seed);
+        let range = self.size().next_power_of_two();
+        let keys = [(); 4].map(|()| (random.usize(..) | 1, random.usize(..)));
+        // Each operation permutes the numbers below `range`.
+        let permute = move |index: usize| {
+            keys.iter().fold(index, |index, (odd, offset)| {
+                let mixed = index.wrapping_mul(*odd).wrapping_add(*offset) % range;
+                mixed ^ (mixed >> (range.ilog2() / 2 + 1))
+            })
+        };
+        (0..range).map(permute).filter_map(|index| self.cell(index))
+    }
+
+    fn sizes(&self) -> impl Iterator<Item = usize> {
+        self.steps
+            .iter()
+            .map(|steps| steps * self.faults)
+            .map(|strikes| if self.has_pairs { pairs(strikes) } else { strikes })
+    }
+
+    fn cell(&self, mut index: usize) -> Option<(usize, Vec<Strike>)> {
+        let strike = |index| Strike { step: index / self.faults, fault: index % self.faults };
+        for (update, size) in self.sizes().enumerate() {
+            if index >= size {
+                index -= size;
+            } else if self.has_pairs {
+                // The pairs are (0, 1), (0, 2), (1, 2), (0, 3) and so on.
+                let second = (8 * index + 1).isqrt().div_ceil(2);
+                return Some((update, vec![strike(index - pairs(second)), strike(second)]));
+            } else {
+                return Some((update, vec![strike(index)]));
+            }
+        }
+        None
+    }
+}
+
+const fn pairs(items: usize) -> usize {
+    items * items.saturating_sub(1) / 2
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn every_cell_comes_once() {
+        for seed in 0..48 {
+            let plan = Plan { steps: vec![seed % 6, 1], faults: 1 + seed / 12, has_pairs: seed / 6 % 2 == 1 };
+            let cells: Vec<_> = plan.shuffled(seed as u64).collect();
+            assert_eq!([cells.len(), BTreeSet::from_iter(&cells).len()], [plan.size(); 2], "seed {seed}");
+            for (update, strikes) in cells {
+                assert!(
+                    strikes.is_sorted_by(|a, b| a < b) && strikes.iter().all(|strike| strike.step < plan.steps[update])
+                );
+            }
+        }
+    }
+}
