@@ -27,6 +27,7 @@ arms:
   - ctl: set image deployment kubia nodejs=luksa/kubia:v2
   - sleep: 1s
   - addNodes: 3
+  - await: {pods: {labels: {app: agent}, ready: 6}}
   - load: {service: kubia, node: node-3}
   - drain: node-0
   - removeNode: node-0

@@ -89,7 +89,7 @@ async fn invalid_membership_changes_are_rejected_without_effect() {
         ("cluster remove apiserver-7", "error: this cluster has no member apiserver-7\n"),
         (
             "cluster remove controller-manager-0",
-            "error: controller-manager-0 is not an apiserver; only apiservers can be removed\n",
+            "error: controller-manager-0 is not an apiserver; only apiservers and nodes, such as node-1, can be removed\n",
         ),
     ] {
         let output = ctl.run(command).await.unwrap();

@@ -197,7 +197,7 @@ fn find_or_create(args: &UpArgs) -> Result<Cluster, Failure> {
     };
     let nodes = cluster.options().nodes;
     let hint = match args.topology.nodes.filter(|requested| *requested != nodes) {
-        Some(_) => format!("it has {nodes} nodes now, so omit --nodes to start it; or "),
+        Some(_) => format!(". To start it with the {nodes} nodes that it has now, omit --nodes"),
         None => String::new(),
     };
     // Compare the options even for a new cluster, because another command may have created it at the same time.
@@ -207,8 +207,8 @@ fn find_or_create(args: &UpArgs) -> Result<Cluster, Failure> {
     let images = real.map_or_else(|| cluster.options().images.clone(), |real| real.include);
     if !has_patterns || !matches_flags(&Options { images, ..cluster.options().clone() }, &args.topology, &expected) {
         return Err(Failure::error(format!(
-            "the cluster in {} was created with different options; {hint}remove it with \"{} cluster down --delete\", \
-             or use another directory with --dir",
+            "the cluster in {} was created with different options; remove it with \"{} cluster down --delete\", \
+             or use another directory with --dir{hint}",
             dir.display(),
             own_name()
         )));
