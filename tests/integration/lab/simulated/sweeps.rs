@@ -77,18 +77,21 @@ async fn manifests_are_swept_unless_the_update_fails_by_itself() {
 }
 
 #[tokio::test]
-async fn harmless_pairs_of_faults_pass() {
+async fn pairs_of_faults_raise_no_false_alarm() {
     let workdir = Workdir::new();
     let grow = (include_str!("../../../compare/sweep/deployment.yaml"), "scale deployment/web --replicas=7");
     let resume = (include_str!("../../../compare/sweep/job.yaml"), r#"patch job/work -p {"spec":{"suspend":false}}"#);
-    for ((manifest, command), cell) in [
+    for ((manifest, command), cell, code) in [
         // A pod becomes ready while the store is down, and the next leader dates this by the kubelet's report.
-        (grow, "kill-raft-leader@3+lose-quorum@7"),
-        (grow, "isolate-raft-leader@3+freeze-raft-leader@10"),
+        (grow, "kill-raft-leader@3+lose-quorum@7 --seed 2", 0),
+        (grow, "isolate-raft-leader@3+freeze-raft-leader@10 --seed 2", 0),
+        // The controller counts a pod whose loss of readiness has not reached its cache yet.
+        // The dead node loses requests, which gives the exit code 3.
+        (grow, "kill-node@4+isolate-controller@5 --for 2s --seed 4", 3),
         // The last pod has finished, so no node is the busiest.
-        (resume, "kill-controller@3+kill-kubelet@13"),
+        (resume, "kill-controller@3+kill-kubelet@13 --seed 2", 0),
     ] {
         std::fs::write(workdir.path().join("app.yaml"), manifest).unwrap();
-        run(&workdir, "sweep", &format!("--cell update/{cell} --seed 2 -f app.yaml -- {command}"), 0).await;
+        run(&workdir, "sweep", &format!("--cell update/{cell} -f app.yaml -- {command}"), code).await;
     }
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::kind::{FaultKind, Injector, Track};
 use crate::tap::Position;
 
-/// Drops the response to a write in the namespace, whoever makes it.
+/// Drops the response to a write in the namespace, from any client.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(transparent)]
 pub struct LoseResponse {

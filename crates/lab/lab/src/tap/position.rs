@@ -62,7 +62,7 @@ impl Position {
     }
 
     /// Returns the position of a write that has just succeeded, without the names that differ between runs. Leaves out
-    /// bookkeeping, and a kubelet's removal of a pod that somebody else has deleted.
+    /// bookkeeping, and a kubelet's removal of a pod that another client has deleted.
     #[must_use]
     pub fn of_applied_write(step: &Step) -> Option<Self> {
         let call = step.call.as_ref().filter(|call| is_write(call) && !is_bookkeeping(call))?;

@@ -6,13 +6,17 @@
 //!
 //! A newly elected controller has not seen its pods become ready, so it relies on the times that their kubelets report.
 //! After an outage of the store, these are earlier than the writes. Such a pod may have been ready since its creation.
+//!
+//! The controller reads a cache, and tags each write with the revision that the cache had reached. It may still count a
+//! pod that became unready after that revision.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 use std::time::Duration;
 
 use serde::Serialize;
 use squall_api::kinds::is_pod_ready;
+use squall_api::meta;
 
 use super::{Finding, Rule, Scope};
 use crate::history::{ChangeType, History, Subject};
@@ -48,6 +52,15 @@ impl Display for Violation {
     }
 }
 
+/// A period in which a pod was ready, and which has ended.
+struct PastReadiness {
+    pod: String,
+    /// The earliest time at which it can have begun, or `None` if that was before the history.
+    since: Option<Duration>,
+    /// The revision that ended it.
+    until: u64,
+}
+
 pub fn check(history: &History) -> Vec<Finding<Violation>> {
     let second = Duration::from_secs(1) / history.time_divisor.max(1);
     let mut ready_since: BTreeMap<String, Option<Duration>> = BTreeMap::new();
@@ -55,6 +68,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
         ready_since.insert(pod.metadata.uid.clone(), None);
     }
     let mut created = BTreeMap::new();
+    // For each ReplicaSet, the periods whose end its controller may not have seen yet.
+    let mut unseen: BTreeMap<String, Vec<PastReadiness>> = BTreeMap::new();
     // For each ReplicaSet, the election of the controller that last wrote its status.
     let mut observers = BTreeMap::new();
     let mut findings = Vec::new();
@@ -65,7 +80,10 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
                 created.insert(uid.clone(), history.not_before(step.change.revision));
             }
             if step.change.change_type == ChangeType::Removed || !is_pod_ready(pod) {
-                ready_since.remove(uid);
+                if let Some((since, owner)) = ready_since.remove(uid).zip(meta::controller_of(&pod.metadata)) {
+                    let past = PastReadiness { pod: uid.clone(), since, until: step.change.revision };
+                    unseen.entry(owner.uid.clone()).or_default().push(past);
+                }
             } else {
                 ready_since.entry(uid.clone()).or_insert_with(|| Some(history.not_before(step.change.revision)));
             }
@@ -79,8 +97,18 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
                 }
                 _ => (0, false),
             };
-            let election = history.authors.get(&step.change.revision).and_then(|author| author.elected.as_ref());
-            if is_new_status && observers.insert(set.metadata.uid.clone(), election).flatten() != election {
+            if !is_new_status {
+                return;
+            }
+            let author = history.authors.get(&step.change.revision);
+            let seen = author.and_then(|author| author.shown).map_or(step.change.revision, |shown| shown.pods);
+            let unseen = unseen.entry(set.metadata.uid.clone()).or_default();
+            unseen.retain(|past| past.until > seen);
+            let election = author.and_then(|author| author.elected.as_ref());
+            if observers.insert(set.metadata.uid.clone(), election).flatten() != election {
+                for past in unseen.iter_mut() {
+                    past.since = created.get(&past.pod).copied();
+                }
                 for pod in step.world.pods_of(&set.metadata.uid) {
                     if let Some(since) = ready_since.get_mut(&pod.metadata.uid) {
                         *since = created.get(&pod.metadata.uid).copied();
@@ -91,12 +119,12 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
             let long_ready = step
                 .world
                 .pods_of(&set.metadata.uid)
-                .filter(|pod| match ready_since.get(&pod.metadata.uid) {
-                    None => false,
-                    Some(None) => true,
-                    Some(Some(since)) => latest_time.saturating_sub(*since) >= min_ready,
-                })
-                .count();
+                .filter_map(|pod| ready_since.get_key_value(&pod.metadata.uid))
+                .chain(unseen.iter().map(|past| (&past.pod, &past.since)))
+                .filter(|(_, since)| since.is_none_or(|since| latest_time.saturating_sub(since) >= min_ready))
+                .map(|(uid, _)| uid)
+                .collect::<BTreeSet<_>>()
+                .len();
             if now > before && now > i32::try_from(long_ready).unwrap_or(i32::MAX) {
                 let violation = Violation { set: set.metadata.name.clone(), counted: now, long_ready, min_ready };
                 findings.push(Finding { revision: step.change.revision, violation });
